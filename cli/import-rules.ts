@@ -10,8 +10,9 @@ export const modules: readonly ModuleRule[] = [
       ...['migration', 'recipes/reboot-coordinator', 'reboot: policy', 'reboot: description'],
       'reboot: Node alone',
       'process output',
+      'editing',
     ],
-    libraries: ['commander', 'jsonc-parser', 'picocolors', 'cli-table3', 'p-retry', 'yaml'],
+    libraries: ['commander', 'picocolors', 'cli-table3', 'p-retry'],
     node: ['*'],
   },
   {

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 
 /** A path that starts with a top-level folder is relative to the root of the project. */
-const topFolders = /^(client|server|cli|console|recipes|examples|test|docs|\.ci)\//;
+const topFolders = /^(client|server|cli|console|editing|recipes|examples|test|docs|\.ci)\//;
 
 export interface Project {
   readonly files: readonly string[];

@@ -127,6 +127,10 @@ test('a package declares exactly the dependencies that it imports', () => {
         ...declared,
         ...Object.keys(manifest.peerDependencies ?? {}),
         manifest.name,
+        // A private package cannot be installed, so it is bundled.
+        ...Object.keys(manifest.devDependencies ?? {}).filter((one) =>
+          one.startsWith('@lockstep/'),
+        ),
         ...(manifest.private ? npmPackages : []),
       ];
       assert.ok(known.includes(name), `${folder} imports ${name}, which it does not declare`);

@@ -20,7 +20,7 @@ export interface Group {
 }
 
 const packages = [
-  ...['client', 'server', 'cli', 'console'],
+  ...['client', 'server', 'cli', 'console', 'editing'],
   ...['locks', 'election', 'reboot-coordinator', 'redis', 'rendezvous'].map(
     (name) => `recipes/${name}`,
   ),
@@ -43,7 +43,9 @@ export const groups: readonly Group[] = [
   },
   {
     name: 'members',
-    folders: packages.filter((at) => at !== 'console').map((at) => `${at}/test`),
+    folders: packages
+      .filter((at) => at !== 'console' && at !== 'editing')
+      .map((at) => `${at}/test`),
   },
   { name: 'released', folders: ['test/released'] },
   {

@@ -1,4 +1,15 @@
-import type { Client, KeyValue, WatchSelector } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
+import {
+  type Change,
+  changeOf,
+  type Difference,
+  differencesOf,
+  type Comparison as KeyComparison,
+  summary,
+  type TargetPair,
+  transactionsOf,
+  writeGuarded,
+} from '@lockstep/editing';
 import { coloursOf } from '../output/colours.ts';
 import { json, refuseTable } from '../output/format.ts';
 import { printable, printableText, textOf } from '../output/printable.ts';
@@ -7,15 +18,6 @@ import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
 import { type Io, print, warn } from '../shell/io.ts';
 import { isAffirmed } from '../shell/question.ts';
-import {
-  type Change,
-  changeOf,
-  type Difference,
-  differences,
-  type Target,
-  type TargetPair,
-} from './difference.ts';
-import { transactionsOf, writeGuarded } from './guarded-write.ts';
 import { valueRows } from './shown-values.ts';
 
 export interface ApplyOptions {
@@ -25,14 +27,9 @@ export interface ApplyOptions {
   readonly keysOnly?: boolean;
 }
 
-export interface Comparison<Pair extends TargetPair> {
-  /** In the order of their keys, without overlaps. */
-  readonly selectors: readonly WatchSelector[];
+export interface Comparison<Pair extends TargetPair> extends KeyComparison<Pair> {
   /** The operands of `lockstep revert` for each selector. */
   readonly revertOperands: readonly string[];
-  readonly target: Target<Pair>;
-  /** Selects the differences to show and write. */
-  includes(difference: Difference<Pair>): boolean;
 }
 
 /** Called before anything is read. @throws UsageError */
@@ -74,25 +71,17 @@ export function apply<Pair extends TargetPair>(
 async function show<Pair extends TargetPair>(
   { io, output }: Context,
   client: Client,
-  { selectors, target, includes }: Comparison<Pair>,
+  comparison: Comparison<Pair>,
   { keysOnly = false }: ApplyOptions,
 ): Promise<Change[]> {
   const changes: Change[] = [];
-  for await (const difference of differences(scanAll(client, selectors), target.pairs())) {
-    if (!includes(difference)) continue;
+  for await (const difference of differencesOf(client, comparison)) {
     changes.push(changeOf(difference));
     if (output !== 'json') await print(io, differenceLines(io, difference, keysOnly));
   }
   if (output === 'json') await print(io, json({ changes: changes.map(shownChange) }));
   else await print(io, changes.length === 0 ? 'no differences\n' : `${description(changes)}\n`);
   return changes;
-}
-
-async function* scanAll(
-  client: Client,
-  selectors: readonly WatchSelector[],
-): AsyncGenerator<KeyValue, void, undefined> {
-  for (const selector of selectors) yield* client.scan(selector);
 }
 
 function shownChange({ type, key, modRevision, bytes }: Change): object {
@@ -155,17 +144,6 @@ function differenceLines(io: Io, difference: Difference, keysOnly: boolean): str
   const rows = [colour(`${signs[type]} ${key}`) + lease];
   if (!keysOnly) rows.push(...valueRows(io, current?.valueBytes, target?.value));
   return `${rows.join('\n')}\n`;
-}
-
-/** Returns for example "2 keys to add, 1 to delete". */
-function summary(changes: readonly Change[]): string {
-  const parts = (['add', 'change', 'delete'] as const).flatMap((type) => {
-    const count = changes.filter((change) => change.type === type).length;
-    return count === 0 ? [] : [{ type, count }];
-  });
-  return parts
-    .map(({ type, count }, at) => `${at === 0 ? keyCount(count) : count} to ${type}`)
-    .join(', ');
 }
 
 function keyCount(count: number): string {

@@ -1,5 +1,5 @@
+import { documentFormats, shapeName } from '@lockstep/editing/names';
 import { type Command, Option } from 'commander';
-import { documentFormats, shapeName } from '../documents/document.ts';
 import { type Cli, withExamples } from '../shell/commands.ts';
 import type { CopyOptions } from './copy.ts';
 import type { HistoryOptions } from './history.ts';

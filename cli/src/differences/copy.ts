@@ -1,10 +1,10 @@
+import { copyComparison, overlap, type StoredPair } from '@lockstep/editing';
 import { printable } from '../output/printable.ts';
 import { folderPrefix } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { warn } from '../shell/io.ts';
 import { type ApplyOptions, apply, checkApplyOptions, shellWord } from './apply.ts';
-import { StoredKeys, type StoredPair } from './stored-keys.ts';
 
 export interface CopyOptions extends ApplyOptions {
   readonly exact?: boolean;
@@ -24,34 +24,12 @@ export async function copy(
   if (from === undefined || to === undefined || overlap(from, to, exact)) {
     throw new UsageError(`"${operands.from}" and "${operands.to}" select the same keys`);
   }
-  const selectorOf = (key: string) => (exact ? { key } : { prefix: key });
-  const source = Buffer.from(from);
-  const isSource = (key: Uint8Array): boolean =>
-    name === 'rename' && source.equals(exact ? key : key.subarray(0, source.length));
-  const compared = name === 'rename' ? [from, to].sort(inByteOrder) : [to];
-  return apply<StoredPair>(context, options, (client) => ({
-    selectors: compared.map(selectorOf),
-    revertOperands: compared.map((one) => shellWord(one) + (exact ? ' --exact' : '')),
-    target: new StoredKeys(client, {
-      selector: selectorOf(from),
-      revision: 0,
-      moved: { from, to },
-    }),
-    includes: ({ type, current, target }) => {
-      if (type === 'delete') return isSource(current.keyBytes) ? current.lease === '0' : deletes;
-      if (target.lease === '0') return true;
-      // The key of a process would stay for ever without its lease.
-      warn(context.io, `left out ${printable(target.key)}, because its source has a lease`);
-      return false;
-    },
-  }));
-}
-
-/** Returns whether the operands select common keys, so that the copy would be part of its source. */
-function overlap(from: string, to: string, exact: boolean): boolean {
-  return exact ? from === to : from.startsWith(to) || to.startsWith(from);
-}
-
-function inByteOrder(one: string, other: string): number {
-  return Buffer.compare(Buffer.from(one), Buffer.from(other));
+  const leftOut = (key: Uint8Array): void =>
+    warn(context.io, `left out ${printable(key)}, because its source has a lease`);
+  const request = { from, to, exact, renames: name === 'rename', deletes, leftOut };
+  return apply<StoredPair>(context, options, (client) => {
+    const { compared, ...comparison } = copyComparison(client, request);
+    const revertOperands = compared.map((one) => shellWord(one) + (exact ? ' --exact' : ''));
+    return { ...comparison, revertOperands };
+  });
 }

@@ -1,13 +1,12 @@
+import { createHash } from 'node:crypto';
 import { accessSync, constants, type Dirent, readdirSync, type Stats, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { reservedStart } from '../documents/document.ts';
+import { listed, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
+import { reservedStart } from '@lockstep/editing/names';
 import { directoriesOf, nameFault } from '../files/file-names.ts';
 import { printable, printableText, textOf } from '../output/printable.ts';
 import { UsageError } from '../shell/failure.ts';
-import type { Target, TargetPair } from './difference.ts';
-import { valueBytesMax } from './guarded-write.ts';
-import { listed } from './listed.ts';
 
 export interface DirectoryOptions {
   /** Include hidden files and backups of editors. */
@@ -29,6 +28,8 @@ export class Directory implements Target {
   readonly #options: DirectoryOptions;
   readonly #problems: string[] = [];
   readonly #skipped: string[] = [];
+  /** The digest of each value that was compared, by its path. */
+  readonly #digests = new Map<string, string>();
   /** Relative paths in byte order. */
   readonly #files: ReadonlySet<string>;
   /** The directories of these files. */
@@ -66,7 +67,9 @@ export class Directory implements Target {
       const paths = files.slice(at, at + filesReadTogether);
       const values = await Promise.all(paths.map((path) => this.#read(path)));
       for (const [index, value] of values.entries()) {
-        yield { key: Buffer.from(`${this.#prefix}${paths[index]}`), value };
+        const path = paths[index] ?? '';
+        this.#digests.set(path, digestOf(value));
+        yield { key: Buffer.from(this.#prefix + path), value };
       }
     }
   }
@@ -75,7 +78,8 @@ export class Directory implements Target {
     return Promise.all(
       keys.map(async (key) => {
         const path = Buffer.from(key).toString().slice(this.#prefix.length);
-        return this.#read(path).catch(() => undefined);
+        const value = await this.#read(path).catch(() => undefined);
+        return value && digestOf(value) === this.#digests.get(path) ? value : undefined;
       }),
     );
   }
@@ -183,4 +187,8 @@ const reasons: Readonly<Record<string, string>> = {
 function reason(error: unknown): string {
   const { code = '', path, message } = error as NodeJS.ErrnoException;
   return `cannot read ${printableText(path ?? 'the file')}: ${reasons[code] ?? message}`;
+}
+
+function digestOf(value: Uint8Array): string {
+  return createHash('sha256').update(value).digest('base64');
 }

@@ -1,6 +1,7 @@
-import { statSync } from 'node:fs';
-import type { DocumentFormat } from '../documents/document.ts';
-import { formatOf } from '../documents/read-document.ts';
+import { readFileSync, statSync } from 'node:fs';
+import { listed } from '@lockstep/editing';
+import { DocumentError, type DocumentFormat, formatOf } from '@lockstep/editing/names';
+import { DocumentFile } from '@lockstep/editing/read';
 import { printable, printableText } from '../output/printable.ts';
 import { folderPrefix } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
@@ -8,8 +9,6 @@ import { UsageError } from '../shell/failure.ts';
 import { warn } from '../shell/io.ts';
 import { type ApplyOptions, apply, checkApplyOptions, shellWord } from './apply.ts';
 import { Directory } from './directory.ts';
-import { DocumentFile } from './document-file.ts';
-import { listed } from './listed.ts';
 
 export interface ImportOptions extends ApplyOptions {
   readonly format?: DocumentFormat;
@@ -52,14 +51,17 @@ async function importDocument(
       `the name of ${path} does not tell its format: set --format, or write the file to one key with "lockstep put KEY < FILE"`,
     );
   }
-  const document = await DocumentFile.read(path, format, prefix);
+  const document = await DocumentFile.read(readFileSync(path), format, prefix).catch(
+    (error: unknown) => {
+      if (!(error instanceof DocumentError)) throw error;
+      throw new UsageError(`nothing was written: ${path}, ${printableText(error.message)}`);
+    },
+  );
   if (deletes && document.isEmpty) throw deletesAll(path, 'values');
   if (document.hasComments) warn(context.io, 'comments are not stored');
   return apply(context, options, (client) => ({
-    selectors: [{ prefix }],
+    ...document.comparison(client, deletes),
     revertOperands: [shellWord(prefix)],
-    target: document.target(client, !deletes),
-    includes: ({ type }) => deletes || type !== 'delete',
   }));
 }
 

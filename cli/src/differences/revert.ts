@@ -1,3 +1,4 @@
+import { StoredKeys, type StoredPair } from '@lockstep/editing';
 import { printable } from '../output/printable.ts';
 import { wholeNumber } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
@@ -6,7 +7,6 @@ import { warn } from '../shell/io.ts';
 import { type ApplyOptions, apply, checkApplyOptions, shellWord } from './apply.ts';
 import { revisionAt } from './history.ts';
 import { pastTime } from './moment.ts';
-import { StoredKeys, type StoredPair } from './stored-keys.ts';
 
 export interface RevertOptions extends ApplyOptions {
   readonly rev?: string;

@@ -1,5 +1,5 @@
+import { documentFormats } from '@lockstep/editing/names';
 import { type Command, Option } from 'commander';
-import { documentFormats } from '../documents/document.ts';
 import { withHookOptions } from '../hook/hook-options.ts';
 import { type Cli, typedLine, withExamples } from '../shell/commands.ts';
 import type { FilesOptions } from './files.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { filePerKey, type NamedValue, namedValue } from './file-names.ts';
+import { type NamedValue, namedValue } from '@lockstep/editing';
+import { filePerKey } from './file-names.ts';
 
 let revision = 1;
 

@@ -1,24 +1,9 @@
-import { describedFolder, reservedStart } from '../documents/document.ts';
-import { printable, textOf } from '../output/printable.ts';
+import { byAge, isValue, type Layout, type NamedValue } from '@lockstep/editing';
+import { reservedStart } from '@lockstep/editing/names';
+import { printable } from '../output/printable.ts';
 
 /** The limit of Linux and macOS. */
 const nameBytesMax = 255;
-
-/** A key-value pair of the store; its name is the key without the prefix. */
-export interface NamedValue {
-  /** Undefined if the key is not valid UTF-8. */
-  readonly name: string | undefined;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly createRevision: number;
-}
-
-export interface Layout {
-  /** The content of each file, by its path relative to the directory. */
-  readonly files: ReadonlyMap<string, Uint8Array>;
-  /** Why keys, or the whole file, cannot be written. */
-  readonly problems: readonly string[];
-}
 
 /**
  * Returns one file for each key. If a name is both a file and a directory, the key that was created first keeps its place,
@@ -45,16 +30,6 @@ export function filePerKey(values: readonly NamedValue[]): Layout {
   return { files, problems };
 }
 
-/** Returns false for a key that only describes a document. */
-export function isValue({ name }: NamedValue): boolean {
-  return name === undefined || describedFolder(name) === undefined;
-}
-
-/** Sorts the key that was created first to the front. */
-export function byAge(one: NamedValue, other: NamedValue): number {
-  return one.createRevision - other.createRevision || Buffer.compare(one.key, other.key);
-}
-
 /** Returns `['a', 'a/b']` for `a/b/c`. */
 export function directoriesOf(name: string): string[] {
   const parts = name.split('/');
@@ -75,16 +50,4 @@ export function nameFault(name: string | undefined): string | undefined {
       return `a file name has at most ${nameBytesMax} bytes`;
   }
   return undefined;
-}
-
-export function namedValue(
-  kv: {
-    readonly keyBytes: Uint8Array;
-    readonly valueBytes: Uint8Array;
-    readonly createRevision: number;
-  },
-  prefix: string,
-): NamedValue {
-  const { keyBytes: key, valueBytes: value, createRevision } = kv;
-  return { name: textOf(key)?.slice(prefix.length), key, value, createRevision };
 }

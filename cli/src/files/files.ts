@@ -1,7 +1,8 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type Client, LiveCache, LockstepError } from '@lockstep/client';
-import { type DocumentFormat, reservedStart, shapeName } from '../documents/document.ts';
+import { type Layout, type NamedValue, namedValue } from '@lockstep/editing';
+import { type DocumentFormat, reservedStart, shapeName } from '@lockstep/editing/names';
 import { HookCommand } from '../hook/hook-command.ts';
 import { type HookOptions, type HookPolicy, hookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
@@ -14,7 +15,7 @@ import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';
 import { print, type StopSignal, warn } from '../shell/io.ts';
 import type { Operands } from '../shell/operands.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
-import { filePerKey, type Layout, type NamedValue, namedValue } from './file-names.ts';
+import { filePerKey } from './file-names.ts';
 import { FileRecord } from './file-record.ts';
 import { WrittenFiles } from './written-files.ts';
 
@@ -69,7 +70,7 @@ export async function files(
   const command = words === undefined ? undefined : new HookCommand(words);
   const destination = { directory, record, mode, deletesFiles: file === undefined };
   // The formats need large libraries, which files of single keys do not.
-  const rendering = format === undefined ? undefined : await import('./rendered-file.ts');
+  const rendering = format === undefined ? undefined : await import('@lockstep/editing/write');
   const defaults = options.defaults === undefined ? undefined : folderPrefix(options.defaults);
   const job: Job = {
     prefix,

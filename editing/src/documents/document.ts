@@ -17,6 +17,13 @@ export function describedFolder(name: string): string | undefined {
 export const documentFormats = ['json', 'yaml', 'env'] as const;
 export type DocumentFormat = (typeof documentFormats)[number];
 
+/** Returns the format that the name of a file tells. */
+export function formatOf(path: string): DocumentFormat | undefined {
+  if (/\.jsonc?$/i.test(path)) return 'json';
+  if (/\.ya?ml$/i.test(path)) return 'yaml';
+  return /(?:^|[/\\])\.env(?:\.[^/\\]*)?$|\.env$/i.test(path) ? 'env' : undefined;
+}
+
 /** A configuration file as a tree. Scalars are JSON text, so that numbers keep all their digits. */
 export type DocumentValue = string | readonly DocumentValue[] | DocumentObject;
 export type DocumentObject = ReadonlyMap<string, DocumentValue>;

@@ -1,7 +1,7 @@
 import { type Client, compare, type GetOutcome, type Operation, op } from '@lockstep/client';
 import { limits } from '@lockstep/client/protocol';
-import { printable } from '../output/printable.ts';
-import { type Change, digestOf, type Target } from './difference.ts';
+import { printable } from '../printable.ts';
+import type { Change, Target } from './difference.ts';
 import { listed } from './listed.ts';
 
 /** The largest value of a key that fits in a transaction with its guard. */
@@ -82,10 +82,7 @@ async function readAgain(
 ): Promise<(Uint8Array | undefined)[]> {
   const puts = changes.filter(({ type }) => type !== 'delete');
   const values = await target.values(puts.map(({ key }) => key));
-  const modified = puts.filter(({ digest }, at) => {
-    const value = values[at];
-    return value === undefined || digestOf(value) !== digest;
-  });
+  const modified = puts.filter((_, at) => values[at] === undefined);
   if (modified.length > 0) {
     const keys = modified.map(({ key }) => printable(key));
     throw new Error(

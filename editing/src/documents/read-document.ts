@@ -2,13 +2,6 @@ import { DocumentError, type DocumentFormat } from './document.ts';
 import { keysOf, type Values } from './document-keys.ts';
 import { readEnv } from './env.ts';
 
-/** Returns the format that the name of a file tells. */
-export function formatOf(path: string): DocumentFormat | undefined {
-  if (/\.jsonc?$/i.test(path)) return 'json';
-  if (/\.ya?ml$/i.test(path)) return 'yaml';
-  return /(?:^|[/\\])\.env(?:\.[^/\\]*)?$|\.env$/i.test(path) ? 'env' : undefined;
-}
-
 export interface ReadKeys {
   readonly values: Values;
   /** Comments cannot be stored. */

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
 import { DocumentError, jsonText, shapeName } from './document.ts';
 import { documentOf, joinedShape, type Values } from './document-keys.ts';
+import { readEnv } from './env.ts';
 import { readDocument } from './read-document.ts';
 import { yamlText } from './yaml.ts';
 
@@ -183,4 +185,25 @@ test('what cannot be stored is refused with its line', async () => {
       return error instanceof DocumentError;
     });
   }
+});
+
+test('a .env file that is accepted has the values that Node reads', () => {
+  const character = fc.constantFrom('a', 'n', ' ', '#', '\\', '"', "'", '`', '=', '$', 'é', '\n');
+  let accepted = 0;
+  const property = fc.property(fc.string({ unit: character, maxLength: 6 }), (value) => {
+    const text = `A=${value}`;
+    let read: string | undefined;
+    try {
+      read = readEnv(text).get('A');
+    } catch (error) {
+      assert.ok(error instanceof DocumentError);
+      return;
+    }
+    // Node 20 continues an empty value on the next line.
+    if (/^ *\n/.test(value)) return;
+    accepted++;
+    assert.equal(read, parseEnv(text).A);
+  });
+  fc.assert(property, { seed: 1, numRuns: 3_000 });
+  assert.ok(accepted > 1_000, `${accepted} accepted`);
 });

@@ -1,8 +1,9 @@
-import { type DocumentFormat, jsonText, shapeName } from '../documents/document.ts';
-import { documentOf, joinedShape } from '../documents/document-keys.ts';
-import { yamlText } from '../documents/yaml.ts';
-import { printable, textOf } from '../output/printable.ts';
-import { byAge, isValue, type Layout, type NamedValue } from './file-names.ts';
+import { bytesOfText, compareBytes } from '../bytes.ts';
+import { printable, textOf } from '../printable.ts';
+import { type DocumentFormat, jsonText, shapeName } from './document.ts';
+import { documentOf, joinedShape } from './document-keys.ts';
+import { byAge, isValue, type Layout, type NamedValue } from './named-value.ts';
+import { yamlText } from './yaml.ts';
 
 interface Pair {
   readonly key: Uint8Array;
@@ -39,7 +40,7 @@ export function renderedFile(
     text = format === 'json' ? `${jsonText(document, indent)}\n` : yamlText(document);
     problems.push(...displaced.map((name) => `cannot write ${name}: another key has its place`));
   }
-  return { files: new Map([[file, Buffer.from(text)]]), problems };
+  return { files: new Map([[file, bytesOfText(text)]]), problems };
 }
 
 /** Adds the description of another document to that of the values. */
@@ -51,7 +52,7 @@ export function withShape(
   return values.map((named) => {
     if (named.name !== shapeName) return named;
     const own = textOf(named.value);
-    return own === undefined ? named : { ...named, value: Buffer.from(joinedShape(shape, own)) };
+    return own === undefined ? named : { ...named, value: bytesOfText(joinedShape(shape, own)) };
   });
 }
 
@@ -78,7 +79,7 @@ function writablePairs(
       problems.push(`cannot write ${printable(named.key)} to the file: ${error.message}`);
     }
   }
-  const inOrder = [...pairs.values()].sort((a, b) => Buffer.compare(a.key, b.key));
+  const inOrder = [...pairs.values()].sort((a, b) => compareBytes(a.key, b.key));
   return { pairs: inOrder, problems };
 }
 
@@ -118,7 +119,7 @@ function variableName(name: string, upcase: boolean): string {
   const variable = upcase ? name.toUpperCase().replace(/[^A-Z0-9_]/g, '_') : name;
   if (/^[A-Za-z_][A-Za-z0-9_]*$/.test(variable)) return variable;
   const next = upcase ? '' : '; --upcase writes db/host as DB_HOST';
-  throw new FormatError(`"${printable(Buffer.from(variable))}" is not a variable name${next}`);
+  throw new FormatError(`"${printable(bytesOfText(variable))}" is not a variable name${next}`);
 }
 
 /**

@@ -1,4 +1,3 @@
-import { parseEnv } from 'node:util';
 import { DocumentError } from './document.ts';
 
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[^\S\n]*/;
@@ -36,7 +35,15 @@ export function readEnv(text: string): ReadonlyMap<string, string> {
         );
       }
     }
-    variables.set(name, parseEnv(statement)[name] ?? '');
+    variables.set(name, valueIn(statement.slice(before.length), quote));
   }
   return variables;
+}
+
+/** @param text what follows the "=", with a comment at its end. */
+function valueIn(text: string, quote: string | undefined): string {
+  const lines = text.replaceAll('\r', '');
+  if (quote === undefined) return lines.replace(/#.*/s, '').replace(/[ \t]+$/, '');
+  const value = lines.slice(1, lines.indexOf(quote, 1));
+  return quote === '"' ? value.replaceAll('\\n', '\n') : value;
 }

@@ -5,6 +5,7 @@ import {
   op,
   type WatchSelector,
 } from '@lockstep/client';
+import { bytesOfText } from '../bytes.ts';
 import type { Target, TargetPair } from './difference.ts';
 
 export interface StoredPair extends TargetPair {
@@ -79,5 +80,5 @@ export class StoredKeys implements Target<StoredPair> {
 }
 
 function replaced(key: Uint8Array, start: string, by: string): Uint8Array {
-  return Buffer.concat([Buffer.from(by), key.subarray(Buffer.byteLength(start))]);
+  return Uint8Array.from([...bytesOfText(by), ...key.subarray(bytesOfText(start).length)]);
 }

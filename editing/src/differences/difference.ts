@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
-import type { KeyValue } from '@lockstep/client';
+import type { Client, KeyValue, WatchSelector } from '@lockstep/client';
+import { compareBytes } from '../bytes.ts';
 
 /** A key with the value that it should have. */
 export interface TargetPair {
@@ -11,7 +11,7 @@ export interface TargetPair {
 export interface Target<Pair extends TargetPair = TargetPair> {
   /** Yields the pairs in byte order of their keys. */
   pairs(): AsyncIterable<Pair>;
-  /** Reads values again, so that they need not stay in memory. A value that is gone is undefined. */
+  /** Reads values again, so that they need not stay in memory. A value that is gone or has changed is undefined. */
   values(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
 }
 
@@ -27,13 +27,37 @@ export interface Change {
   /** The revision of the key when it was compared; 0 if it did not exist. */
   readonly modRevision: number;
   readonly hasLease: boolean;
-  /** The size and the digest of the new value. */
+  /** The size of the new value. */
   readonly bytes: number;
-  readonly digest: string;
 }
 
-/** Yields the differences in byte order of the keys. Both inputs must have this order. */
-export async function* differences<Pair extends TargetPair>(
+export interface Comparison<Pair extends TargetPair = TargetPair> {
+  /** In the order of their keys, without overlaps. */
+  readonly selectors: readonly WatchSelector[];
+  readonly target: Target<Pair>;
+  /** Selects the differences to show and write. */
+  includes(difference: Difference<Pair>): boolean;
+}
+
+/** Yields the included differences between the store and the target, in byte order of the keys. */
+export async function* differencesOf<Pair extends TargetPair>(
+  client: Client,
+  { selectors, target, includes }: Comparison<Pair>,
+): AsyncGenerator<Difference<Pair>, void, undefined> {
+  for await (const difference of differences(scanAll(client, selectors), target.pairs())) {
+    if (includes(difference)) yield difference;
+  }
+}
+
+async function* scanAll(
+  client: Client,
+  selectors: readonly WatchSelector[],
+): AsyncGenerator<KeyValue, void, undefined> {
+  for (const selector of selectors) yield* client.scan(selector);
+}
+
+/** Both inputs must be in byte order of their keys. */
+async function* differences<Pair extends TargetPair>(
   current: AsyncIterable<KeyValue>,
   target: AsyncIterable<Pair>,
 ): AsyncGenerator<Difference<Pair>, void, undefined> {
@@ -60,19 +84,26 @@ export async function* differences<Pair extends TargetPair>(
 }
 
 export function changeOf({ type, current, target }: Difference): Change {
-  const value = target?.value ?? new Uint8Array();
   return {
     type,
     key: current?.keyBytes ?? target?.key ?? new Uint8Array(),
     modRevision: current?.modRevision ?? 0,
     hasLease: current !== undefined && current.lease !== '0',
-    bytes: value.length,
-    digest: digestOf(value),
+    bytes: target?.value.length ?? 0,
   };
 }
 
-export function digestOf(value: Uint8Array): string {
-  return createHash('sha256').update(value).digest('base64');
+/** Returns for example "2 keys to add, 1 to delete". */
+export function summary(changes: readonly Change[]): string {
+  const parts = (['add', 'change', 'delete'] as const).flatMap((type) => {
+    const count = changes.filter((change) => change.type === type).length;
+    return count === 0 ? [] : [{ type, count }];
+  });
+  return parts
+    .map(
+      ({ type, count }, at) => `${count}${at > 0 ? '' : count === 1 ? ' key' : ' keys'} to ${type}`,
+    )
+    .join(', ');
 }
 
 async function next<Item>(from: AsyncIterator<Item>): Promise<Item | undefined> {
@@ -82,9 +113,9 @@ async function next<Item>(from: AsyncIterator<Item>): Promise<Item | undefined> 
 
 function orderOf(left: KeyValue | undefined, right: TargetPair | undefined): number {
   if (left === undefined) return 1;
-  return right === undefined ? -1 : Buffer.compare(left.keyBytes, right.key);
+  return right === undefined ? -1 : compareBytes(left.keyBytes, right.key);
 }
 
 function isEqual(left: KeyValue, right: TargetPair): boolean {
-  return Buffer.compare(left.valueBytes, right.value) === 0;
+  return compareBytes(left.valueBytes, right.value) === 0;
 }

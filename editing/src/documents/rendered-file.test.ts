@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DocumentFormat } from '../documents/document.ts';
-import { namedValue } from './file-names.ts';
+import type { DocumentFormat } from './document.ts';
+import { namedValue } from './named-value.ts';
 import { renderedFile } from './rendered-file.ts';
 
 function render(

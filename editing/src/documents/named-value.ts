@@ -1,0 +1,41 @@
+import { compareBytes } from '../bytes.ts';
+import { textOf } from '../printable.ts';
+import { describedFolder } from './document.ts';
+
+/** A key-value pair of the store; its name is the key without the prefix. */
+export interface NamedValue {
+  /** Undefined if the key is not valid UTF-8. */
+  readonly name: string | undefined;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly createRevision: number;
+}
+
+export interface Layout {
+  /** The content of each file, by its path relative to the directory. */
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  /** Why keys, or the whole file, cannot be written. */
+  readonly problems: readonly string[];
+}
+
+/** Returns false for a key that only describes a document. */
+export function isValue({ name }: NamedValue): boolean {
+  return name === undefined || describedFolder(name) === undefined;
+}
+
+/** Sorts the key that was created first to the front. */
+export function byAge(one: NamedValue, other: NamedValue): number {
+  return one.createRevision - other.createRevision || compareBytes(one.key, other.key);
+}
+
+export function namedValue(
+  kv: {
+    readonly keyBytes: Uint8Array;
+    readonly valueBytes: Uint8Array;
+    readonly createRevision: number;
+  },
+  prefix: string,
+): NamedValue {
+  const { keyBytes: key, valueBytes: value, createRevision } = kv;
+  return { name: textOf(key)?.slice(prefix.length), key, value, createRevision };
+}
