@@ -69,6 +69,8 @@ export interface RunningMember extends AsyncDisposable {
    * Stops gracefully: transfers leadership, closes watches and completes requests in progress. Never rejects.
    * Repeated calls return the same promise.
    */
+  close(): Promise<void>;
+  /** The same as {@link close}. */
   stop(): Promise<void>;
 }
 
@@ -199,6 +201,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     ready,
     failed: progress.failure,
     reloadCertificates: () => tls.check(),
+    close: stop,
     stop,
     [Symbol.asyncDispose]: stop,
   };

@@ -85,9 +85,9 @@ test('a failed start is logged with its reason', async (t) => {
   assert.match(lines.join(), /^[^,]+ is in use by another member/);
 });
 
-test('stop() may be called more than once', async (t) => {
+test('close() and stop() may be called more than once', async (t) => {
   const member = await startMember(settings(t));
-  await Promise.all([member.stop(), member.stop(), member[Symbol.asyncDispose]()]);
+  await Promise.all([member.close(), member.close(), member.stop(), member[Symbol.asyncDispose]()]);
   await using again = await startMember({ ...settings(t), dataDir: member.config.dataDir });
   assert.notEqual(again.clientAddress, '');
 });
@@ -128,14 +128,14 @@ test('a logger in the options gets the log events of the member', async (t) => {
   );
 });
 
-test('a member prints nothing, adds no process listeners, and lets the process exit after stop()', async (t) => {
+test('a member prints nothing, adds no process listeners, and lets the process exit after close()', async (t) => {
   const script = `
     import { startMember } from '@lockstep/server';
     const signals = () => ['SIGINT', 'SIGTERM', 'exit', 'uncaughtException'].map((name) => process.listenerCount(name));
     const before = signals().join();
     const member = await startMember(${JSON.stringify(settings(t))});
     if (signals().join() !== before) throw new Error('the member listens to the process');
-    await member.stop();`;
+    await member.close();`;
   assert.deepEqual(await runScript(t, script), { code: 0, out: '', err: '' });
 });
 
