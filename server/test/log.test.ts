@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openLog } from '../src/start/log.ts';
+import { sentenceOf } from '../src/start/terminal-log.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -60,4 +61,20 @@ test('an unexpected error is logged with its stack', () => {
   const error = JSON.stringify(line?.err);
   assert.match(error, /"TypeError".*"x is not a function"/);
   assert.match(error, /log\.test\.ts/);
+});
+
+test('a terminal shows the time and the sentence, with the level of a problem', () => {
+  const shown: (string | undefined)[] = [];
+  const write = (line: string) => shown.push(sentenceOf(line)?.replace(/^\d\d:\d\d:\d\d /, 'T '));
+  const log = openLog({ name: 'a', logLevel: 'info' }, { write });
+  const raised = 'cluster_version_raised';
+  log.member({ name: raised, sentence: 'is 5', fields: { before: 1 } });
+  log.member({ name: raised, sentence: 'from 4 to 5', fields: { before: 4 } });
+  log.member({ name: 'peer_down', sentence: 'b\x1b[2J\nis down', fields: {} });
+  log.internalError(new TypeError('x is not a function'));
+  assert.match(
+    shown.pop() ?? '',
+    /^T error: a request .*\n {2}TypeError: x is .*\n.*log\.test\.ts/,
+  );
+  assert.deepEqual(shown, [undefined, 'T from 4 to 5\n', 'T warning: b\ufffd[2J\n  is down\n']);
 });

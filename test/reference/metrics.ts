@@ -25,7 +25,7 @@ export function logEventsPage(): string {
     [
       'A member writes a line of JSON to standard output for each event. Each line has `time`, `level`, `member` (the name),',
       '`event` and `msg` (a sentence); the other fields are in the table. `--log-level` sets the lowest level that is written.',
-      'Requests are not logged.',
+      'Requests are not logged. A terminal shows only the time and the sentence; `lockstep serve | cat` shows the JSON.',
     ].join('\n'),
     table(
       ['Event', 'Level', 'Meaning and fields'],

@@ -32,7 +32,8 @@ test('a member logs its start, leadership, snapshots, compactions, alarms and st
     assert.notEqual(started[field], undefined, field);
   }
   await line(member, 'became_leader', { term: 2 });
-  await line(member, 'cluster_version_raised', { level: 'info' });
+  const first = await line(member, 'cluster_version_raised', { level: 'info' });
+  assert.equal(first.msg, `the cluster version is ${first.version}`);
   const quiet = linesOf(member).length;
   for (let at = 0; at < 50; at++) await put(member, `k${at}`);
   await http(member.address, '/v1/no.such.method', { method: 'POST', body: '{' });

@@ -121,7 +121,9 @@ export class EventReports {
 
   /** Also called when a snapshot raises the cluster version. */
   clusterVersionRaised(version: number, before: number): void {
-    const sentence = `the cluster version was raised from ${before} to ${version}`;
+    // Every log begins at version 1, so this step is no upgrade: a new cluster takes it, and so does a replay of the log.
+    const how = before === 1 ? 'is' : `was raised from ${before} to`;
+    const sentence = `the cluster version ${how} ${version}`;
     this.#report('cluster_version_raised', sentence, { version, before });
   }
 

@@ -101,7 +101,7 @@ export const memberEventKinds = {
   cluster_version_raised: {
     level: 'info',
     meaning:
-      'All members support a newer cluster version, which is now in use: `version`, `before`.',
+      'All members support a newer cluster version, which is now in use: `version`, `before`. A new cluster begins at 1.',
   },
   members_changed: {
     level: 'info',

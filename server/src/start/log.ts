@@ -1,7 +1,9 @@
+import { isatty } from 'node:tty';
 import pino from 'pino';
 import type { LogLevel } from '../config/config.ts';
 import { type LostLines, standardOutput } from '../io/process-output.ts';
 import { type EventKind, type MemberEvent, memberEventKinds } from '../member/events.ts';
+import { sentenceOf } from './terminal-log.ts';
 
 /**
  * The logger of an embedded member, such as a `pino` logger or `console`. Each call receives the fields of an
@@ -104,7 +106,7 @@ export const processEventKinds = {
 type ProcessEventName = keyof typeof processEventKinds;
 type Fields = Readonly<Record<string, string | number>>;
 
-/** Writes a JSON line for each important event. Single requests are not logged. */
+/** Writes a line for each important event. Single requests are not logged. */
 export interface Log {
   member(event: MemberEvent): void;
   process(name: ProcessEventName, sentence: string, fields?: Fields): void;
@@ -112,7 +114,7 @@ export interface Log {
   internalError(thrown: unknown): void;
 }
 
-/** @param destination receives the lines; by default standard output. */
+/** @param destination receives lines of JSON; by default standard output, which gets sentences if it is a terminal. */
 export function openLog(
   { name, logLevel }: { readonly name: string; readonly logLevel: LogLevel },
   destination?: { write(line: string): void },
@@ -131,8 +133,12 @@ export function openLog(
       count,
       reason,
     });
+  const isTerminal = isatty(1);
   // The destination of pino itself would retry a failed write forever when the process exits.
-  const write = (line: string): void => standardOutput.write(line, reportLost);
+  const write = (line: string): void => {
+    const text = isTerminal ? sentenceOf(line) : line;
+    if (text !== undefined) standardOutput.write(text, reportLost);
+  };
   const log = logOver(pino(settings, { write }), name);
   return log;
 }
