@@ -118,7 +118,7 @@ export function buildProgram(io: Io): Program {
 const firstSteps = `
 # start a member; run the other commands in another shell
 lockstep serve
-lockstep put hello etcd
+lockstep put hello world
 lockstep get hello
 # watch all keys with a prefix
 lockstep watch config/ --prefix

@@ -34,7 +34,7 @@ test('help groups commands by task, and the help of each command lists the globa
   for (const part of [
     /^Read, write and watch keys:\n {2}put <key> \[value\] +write a key$/m,
     /^Manage the cluster:\n {2}endpoint /m,
-    /^Examples:\n {2}# start a member; .*\n {2}lockstep serve\n {2}lockstep put hello etcd$/m,
+    /^Examples:\n {2}# start a member; .*\n {2}lockstep serve\n {2}lockstep put hello world$/m,
     /LOCKSTEP_ENDPOINTS sets the endpoints/,
     /"lockstep help exit-codes"/,
   ]) {

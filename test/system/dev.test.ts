@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import {
@@ -80,6 +82,29 @@ describe('lockstep dev', { concurrency: 2 }, () => {
     assert.equal(existsSync(dataDir), false, 'the temporary data is removed');
   });
 
+  test('with --no-restart, the printed command starts a killed member again', async (t) => {
+    const base = await freePortRun(6);
+    const flags = ['--base-port', String(base), '--data-dir', "a cluster's data", '--no-restart'];
+    const directory = temporaryDirectory();
+    const dev = new Program(['dev', ...flags], { variables, directory });
+    t.after(async () => {
+      dev.kill('SIGKILL');
+      await dev.exited;
+    });
+    const [, kill = ''] = await dev.said(/^ {2}(kill .*it stays down)$/m);
+    const to = ['--endpoints', `127.0.0.1:${base}`];
+    assert.equal((await lockstep(['put', 'hello', 'world', ...to])).stdout, 'OK\n');
+    execFileSync('sh', ['-c', kill]);
+
+    const [, command = ''] = await dev.said(/member a exited .* to start it again:\n(.*)\n/);
+    const again = spawn('sh', ['-c', `exec ${command}`], { cwd: directory, stdio: 'ignore' });
+    t.after(async () => {
+      if (again.kill('SIGKILL')) await once(again, 'exit');
+    });
+    const read = async () => (await http(`127.0.0.1:${base}`, '/v1/kv/hello')).body === 'world';
+    await until('a answers again', read, { describe: () => command });
+  });
+
   test('names a port that is in use, and leaves no member running', async (t) => {
     const base = await freePortRun(6);
     const first = new Program([
@@ -96,7 +121,10 @@ describe('lockstep dev', { concurrency: 2 }, () => {
     await first.serving;
     const { code, stderr } = await lockstep(['dev', '--base-port', String(base)], { variables });
     assert.equal(code, 1);
-    assert.match(stderr, new RegExp(`127\\.0\\.0\\.1:${base + 4}|127\\.0\\.0\\.1:${base + 5}`));
+    assert.match(
+      stderr,
+      new RegExp(`all ports from 127.0.0.1:${base} to 127.0.0.1:${base + 5}\\.`),
+    );
     await assert.rejects(http(`127.0.0.1:${base}`, '/livez'), /ECONNREFUSED/);
   });
 });

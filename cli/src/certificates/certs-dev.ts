@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
+import { shellQuoted } from '../shell/own-command.ts';
 import { createAuthority, type Issued, isHostName, issue } from './certificate.ts';
 
 export interface CertsDevOptions {
@@ -128,8 +129,4 @@ In another shell:
   curl https://${address}/v1/kv/hello \\
     --cacert ${at('ca.pem')} --cert ${at('client.pem')} --key ${at('client-key.pem')}
 `;
-}
-
-function shellQuoted(path: string): string {
-  return /^[\w./:@%+=-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }

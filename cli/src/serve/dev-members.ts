@@ -3,6 +3,7 @@ import { UsageError } from '../shell/failure.ts';
 export interface PlannedMember {
   readonly name: string;
   readonly address: string;
+  readonly peerAddress: string;
   readonly flags: readonly string[];
 }
 
@@ -29,6 +30,7 @@ export function planMembers(count: number, basePort: number): PlannedMember[] {
   return all.map(({ name, address, peer }) => ({
     name,
     address,
+    peerAddress: peer,
     flags: [
       ...['--name', name, '--listen', address, '--peer-listen', peer],
       ...['--initial-cluster', cluster],

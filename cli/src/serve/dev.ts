@@ -8,6 +8,7 @@ import { wholeNumber } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { print, warn } from '../shell/io.ts';
+import { isSingleExecutable, ownCommand, shellQuoted } from '../shell/own-command.ts';
 import { type PlannedMember, planMembers } from './dev-members.ts';
 
 export interface DevOptions {
@@ -60,9 +61,9 @@ export async function dev(context: Context, options: DevOptions): Promise<number
 /** The error of the member names flags of `serve`, which `dev` does not have. */
 function explainPortInUse(error: unknown, members: readonly PlannedMember[]): unknown {
   if (!(error instanceof Error) || !/in use|has the port/.test(error.message)) return error;
-  const [first, last] = [members[0]?.address, members.at(-1)?.address];
+  const [first, last] = [members[0]?.address, members.at(-1)?.peerAddress];
   return new Error(
-    `a port is in use; the members use the ports from ${first} to one above ${last}. Stop the other process (a member started ` +
+    `a port is in use; the members need all ports from ${first} to ${last}. Stop the other process (a member started ` +
       'by "npm start"?), or choose other ports with --base-port',
     { cause: error },
   );
@@ -96,15 +97,18 @@ class LocalCluster {
     const { io } = this.#context;
     const endpoints = members.map(({ address }) => address).join(',');
     const [first] = this.#children.values();
+    const command = ownCommand(io.env);
     await print(
       io,
-      `\nThe cluster is up. In another shell:
-  export LOCKSTEP_ENDPOINTS=${endpoints}
-  lockstep put hello etcd
-  lockstep status --output table
-  kill -9 ${first?.pid}${this.#restart ? `   (it is restarted after ${restartMsMin / 1000} s)` : '   (it stays down)'}
+      `\nThe cluster is up. Ctrl-C stops all members.
+Console: http://${members[0]?.address}/
 
-Ctrl-C stops all.\n`,
+In another shell:
+  export LOCKSTEP_ENDPOINTS=${endpoints}
+  ${command} put hello world
+  ${command} status --output table
+  kill -9 ${first?.pid}   # ${this.#restart ? `it is restarted after ${restartMsMin / 1000} s` : 'it stays down'}
+`,
     );
   }
 
@@ -133,10 +137,10 @@ Ctrl-C stops all.\n`,
   #ended(member: PlannedMember, how: string, pauseMs: number): void {
     const { io } = this.#context;
     if (!this.#restart) {
-      const flags = member.flags.join(' ');
+      const words = this.#commandLine(member).map(shellQuoted).join(' ');
       warn(
         io,
-        `member ${member.name} exited (${how}); to start it again:\n  lockstep serve ${flags}`,
+        `member ${member.name} exited (${how}); to start it again:\n  ${ownCommand(io.env)} ${words}`,
       );
       return;
     }
@@ -185,9 +189,7 @@ function startChild(
   args: readonly string[],
   { line }: { readonly line: (line: string) => void },
 ): Child {
-  // The single executable is Node and the command in one file.
-  const isExecutable = process.getBuiltinModule?.('node:sea')?.isSea() === true;
-  const command = isExecutable ? [] : [...process.execArgv, script];
+  const command = isSingleExecutable() ? [] : [...process.execArgv, script];
   const process_ = spawn(process.execPath, [...command, ...args], {
     // Standard output only has instructions for users; log messages are on standard error.
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

@@ -2,18 +2,14 @@
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/config';
 import type { Io } from '../shell/io.ts';
+import { ownCommand, shellQuoted } from '../shell/own-command.ts';
 
 type ClientTls = MemberConfig['clientTls'];
 
-export function greeting(
-  config: MemberConfig,
-  clientAddress: string,
-  peerAddress: string,
-  env: Io['env'],
-): string {
-  const endpoint = endpointOf(config.clientTls, clientAddress);
-  return `Lockstep member "${config.name}" serves clients at ${endpoint} and members at ${peerAddress}.
-Data: ${resolve(config.dataDir)}
+export function greeting(config: MemberConfig, clientAddress: string, env: Io['env']): string {
+  return `
+The member "${config.name}" is running. Ctrl-C stops it.
+Data:    ${resolve(config.dataDir)}
 ${firstSteps(config.clientTls, clientAddress, env)}`;
 }
 
@@ -22,36 +18,29 @@ export function gatewayGreeting(
   clientAddress: string,
   env: Io['env'],
 ): string {
-  return `Lockstep gateway serves clients at ${endpointOf(clientTls, clientAddress)}.
-Upstream cluster: ${upstream.join(', ')}
+  return `
+The gateway is running. Ctrl-C stops it.
+Cluster: ${upstream.join(', ')}
 ${firstSteps(clientTls, clientAddress, env)}`;
 }
 
-function endpointOf(tls: ClientTls, clientAddress: string): string {
-  return tls === undefined ? clientAddress : `https://${clientAddress}`;
-}
-
 function firstSteps(tls: ClientTls, clientAddress: string, env: Io['env']): string {
-  // If npm started the process, `lockstep` may not be in the PATH.
-  const command = env.npm_command === undefined ? 'lockstep' : 'npx lockstep';
-  const isTls = tls !== undefined;
-  const url = `${isTls ? 'https' : 'http'}://${clientAddress}`;
-  const isDefault = clientAddress === '127.0.0.1:2379' && !isTls;
-  const to = isDefault ? '' : ` --endpoints ${endpointOf(tls, clientAddress)}`;
-  return `
+  const command = ownCommand(env);
+  // Browsers refuse the address of all interfaces.
+  const address = clientAddress.replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
+  const url = `${tls === undefined ? 'http' : 'https'}://${address}`;
+  const endpoint = tls === undefined ? address : url;
+  const to = endpoint === '127.0.0.1:2379' ? '' : ` --endpoints ${shellQuoted(endpoint)}`;
+  return `Console: ${url}/
+
 In another shell:
-  ${command} put hello etcd${to}
+  ${command} put hello world${to}
   ${command} get hello${to}
-  ${command} watch --prefix config/${to}
-  curl -X PUT ${url}/v1/kv/a -d 1
-  curl ${url}/v1/kv/a
-  curl -N '${url}/v1/watch?prefix=config/'
-${isTls ? tlsHint(tls.caFile) : ''}
-Ctrl-C stops it.
+${tls === undefined ? '' : tlsHint(tls.caFile)}
 `;
 }
 
 function tlsHint(caFile: string | undefined): string {
   const own = caFile === undefined ? '' : ', and --cert and --key to your client certificate';
-  return `\nSet --cacert to the CA certificate of the server${own}.\n`;
+  return `Set --cacert to the CA certificate of the server${own}.\n`;
 }

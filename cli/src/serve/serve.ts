@@ -39,8 +39,7 @@ export async function serve({ io }: Context, options: MemberOptions): Promise<nu
   return runUntilStopped(io, {
     kind: 'member',
     start: () => runMember(config),
-    greetingOf: ({ clientAddress, peerAddress }) =>
-      greeting(config, clientAddress, peerAddress, io.env),
+    greetingOf: ({ clientAddress }) => greeting(config, clientAddress, io.env),
   });
 }
 
@@ -83,12 +82,14 @@ async function runUntilStopped<Server extends Running>(
     if (server === 'stop') process.exit(exitCodes.ok);
     reload = () => void server.reloadCertificates();
     const { clientAddress, peerAddress } = server;
-    // Programs read the log from the same output.
-    if (io.stdout.isTTY) await print(io, greetingOf(server));
     // `dev` waits for this message.
     process.send?.({ ready: true, clientAddress, peerAddress });
     const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
-    void leader.then(() => systemd.ready());
+    void leader.then(() => {
+      systemd.ready();
+      // After the log of the start, so that it stays in view. Programs read the log from the same output.
+      if (io.stdout.isTTY && !stopping.signal.aborted) io.stdout.write(greetingOf(server));
+    });
     const reason = await Promise.race([stopped, server.failed]);
     if (reason instanceof Error) {
       warn(io, `the ${kind} stopped: ${reason.message}`);

@@ -5,8 +5,6 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { limits } from '@lockstep/client/protocol';
-import { resolveConfig } from '@lockstep/server/config';
-import { greeting } from '../../../cli/src/serve/greeting.ts';
 import {
   freePortRun,
   lockstep,
@@ -73,9 +71,6 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     // Runs the command of `npm start` on another port.
     member = new Program(['serve', '--listen', address], { directory });
     await member.serving;
-    // The member prints this text only to a terminal.
-    const text = greeting(resolveConfig({ listen: address }), address, address, {});
-    assert.match(text, new RegExp(`lockstep put hello etcd --endpoints ${address}\n`));
     assert(existsSync(join(directory, 'lockstep-data', 'identity.json')));
   });
   after(async () => {

@@ -33,7 +33,7 @@ function addPut({ program, context, run }: Cli): void {
     put,
     `
 # write a key, and read it
-lockstep put hello etcd
+lockstep put hello world
 lockstep get hello
 # write the output of another program
 date | lockstep put config/date

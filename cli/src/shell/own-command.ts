@@ -1,0 +1,42 @@
+/** How this command is started: by the process itself, and by a user who pastes a suggestion into a shell. */
+import { realpathSync } from 'node:fs';
+import { basename, delimiter, join, relative, resolve } from 'node:path';
+import type { Io } from './io.ts';
+
+/** The single executable is Node and the command in one file. */
+export function isSingleExecutable(): boolean {
+  return process.getBuiltinModule?.('node:sea')?.isSea() === true;
+}
+
+/** Returns what starts this command in another shell in the same folder: `lockstep` if the PATH has it, or else its path. */
+export function ownCommand(
+  env: Io['env'],
+  program: string = isSingleExecutable() ? process.execPath : (process.argv[1] ?? ''),
+  folder: string = process.cwd(),
+): string {
+  const file = realPathOf(program);
+  if (file === undefined) return 'lockstep';
+  // npm adds these folders only for the process that it starts.
+  const paths = (env.PATH ?? '')
+    .split(delimiter)
+    .filter((path) => env.npm_command === undefined || basename(path) !== '.bin');
+  const found = paths.map((path) => realPathOf(join(path, 'lockstep'))).find(Boolean);
+  if (found === file) return 'lockstep';
+  // Under the name etcd, the command only serves.
+  const path = resolve(basename(program) === 'etcd' ? file : program);
+  const near = relative(folder, path);
+  if (near.startsWith('..')) return shellQuoted(path);
+  return shellQuoted(near === basename(near) ? `./${near}` : near);
+}
+
+export function shellQuoted(word: string): string {
+  return /^[\w./:@%+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+function realPathOf(path: string): string | undefined {
+  try {
+    return realpathSync(path);
+  } catch {
+    return undefined;
+  }
+}
