@@ -1,8 +1,10 @@
 /** Parts of the client for recipes. The checks and channels do nothing in browsers. */
+
 import * as platform from '#platform';
 import type { Client } from './client.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
+import { invalid, isObject } from './errors.ts';
 
 export { isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/protocol';
 export { hasSubscribers } from './connection/trace.ts';
@@ -44,4 +46,15 @@ export function checkOptionNames(
   known: Readonly<Record<string, true>>,
 ): void {
   platform.checkOptionNames(what, options, known);
+}
+
+/**
+ * Returns the first argument of a constructor. Locks also accept a session there, so callers pass one by mistake.
+ * @throws InvalidError if it is no client.
+ */
+export function checkedClient(what: string, client: Client): Client {
+  if (typeof client?.txn === 'function') return client;
+  const isSession = isObject(client) && 'leaseId' in client;
+  const hint = isSession ? ', not a Session: pass session.client' : '';
+  throw invalid(`the first argument of ${what} must be a Client${hint}`);
 }

@@ -66,6 +66,7 @@ export {
   WatchCompactedError,
 } from './errors.ts';
 export {
+  checkedClient,
   checkOptionNames,
   hasSubscribers,
   isFinishing,

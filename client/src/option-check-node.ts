@@ -3,12 +3,18 @@ import { shared } from './connection/shared-node.ts';
 
 const warned = shared('warnings', () => new Set<string>());
 
-/** Emits one process warning for each unknown option. */
+/** Emits one process warning for each unknown option, or for options that are no object. */
 export function checkOptionNames(
   what: string,
   options: object,
   known: Readonly<Record<string, true>>,
 ): void {
+  if (typeof options !== 'object') {
+    const names = Object.keys(known).join(', ');
+    const text = `${what} ignores a ${typeof options} in the place of its options; pass an object with ${names}`;
+    warnOnce(what, text);
+    return;
+  }
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || Object.hasOwn(known, name)) continue;
     const names = Object.keys(known);

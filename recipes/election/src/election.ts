@@ -4,6 +4,7 @@ import {
   type Client,
   ClosedError,
   type Codec,
+  checkedClient,
   checkOptionNames,
   codecs,
   compare,
@@ -127,7 +128,7 @@ export class Election<Value = string> {
   ) {
     const given: ElectionOptions<Value> = options ?? {};
     if (kind === 'election') checkOptionNames('new Election()', given, electionOptionNames);
-    this.#client = client;
+    this.#client = checkedClient('new Election()', client);
     this.#keys = new ElectionKeys(name, kind);
     this.name = name;
     checkOptions(given);

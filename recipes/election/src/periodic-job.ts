@@ -1,4 +1,10 @@
-import { type CallOptions, type Client, checkOptionNames, invalid } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  checkedClient,
+  checkOptionNames,
+  invalid,
+} from '@lockstep/client';
 import { Run, warn } from '@lockstep/locks/queueing';
 import { CronPlan, type MissedRuns } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
@@ -92,6 +98,7 @@ export class PeriodicJob {
 
   /** @throws InvalidError if the name or an option is invalid. */
   constructor(client: Client, name: string, options: PeriodicJobOptions | CronJobOptions) {
+    checkedClient('new PeriodicJob()', client);
     this.name = name;
     this.#everyMs = options.everyMs;
     const key = name + recordSuffix;

@@ -423,3 +423,24 @@ test('a campaign goes on while the closing client waits for running work, unless
   await Promise.all([work, closed]);
   assert.equal((await term).lost.aborted, true);
 });
+
+test('a session in the place of the client is refused, and a text in the place of options causes one warning', async (t) => {
+  const warnings: string[] = [];
+  t.mock.method(process, 'emitWarning', (text: string) => void warnings.push(text));
+  const client = (await startCluster(t, 1)).client();
+  const session = (await Session.open(client)) as never;
+  assert.throws(() => new Election(session, 'boss'), {
+    message:
+      'the first argument of new Election() must be a Client, not a Session: pass session.client',
+  });
+  const job = { everyMs: 1_000, task: () => {} };
+  assert.throws(
+    () => new PeriodicJob(session, 'boss', job),
+    /new PeriodicJob\(\) must be a Client/,
+  );
+  assert.throws(() => new Election('boss' as never, 'boss'), /must be a Client$/);
+  await (await new Election(client, 'boss').campaign('text' as never)).resign();
+  assert.deepEqual(warnings, [
+    'election.campaign() ignores a string in the place of its options; pass an object with signal, timeoutMs, onQueued',
+  ]);
+});

@@ -2,6 +2,7 @@ import {
   type CallOptions,
   type Client,
   ClosedError,
+  checkedClient,
   invalid,
   type KeyValue,
   pause,
@@ -78,7 +79,7 @@ export class Mirror implements AsyncDisposable {
    */
   constructor(client: Client, redis: OriginRedis, options: MirrorOptions) {
     if (redis.isCluster === true) throw invalid('a mirror cannot write to a Redis Cluster');
-    this.#client = client;
+    this.#client = checkedClient('new Mirror()', client);
     this.#redis = redis;
     this.#options = options;
     const ofClient = redis.options?.keyPrefix ?? '';

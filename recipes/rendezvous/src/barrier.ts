@@ -1,4 +1,11 @@
-import { type CallOptions, type Client, compare, op, type Session } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  checkedClient,
+  compare,
+  op,
+  type Session,
+} from '@lockstep/client';
 import { checkedName } from './name.ts';
 import { snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
@@ -35,7 +42,7 @@ export class Barrier {
 
   /** @throws InvalidError if the name is invalid. */
   constructor(client: Client, name: string) {
-    this.#client = client;
+    this.#client = checkedClient('new Barrier()', client);
     this.name = checkedName(name);
   }
 

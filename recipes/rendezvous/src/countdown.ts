@@ -2,6 +2,7 @@ import {
   type CallOptions,
   type Client,
   ConflictError,
+  checkedClient,
   compare,
   DecodeError,
   invalid,
@@ -26,7 +27,7 @@ export class Countdown {
 
   /** @throws InvalidError if the name is invalid. */
   constructor(client: Client, name: string) {
-    this.#client = client;
+    this.#client = checkedClient('new Countdown()', client);
     this.name = checkedName(name);
     this.#countKey = `${this.name}/count`;
     this.#done = { prefix: `${this.name}/done/` };

@@ -4,6 +4,7 @@ import {
   type Client,
   ClosedError,
   type Codec,
+  checkedClient,
   codecs,
   DecodeError,
   type Entry,
@@ -107,7 +108,7 @@ export class Group<Value> {
 
   /** @throws InvalidError if the name is invalid. */
   constructor(client: Client, name: string, codec: Codec<Value> = codecs.json<Value>()) {
-    this.#client = client;
+    this.#client = checkedClient('new Group()', client);
     this.name = checkedName(name);
     this.#codec = codec;
     this.#space = new Space(client, `${this.name}/`, codec);

@@ -8,9 +8,10 @@ import {
   DecodeError,
   KeyExistsError,
   LeaseLostError,
+  Session,
   TooLargeError,
 } from '@lockstep/client';
-import { Group, type GroupChange, ReplacedError } from '@lockstep/rendezvous';
+import { Barrier, Countdown, Group, type GroupChange, ReplacedError } from '@lockstep/rendezvous';
 import { contender, cuttableClient, startCluster } from '../../../test/support/contenders.ts';
 
 function webOf(client: Client): Group<string> {
@@ -422,4 +423,11 @@ test('closing the client ends watch() and the membership without an error', asyn
   assert.match(`${membership.ended.reason}`, /^ClosedError: the (client|session) is closed/);
   assert.deepEqual(await listed(cluster.client()), []);
   await assert.rejects(webOf(client).watch().next(), ClosedError);
+});
+
+test('a session in the place of the client is refused', async (t) => {
+  const session = (await Session.open((await startCluster(t, 1)).client())) as never;
+  for (const Recipe of [Group, Barrier, Countdown]) {
+    assert.throws(() => new Recipe(session, 'web'), /not a Session: pass session\.client$/);
+  }
 });
