@@ -117,6 +117,12 @@ test('Session.open() rejects invalid options and leaves no lease', async (t) => 
   assert.deepEqual(await client.leases.list(), []);
 });
 
+test('remainingMs() rounds down to whole milliseconds', async (t) => {
+  const { clock, session } = await open(t);
+  clock.block(0.25);
+  assert.equal(session.remainingMs(), 8_999);
+});
+
 test('assertValid() detects that the lease has expired while the event loop was blocked', async (t) => {
   const { clock, session } = await open(t);
   clock.block(8_999);

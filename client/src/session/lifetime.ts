@@ -34,10 +34,10 @@ export class Lifetime {
     if (sent.now > this.#sent.now) this.#sent = sent;
   }
 
-  /** 0 or less if the lease may have expired. */
+  /** Returns whole milliseconds, rounded down: 0 or less if the lease may have expired. */
   remainingMs(): number {
     const { now, wall } = this.#sent;
     const elapsed = Math.max(this.#clock.now() - now, this.#clock.wall() - wall);
-    return this.#validMs - elapsed;
+    return Math.floor(this.#validMs - elapsed);
   }
 }

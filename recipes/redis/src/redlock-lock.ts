@@ -137,7 +137,8 @@ export class RedlockLock implements AsyncDisposable {
   #untilExpiry(): number {
     if (this.#expiresAt === undefined) return Number.POSITIVE_INFINITY;
     const { clock } = this.#session.client;
-    return Math.min(this.#expiresAt.now - clock.now(), this.#expiresAt.wall - clock.wall());
+    const { now, wall } = this.#expiresAt;
+    return Math.floor(Math.min(now - clock.now(), wall - clock.wall()));
   }
 
   #setExpiry(durationMs: number): void {
