@@ -16,6 +16,24 @@ async function start(t: TestContext): Promise<At> {
     });
 }
 
+const disabled =
+  'lockstep: authentication is not enabled: every client has all permissions until "lockstep auth enable"\n';
+
+function assertWarns({ stdout, stderr, exitCode }: Outcome, printed: string): void {
+  assert.deepEqual([stdout.toString(), stderr, exitCode], [printed, disabled, 0]);
+}
+
+test('a login warns once while authentication is not enabled', async (t) => {
+  const at = await start(t);
+  await at('user add root:secret');
+  await at('role add ops');
+  const root = '--user root:secret';
+  assertWarns(await at(`put a 1 ${root}`), 'OK\n');
+  assertWarns(await at(`role grant-permission ops read a ${root}`), 'Role ops updated\n');
+  assertPrints(await at(`auth enable ${root}`), 'Authentication Enabled\n');
+  assertPrints(await at(`put a 1 ${root}`), 'OK\n');
+});
+
 test('auth, user and role commands have the same output as etcdctl', async (t) => {
   const at = await start(t);
   assertPrints(await at('auth status'), 'Authentication Status: false\nAuthRevision: 1\n');
@@ -25,13 +43,13 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
   assertPrints(await at('user add cert --no-password'), 'User cert created\n');
   assertPrints(await at('role add ops'), 'Role ops created\n');
   for (const grant of ['read config/ --prefix', 'readwrite a', 'write b d']) {
-    assertPrints(await at(`role grant-permission ops ${grant}`), 'Role ops updated\n');
+    assertWarns(await at(`role grant-permission ops ${grant}`), 'Role ops updated\n');
   }
   assertPrints(
     await at('role get ops'),
     'Role ops\nKV Read:\n\ta\n\t[config/, config0)\nKV Write:\n\ta\n\t[b, d)\n',
   );
-  assertPrints(await at('user grant-role ada ops'), 'Role ops is granted to user ada\n');
+  assertWarns(await at('user grant-role ada ops'), 'Role ops is granted to user ada\n');
   assertPrints(await at('user get ada'), 'User: ada\nRoles: ops\n');
   assertPrints(await at('auth enable'), 'Authentication Enabled\n');
 

@@ -67,6 +67,7 @@ export class Client implements AsyncDisposable {
       waitingCallsMax: true,
       exactlyOnce: true,
       auth: true,
+      onLoginIgnored: true,
       connection: true,
       dial: true,
       clock: true,

@@ -50,6 +50,8 @@ export interface ClientOptions {
    * return a new password or token.
    */
   readonly auth?: OptionValue<ClientAuth> | undefined;
+  /** Called when a member ignores `auth` because authentication is not enabled. The client then has all permissions. */
+  readonly onLoginIgnored?: (() => void) | undefined;
   /** Backoff between connection attempts, and the timeout for silent connections. */
   readonly connection?: ConnectionOptions | undefined;
   /** Opens a WebSocket. Default: `ws` in Node, else the built-in WebSocket. */

@@ -147,7 +147,11 @@ describe('the examples of the help texts', () => {
     if (verb === 'member promote') return assert.match(stderr, /unknown member "d"/);
     // No example starts a second agent for the same host.
     if (verb === 'reboot confirm') return assert.match(stderr, /no other machine asks to be/);
-    assert.deepEqual([exitCode, stderr], [0, ''], `${verb}: ${line}`);
+    // These examples run while authentication is disabled.
+    const warning = /(grant|revoke)-/.test(verb)
+      ? /^lockstep: authentication is not enabled.*\n/
+      : '';
+    assert.deepEqual([exitCode, stderr.replace(warning, '')], [0, ''], `${verb}: ${line}`);
   }
 
   async function type(verb: string, example: string): Promise<void> {

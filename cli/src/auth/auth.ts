@@ -1,6 +1,6 @@
-import { Auth, LockstepError } from '@lockstep/client';
+import { Auth, type Client, LockstepError } from '@lockstep/client';
 import { json } from '../output/format.ts';
-import { withClient } from '../shell/client.ts';
+import { warnOfDisabledAuth, withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { print } from '../shell/io.ts';
 
@@ -15,7 +15,8 @@ export async function authStatus(context: Context): Promise<number> {
 
 /** `auth enable`: if the user root lacks the role root, grants it first, as etcdctl does. */
 export async function authEnable(context: Context): Promise<number> {
-  return withAuth(context, async (auth) => {
+  const enable = async (client: Client): Promise<number> => {
+    const auth = new Auth(client);
     try {
       await auth.enable();
     } catch (error) {
@@ -27,7 +28,9 @@ export async function authEnable(context: Context): Promise<number> {
       await auth.enable();
     }
     await print(context.io, 'Authentication Enabled\n');
-  });
+    return 0;
+  };
+  return withClient(context, enable, { enablesAuth: true });
 }
 
 export async function authDisable(context: Context): Promise<number> {
@@ -45,4 +48,23 @@ export async function withAuth(
     await use(new Auth(client));
     return 0;
   });
+}
+
+/** Like {@link withAuth}, for commands that grant or revoke. Warns if the change has no effect yet. */
+export async function changeRights(
+  context: Context,
+  change: (auth: Auth) => Promise<void>,
+): Promise<number> {
+  return withAuth(context, async (auth) => {
+    // Read before the change, which may take a right from the caller.
+    const status = await auth.status().catch(unlessRefused);
+    await change(auth);
+    if (status?.enabled === false) warnOfDisabledAuth(context);
+  });
+}
+
+/** An etcd 3.4 behind a gateway cannot tell whether authentication is enabled. */
+function unlessRefused(error: unknown): undefined {
+  if (error instanceof LockstepError && !error.retryable) return undefined;
+  throw error;
 }

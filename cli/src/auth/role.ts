@@ -4,7 +4,7 @@ import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
 import { type SelectionOptions, selection } from '../store/selection.ts';
-import { withAuth } from './auth.ts';
+import { changeRights, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
 
@@ -67,7 +67,7 @@ export async function roleGrantPermission(
     throw new UsageError(`unknown permission "${kind}"; valid permissions are ${kinds.join(', ')}`);
   }
   const selected = selection(key, rangeEnd, options);
-  return withAuth(context, async (auth) => {
+  return changeRights(context, async (auth) => {
     await auth.grantPermission(role, permission, selected);
     await print(context.io, `Role ${role} updated\n`);
   });
@@ -79,7 +79,7 @@ export async function roleRevokePermission(
   options: SelectionOptions,
 ): Promise<number> {
   const selected = selection(key, rangeEnd, options);
-  return withAuth(context, async (auth) => {
+  return changeRights(context, async (auth) => {
     await auth.revokePermission(role, selected);
     await print(context.io, `Role ${role} updated\n`);
   });

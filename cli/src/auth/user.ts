@@ -3,7 +3,7 @@ import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
 import { newPassword } from '../shell/password.ts';
-import { withAuth } from './auth.ts';
+import { changeRights, withAuth } from './auth.ts';
 
 export interface PasswordOptions {
   readonly newUserPassword?: string;
@@ -70,7 +70,7 @@ export async function userList(context: Context): Promise<number> {
 }
 
 export async function userGrantRole(context: Context, name: string, role: string): Promise<number> {
-  return withAuth(context, async (auth) => {
+  return changeRights(context, async (auth) => {
     await auth.grantRole(name, role);
     await print(context.io, `Role ${role} is granted to user ${name}\n`);
   });
@@ -81,7 +81,7 @@ export async function userRevokeRole(
   name: string,
   role: string,
 ): Promise<number> {
-  return withAuth(context, async (auth) => {
+  return changeRights(context, async (auth) => {
     await auth.revokeRole(name, role);
     await print(context.io, `Role ${role} is revoked from user ${name}\n`);
   });

@@ -1,9 +1,20 @@
 import { Client } from '@lockstep/client';
 import type { Context } from './context.ts';
-import { warn } from './io.ts';
+import { type Io, warn } from './io.ts';
 import { withPassword } from './password.ts';
 
 const noticeAfterMs = 1_000;
+const warned = new WeakSet<Io>();
+
+/** Warns once, however many connections the command opens. */
+export function warnOfDisabledAuth({ io }: Context): void {
+  if (warned.has(io)) return;
+  warned.add(io);
+  warn(
+    io,
+    'authentication is not enabled: every client has all permissions until "lockstep auth enable"',
+  );
+}
 
 export async function withClient<Result>(
   context: Context,
@@ -12,6 +23,8 @@ export async function withClient<Result>(
     readonly endpoints?: readonly string[];
     readonly learnEndpoints?: boolean;
     readonly exactlyOnce?: boolean;
+    /** Whether the command itself enables authentication, so that a warning would be outdated at once. */
+    readonly enablesAuth?: boolean;
   } = {},
 ): Promise<Result> {
   const { io, timeoutMs, endpoints } = context;
@@ -23,6 +36,7 @@ export async function withClient<Result>(
     endpoints: options.endpoints ?? endpoints,
     callTimeoutMs: timeoutMs,
     auth,
+    onLoginIgnored: options.enablesAuth === true ? undefined : () => warnOfDisabledAuth(context),
     // Commands that run for a short time do not need the addresses of other members.
     learnEndpoints: options.learnEndpoints ?? false,
     // Exactly-once retries cost a request to register a client id. Without them, an unknown outcome has exit code 3.

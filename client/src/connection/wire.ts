@@ -91,7 +91,7 @@ export class Wire {
     this.#link = link;
     if (auth !== undefined) {
       const source = typeof auth === 'function' ? () => this.auth() : checkedAuth(auth);
-      this.#login = new Login(source, clock, (frame) => link.send([frame]));
+      this.#login = new Login(source, clock, (frame) => link.send([frame]), options.onLoginIgnored);
     }
     this.requests = new Requests(
       {
