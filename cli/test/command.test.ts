@@ -23,6 +23,25 @@ test('put prints OK, and get prints the key and the value on two lines', async (
   assertPrints(await at('get', 'nowhere'), '');
 });
 
+test('get says that it found nothing only on a terminal, and exits with 0', async (t) => {
+  const { member } = await start(t);
+  const env = { LOCKSTEP_ENDPOINTS: member.address };
+  const terminal = { env, columns: 80, errorIsTerminal: true };
+  for (const [args, said] of [
+    [['a'], /^lockstep: the key "a" does not exist\n$/],
+    [['config/'], /does not exist; for the keys that begin with it, add --prefix\n$/],
+    [['config/', '--prefix'], /no key begins with "config\/"/],
+    [['', '--prefix'], /the store has no keys/],
+    [['a', 'b'], /the range has no keys/],
+  ] as const) {
+    assertEnds(await lockstep(['get', ...args], terminal), 0, said);
+    // As in `value=$(lockstep get a)`, typed on a terminal.
+    assertPrints(await lockstep(['get', ...args], { env, errorIsTerminal: true }), '');
+  }
+  member.put('a', '1');
+  assertPrints(await lockstep(['get', 'a'], terminal), 'a\n1\n');
+});
+
 test('put --prev-kv prints the previous key-value pair', async (t) => {
   const { at } = await start(t);
   assertPrints(await at('put', 'a', '1', '--prev-kv'), 'OK\n');

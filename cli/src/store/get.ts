@@ -8,7 +8,7 @@ import { json, refuseTable } from '../output/format.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
+import { type Io, print, warn } from '../shell/io.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
 import { type GetOptions, rangeOptions } from './key-options.ts';
 import { found } from './reply-lines.ts';
@@ -81,13 +81,32 @@ async function printRange(
     else if (output === 'table') {
       const { foundTable } = await import('./key-table.ts');
       await print(io, await foundTable(io, reply, options));
-    } else await print(io, found(reply, options));
+    } else {
+      await print(io, found(reply, options));
+      if (reply.count === 0 && options.countOnly !== true) sayNothingFound(io, selector);
+    }
     return range.revision > 0 ? range.revision : reply.header.revision;
   } catch (error) {
     const large = error instanceof LockstepError && error.code === 'answer_too_large';
     if (!large || !canScan(context, range)) throw error;
     return scan(context, client, selector, options, signal);
   }
+}
+
+/** Only on a terminal: as with etcdctl, scripts get no output and the exit code 0. */
+function sayNothingFound(io: Io, selector: WatchSelector): void {
+  if (io.stdout.isTTY === true && io.stderr.isTTY === true) warn(io, nothingIn(selector));
+}
+
+function nothingIn(selector: WatchSelector): string {
+  if ('prefix' in selector) {
+    const { prefix } = selector;
+    return prefix === '' ? 'the store has no keys' : `no key begins with ${JSON.stringify(prefix)}`;
+  }
+  if (!('key' in selector) || 'rangeEnd' in selector) return 'the range has no keys';
+  const { key } = selector;
+  const hint = String(key).endsWith('/') ? '; for the keys that begin with it, add --prefix' : '';
+  return `the key ${JSON.stringify(key)} does not exist${hint}`;
 }
 
 /** A scan returns keys in order, and the total count only at the end. */
