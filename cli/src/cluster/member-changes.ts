@@ -5,6 +5,7 @@ import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
+import { findMember, memberTitle } from './find-member.ts';
 
 export interface MemberAddOptions {
   readonly peerAddress: string;
@@ -54,14 +55,17 @@ export async function memberReplace(
   refuseTable(context, 'member replace');
   return withClient(context, async (client) => {
     const members = new Members(client);
-    const old = await findMember(members, target);
+    const old = findMember(await members.list(), target);
     const { peerAddress = old.peerAddress, name = old.name } = options;
+    if (options.name === undefined && name === '') {
+      throw new UsageError(`${memberTitle(old)} has not started, so it has no name: give --name`);
+    }
     checkName(name);
     const result = await members.replace(old.memberId, peerAddress);
     const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
     const said =
       `member ${name} (${result.member.memberId}) is added: it takes the place of ` +
-      `${old.name} (${old.memberId}) when it has caught up`;
+      `${memberTitle(old)} when it has caught up`;
     return printResult(context, result, `${said}\n${howToStart(name, result.member, others)}`);
   });
 }
@@ -71,12 +75,13 @@ export async function memberRemove(context: Context, target: string): Promise<nu
   return withClient(context, async (client) => {
     const members = new Members(client);
     const list = await members.list();
-    const { memberId } = memberIn(list, target);
+    const member = findMember(list, target);
+    const { memberId } = member;
     if (target !== memberId) refuseReplaced(list, target, memberId);
     return printResult(
       context,
       await members.remove(memberId),
-      `member ${target} (${memberId}) is removed\n`,
+      `member ${memberTitle(member)} is removed\n`,
     );
   });
 }
@@ -89,12 +94,12 @@ export async function memberUpdate(
   refuseTable(context, 'member update');
   return withClient(context, async (client) => {
     const members = new Members(client);
-    const { memberId } = await findMember(members, target);
-    const result = await members.update(memberId, peerAddress);
+    const member = findMember(await members.list(), target);
+    const result = await members.update(member.memberId, peerAddress);
     return printResult(
       context,
       result,
-      `member ${target} (${memberId}) is at ${peerAddress} from now on\n`,
+      `member ${memberTitle(member)} is at ${peerAddress} from now on\n`,
     );
   });
 }
@@ -103,11 +108,11 @@ export async function memberPromote(context: Context, target: string): Promise<n
   refuseTable(context, 'member promote');
   return withClient(context, async (client) => {
     const members = new Members(client);
-    const { memberId } = await findMember(members, target);
+    const member = findMember(await members.list(), target);
     return printResult(
       context,
-      await members.promote(memberId),
-      `member ${target} (${memberId}) votes now\n`,
+      await members.promote(member.memberId),
+      `member ${memberTitle(member)} votes now\n`,
     );
   });
 }
@@ -123,31 +128,6 @@ function refuseReplaced(members: readonly MemberInfo[], target: string, memberId
   if (successor === undefined) return;
   throw new UsageError(
     `${target} is being replaced: give the id ${successor.memberId} to remove the new member, or ${memberId} for the old one`,
-  );
-}
-
-async function findMember(cluster: Members, target: string): Promise<MemberInfo> {
-  return memberIn(await cluster.list(), target);
-}
-
-/** @param target name, id or peer address. A member has no name until it has started. */
-function memberIn(members: readonly MemberInfo[], target: string): MemberInfo {
-  const found = members.filter(({ name, memberId, peerAddress }) =>
-    [name, memberId, peerAddress].includes(target),
-  );
-  const [only] = found;
-  if (only !== undefined && found.length === 1) return only;
-  const known = (found.length === 0 ? members : found)
-    .map(({ name, memberId, peerAddress }) =>
-      name === ''
-        ? `${peerAddress} (${memberId}, has no name until it starts)`
-        : `${name} (${memberId})`,
-    )
-    .join(', ');
-  throw new UsageError(
-    found.length === 0
-      ? `unknown member "${target}"; the members are ${known}`
-      : `"${target}" matches several members: ${known}; give the id`,
   );
 }
 

@@ -7,7 +7,7 @@ import type {
   MigrationResult,
   SideName,
 } from '@lockstep/server/migration';
-import { json, refuseTable } from '../output/format.ts';
+import { counted, json, refuseTable } from '../output/format.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
@@ -150,13 +150,13 @@ function lineOf(event: MigrationEvent): string {
     case 'raising':
       return `the target is raised by writing: revision ${event.revision} of ${event.to}`;
     case 'comparing':
-      return `compared ${event.keys} keys so far, and wrote ${event.written}`;
+      return `compared ${counted(event.keys, 'key')} so far, and wrote ${event.written}`;
     case 'compared': {
       const { revision, keys, written, deleted } = event;
-      return `compared ${keys} keys as of revision ${revision} of the source: wrote ${written}, deleted ${deleted}`;
+      return `compared ${counted(keys, 'key')} as of revision ${revision} of the source: wrote ${written}, deleted ${deleted}`;
     }
     case 'caught up':
-      return `caught up with revision ${event.revision} of the source: ${event.changes} changes since`;
+      return `caught up with revision ${event.revision} of the source: ${counted(event.changes, 'change')} since`;
     case 'again':
       return `${event.why}: both sides are compared again`;
     case 'waiting':
@@ -172,7 +172,7 @@ function lineOf(event: MigrationEvent): string {
 
 function summaryOf({ revision, targetRevision, keys, leases }: MigrationResult): string {
   return (
-    `Done: both sides have the same ${keys} keys, as of revision ${revision} of the source; ${leases} leases came along. ` +
+    `Done: both sides have the same ${counted(keys, 'key')}, as of revision ${revision} of the source; ${counted(leases, 'lease')} came along. ` +
     `The target is at revision ${targetRevision}: clients may move there`
   );
 }

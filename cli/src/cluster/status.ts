@@ -1,5 +1,5 @@
 import { Maintenance, Members, type StatusResult } from '@lockstep/client';
-import { json } from '../output/format.ts';
+import { counted, json, lines } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
@@ -36,9 +36,10 @@ export async function status(context: Context, options: StatusOptions): Promise<
   });
   const rows = (await Promise.all(requests)).filter((row) => row !== undefined);
   if (output === 'json') await print(io, json(rows));
-  else if (output === 'table' && rows.length > 0)
+  else if (output === 'table' && rows.length > 0) {
     await print(io, await table(io, heading, rows.map(cells)));
-  else for (const row of rows) await print(io, `${sentence(row)}\n`);
+    await print(io, lines(rows.flatMap(errorLines)));
+  } else for (const row of rows) await print(io, `${sentence(row)}\n`);
   return exitCode;
 }
 
@@ -88,8 +89,13 @@ function cells({ endpoint, status }: Row): string[] {
     role(status),
     ...[status.raftTerm, status.raftIndex, status.appliedIndex].map(String),
     ...[status.header.revision, status.keys, status.watchers].map(String),
-    status.errors.join('; '),
+    status.errors.length === 0 ? '' : String(status.errors.length),
   ];
+}
+
+/** Errors are sentences. In a cell they would widen the table, or be cut off on a terminal. */
+function errorLines({ endpoint, status }: Row): string[] {
+  return status.errors.map((error) => `${status.name || endpoint}: ${error}`);
 }
 
 function sentence({ endpoint, status }: Row): string {
@@ -102,7 +108,7 @@ function sentence({ endpoint, status }: Row): string {
     `term ${raftTerm}`,
     `log ${raftIndex}, applied ${appliedIndex}`,
     `revision ${header.revision}`,
-    `${keys} ${keys === 1 ? 'key' : 'keys'}`,
+    counted(keys, 'key'),
     ...status.errors,
   ];
   return parts.join(', ');

@@ -8,6 +8,11 @@ export function lines(rows: readonly (Uint8Array | string)[]): Uint8Array {
 
 const newline = Buffer.from('\n');
 
+/** Returns `1 key` or `2 keys`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 export function json(value: unknown): string {
   return `${JSON.stringify(value)}\n`;
 }

@@ -18,6 +18,7 @@ import {
 } from '@lockstep/reboot-coordinator/description';
 import { showLimit } from '@lockstep/reboot-coordinator/policy';
 import type { Colours } from '../output/colours.ts';
+import { counted } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
 
 export interface StatusView {
@@ -45,8 +46,8 @@ function fleetLines(
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
   const parts = [
-    count(hosts.length, 'host'),
-    count(groups.length, 'group'),
+    counted(hosts.length, 'host'),
+    counted(groups.length, 'group'),
     `${holding} hold${holding === 1 ? 's' : ''} a slot`,
     `${waiting} wait${waiting === 1 ? 's' : ''}`,
     ...(down === 0 ? [] : [colours.red(`${down} down`)]),
@@ -75,7 +76,7 @@ function groupLines(
   const { at } = status;
   const parts = [
     `${group.taken} of ${group.slots} slots taken`,
-    count(group.hosts, 'host'),
+    counted(group.hosts, 'host'),
     // The line of the closed window follows.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
     ...(group.isBreakerOpen ? [colours.red('breaker open')] : []),
@@ -210,8 +211,4 @@ function aligned(
     const [first = '', ...rest] = padded;
     return `  ${[colourFirst(first), ...rest].join('  ')}`.trimEnd();
   });
-}
-
-function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? '' : 's'}`;
 }

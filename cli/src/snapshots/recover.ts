@@ -1,4 +1,4 @@
-import { json, refuseTable } from '../output/format.ts';
+import { counted, json, refuseTable } from '../output/format.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { print, warn } from '../shell/io.ts';
@@ -27,13 +27,13 @@ export async function memberRecover(context: Context, options: RecoverOptions): 
   else if (confirmed && clusterId !== undefined) {
     await print(
       io,
-      `Member "${name}" (${memberId}) is the only one of the new cluster ${clusterId}: ${keys} keys, revision ${revision}. The old files are kept in ${keptAt}.\n` +
+      `Member "${name}" (${memberId}) is the only one of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.\n` +
         `Start it with "lockstep serve --name ${name} --data-dir ${dataDir}" and its addresses. The old members cannot come back: remove their data.\n`,
     );
   } else {
     await print(
       io,
-      `Member "${name}" of ${oldMembers.join(', ')} has ${keys} keys at revision ${revision}; ${uncommitted} of the last entries of its log may ` +
+      `Member "${name}" of ${oldMembers.join(', ')} has ${counted(keys, 'key')} at revision ${revision}; ${uncommitted} of the last entries of its log may ` +
         'not have been committed, and are kept.\n' +
         'It would be the only member of a new cluster, and writes that it never got are lost. Only if most members are lost ' +
         'for ever: add --yes.\n',

@@ -1,5 +1,5 @@
 import type { MemberConfig } from '@lockstep/server/config';
-import { json, refuseTable } from '../output/format.ts';
+import { counted, json, refuseTable } from '../output/format.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { type Io, print } from '../shell/io.ts';
@@ -39,7 +39,7 @@ export async function snapshotRestore(
   const { io, output } = context;
   const { clusterId, memberId, revision, keys } = restored;
   const lines = [
-    `Made ${dataDir} for member "${name}" (${memberId}) of the new cluster ${clusterId}: ${keys} keys, revision ${revision}`,
+    `Made ${dataDir} for member "${name}" (${memberId}) of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
     ...nextStep(initialCluster, name),
   ];
   await print(
