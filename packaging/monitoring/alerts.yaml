@@ -9,6 +9,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not answer.'
 
+      # Members that are down cannot report that they have no leader.
+      - alert: LockstepMajorityDown
+        expr: sum by (job) (up{job=~".*lockstep.*"}) <= count by (job) (up{job=~".*lockstep.*"}) / 2
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Half or more of the members of {{ $labels.job }} do not answer.'
+
       - alert: LockstepNoLeader
         expr: etcd_server_has_leader{job=~".*lockstep.*"} == 0
         for: 1m

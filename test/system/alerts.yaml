@@ -59,3 +59,25 @@ tests:
           - exp_labels: { severity: warning, job: reboots, instance: c, group: web, reason: repeated failures }
             exp_annotations:
               summary: Hosts wait for an operator because of repeated failures. Run "lockstep reboot status".
+  # The members stop one after the other.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="lockstep", instance="a"}'
+        values: '0x60'
+      - series: 'up{job="lockstep", instance="b"}'
+        values: '1x20 0x40'
+      - series: 'up{job="lockstep", instance="c"}'
+        values: '1x40 0x20'
+      - series: 'up{job="other-lockstep", instance="d"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: LockstepMajorityDown
+      - eval_time: 23m
+        alertname: LockstepMajorityDown
+        exp_alerts: &majority
+          - exp_labels: { severity: critical, job: lockstep }
+            exp_annotations: { summary: Half or more of the members of lockstep do not answer. }
+      - eval_time: 50m
+        alertname: LockstepMajorityDown
+        exp_alerts: *majority
