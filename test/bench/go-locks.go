@@ -2,8 +2,9 @@
 //
 //	go-locks cycles ENDPOINT WORKERS      acquires and releases locks until standard input is closed
 //	go-locks hand-over ENDPOINT,... COUNT  passes a lock back and forth between two clients
+//	go-locks hold ENDPOINT TTL NAME       prints "held" and later "lost", until standard input is closed
 //
-// Prints a line for each sample: its end in milliseconds since 1970, and its duration in milliseconds.
+// The first two print a line for each sample: its end in milliseconds since 1970, and its duration in milliseconds.
 package main
 
 import (
@@ -35,21 +36,23 @@ type sample struct {
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 4 {
-		log.Fatal("usage: go-locks cycles|hand-over ENDPOINT,... COUNT")
+	if len(os.Args) < 4 {
+		log.Fatal("usage: go-locks cycles|hand-over ENDPOINT,... COUNT, or go-locks hold ENDPOINT TTL NAME")
 	}
 	endpoints := strings.Split(os.Args[2], ",")
 	count, err := strconv.Atoi(os.Args[3])
 	check(err)
 	if os.Args[1] == "cycles" {
 		print(cycles(endpoints[0], count))
+	} else if os.Args[1] == "hold" {
+		hold(endpoints[0], count, os.Args[4])
 	} else {
 		print(handOver(endpoints, count))
 	}
 }
 
 func cycles(endpoint string, workers int) []sample {
-	session := open(endpoint)
+	session := open(endpoint, ttlSeconds)
 	var stopping int32
 	var done sync.WaitGroup
 	all := make([][]sample, workers)
@@ -80,8 +83,8 @@ func cycles(endpoint string, workers int) []sample {
 // Measures the time from the call of Unlock until the waiter holds the lock.
 func handOver(endpoints []string, count int) []sample {
 	const name = "bench/hand-over"
-	holder := concurrency.NewMutex(open(endpoints[0]), name)
-	waiter := concurrency.NewMutex(open(endpoints[1%len(endpoints)]), name)
+	holder := concurrency.NewMutex(open(endpoints[0], ttlSeconds), name)
+	waiter := concurrency.NewMutex(open(endpoints[1%len(endpoints)], ttlSeconds), name)
 	check(holder.Lock(context.Background()))
 	samples := make([]sample, count)
 	for at := range samples {
@@ -99,10 +102,21 @@ func handOver(endpoints []string, count int) []sample {
 	return samples
 }
 
-func open(endpoint string) *concurrency.Session {
+func hold(endpoint string, ttl int, name string) {
+	go func() {
+		session := open(endpoint, ttl)
+		check(concurrency.NewMutex(session, name).Lock(context.Background()))
+		fmt.Println("held")
+		<-session.Done()
+		fmt.Println("lost")
+	}()
+	io.Copy(io.Discard, os.Stdin)
+}
+
+func open(endpoint string, ttl int) *concurrency.Session {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}})
 	check(err)
-	session, err := concurrency.NewSession(client, concurrency.WithTTL(ttlSeconds))
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(ttl))
 	check(err)
 	return session
 }

@@ -65,6 +65,12 @@ export type DriverName = 'frames' | 'numbered' | 'grpc' | 'go client' | LockStyl
 export const lockStyles = ['mutex', 'released mutex', 'v3lock'] as const;
 export type LockStyle = (typeof lockStyles)[number];
 
+/** A lock of another library: etcd's Go client, or a package of npm. */
+export type OtherLock =
+  | { readonly library: 'go'; readonly program: string }
+  | { readonly library: 'etcd3' }
+  | { readonly library: 'redlock'; readonly commandTimeoutMs?: number };
+
 /** A period of wall-clock time, in milliseconds since 1970. */
 export interface Window {
   readonly fromMs: number;

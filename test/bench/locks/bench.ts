@@ -10,7 +10,8 @@ import { machineCpuSeconds, ownCpuSeconds } from '../processes.ts';
 import { median } from '../statistics.ts';
 import { formatColumns } from '../table.ts';
 import { handOver } from './hand-over.ts';
-import { cutOffHolder } from './overlap.ts';
+import { type Overlap, otherOverlaps } from './other-overlaps.ts';
+import { cutOffHolder, noticeMsMax } from './overlap.ts';
 
 type CandidateSystem = Exclude<MeasuredSystem, 'gateway'>;
 
@@ -86,7 +87,7 @@ class LocksBench {
 
   async overlap(): Promise<string> {
     const rows = await this.#each(ours, 1, 1, (cluster, style) =>
-      Promise.all(overlapTtls.map((ttl) => cutOffHolder(cluster, style, ttl))),
+      Promise.all(overlapTtls.map((ttl) => cutOffHolder(cluster.endpoints[0], style, ttl))),
     );
     const found = rows.flatMap(({ style, figures }) =>
       figures.flat().map((each) => ({ style, ...each })),
@@ -95,20 +96,13 @@ class LocksBench {
       if (lossNoticedMs < newHolderMs) continue;
       this.#failures.push(`${style}: two processes held the same lock, with a TTL of ${ttl} s`);
     }
+    const { quick, systems } = this.#options;
+    const isCompared = !quick && systems.includes('etcd');
+    const others = isCompared ? await otherOverlaps(this.#options, overlapTtls) : [];
     return section(
       'a holder that is disconnected without notice: time with two holders',
       ['lock', 'TTL s', 'new holder', 'loss noticed', 'overlap'],
-      [
-        ...found.map(({ style, ttl, lossNoticedMs, newHolderMs }) => [
-          style,
-          String(ttl),
-          after(newHolderMs),
-          after(lossNoticedMs),
-          `${fixed(Math.max(0, lossNoticedMs - newHolderMs) / 1000, 1)} s`,
-        ]),
-        ...published,
-      ],
-      '*: measured earlier, with etcd3 1.1.2 and redlock 5.0.0-beta.2',
+      [...found, ...others].map(overlapCells),
     );
   }
 
@@ -155,22 +149,24 @@ class LocksBench {
   }
 }
 
-/** Results of other libraries, measured in the same way. */
-const published: readonly (readonly string[])[] = [
-  ['etcd3 *', '5', '+5.4 s', '+10.2 s', '4.8 s'],
-  ['etcd3 *', '10', '+10.3 s', '+20.2 s', '9.9 s'],
-  ['redlock, commandTimeout 500 ms *', '5', '+3.4 s', '+10.7 s', '7.3 s'],
-  ['redlock *', '5', '+3.4 s', 'not within 60 s', 'over 56 s'],
-];
+function overlapCells({ style, ttl, lossNoticedMs, newHolderMs }: Overlap): string[] {
+  const isNoticed = Number.isFinite(lossNoticedMs);
+  const overlapMs = Math.max(0, Math.min(lossNoticedMs, noticeMsMax) - newHolderMs);
+  return [
+    style,
+    String(ttl),
+    after(newHolderMs),
+    isNoticed ? after(lossNoticedMs) : `not within ${noticeMsMax / 1000} s`,
+    `${isNoticed ? '' : 'over '}${fixed(overlapMs / 1000, 1)} s`,
+  ];
+}
 
 function section(
   title: string,
   header: readonly string[],
   rows: readonly (readonly string[])[],
-  note?: string,
 ): string {
-  const table = formatColumns([header, ...rows], 1);
-  return [title, table, ...(note === undefined ? [] : [note])].join('\n');
+  return `${title}\n${formatColumns([header, ...rows], 1)}`;
 }
 
 function after(ms: number): string {

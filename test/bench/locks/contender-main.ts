@@ -4,7 +4,15 @@ import { openLockClient } from '../drivers/open-lock-client.ts';
 import { type Answer, type Command, monotonicMs, type Numbered } from './order.ts';
 
 const held = new Map<string, HeldLock>();
-let client: LockClient | undefined;
+let client: Pick<LockClient, 'acquire'> | undefined;
+
+async function open(command: Extract<Command, { do: 'open' }>): Promise<typeof client> {
+  const { style } = command;
+  if (typeof style === 'string') return openLockClient(style, command);
+  const { holdOther } = await import('../drivers/other-locks.ts');
+  const release = () => Promise.reject(new Error(`a lock of ${style.library} is never released`));
+  return { acquire: async (name) => ({ lost: await holdOther(style, name, command), release }) };
+}
 
 function heldLock(name: string): HeldLock {
   const lock = held.get(name);
@@ -15,7 +23,7 @@ function heldLock(name: string): HeldLock {
 async function run(command: Command): Promise<number> {
   switch (command.do) {
     case 'open':
-      client = await openLockClient(command.style, command);
+      client = await open(command);
       return 0;
     case 'acquire': {
       if (client === undefined) throw new Error('no connection is open');

@@ -1,11 +1,11 @@
-import type { Endpoint, LockStyle } from '../model.ts';
+import type { Endpoint, LockStyle, OtherLock } from '../model.ts';
 
 /** A command for a contender process. Each command has one numeric response. */
 export type Command =
   /** Opens the connection. */
   | {
       readonly do: 'open';
-      readonly style: LockStyle;
+      readonly style: LockStyle | OtherLock;
       readonly endpoint: Endpoint;
       readonly ttl: number;
     }

@@ -1,27 +1,29 @@
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import type { Cluster, LockStyle } from '../model.ts';
+import type { Endpoint, LockStyle, OtherLock } from '../model.ts';
 import { Contender } from './contender.ts';
 import { monotonicMs } from './order.ts';
 
 /** Lets the holder renew its lease at least once before the connection stalls. */
 const settleMs = 1_500;
+/** Some libraries never report the loss. */
+export const noticeMsMax = 60_000;
 
 export interface OverlapFigures {
   readonly ttl: number;
-  /** In milliseconds after the connection stalled. */
+  /** In milliseconds after the connection stalled; infinite if it took longer than {@link noticeMsMax}. */
   readonly lossNoticedMs: number;
   readonly newHolderMs: number;
 }
 
 /** Measures how long two processes hold a lock when the holder's connection stays open but transmits no data. */
 export async function cutOffHolder(
-  cluster: Cluster,
-  style: LockStyle,
+  endpoint: Endpoint,
+  style: LockStyle | OtherLock,
   ttl: number,
 ): Promise<OverlapFigures> {
-  const [endpoint] = cluster.endpoints;
-  const name = `bench/overlap-${ttl}`;
+  const name = `bench/overlap-${randomUUID()}`;
   const proxy = await TcpProxy.start(`${endpoint.host}:${endpoint.port}`);
   const through = { host: '127.0.0.1', port: Number(proxy.address.split(':')[1]) };
   const first = await Contender.start({ style, ttl, endpoint: through });
@@ -33,7 +35,8 @@ export async function cutOffHolder(
     await sleep(settleMs);
     proxy.silence();
     const since = monotonicMs();
-    const [noticedAt, heldAt] = await Promise.all([noticed, held]);
+    const never = sleep(noticeMsMax, Number.POSITIVE_INFINITY, { ref: false });
+    const [noticedAt, heldAt] = await Promise.all([Promise.race([noticed, never]), held]);
     return { ttl, lossNoticedMs: noticedAt - since, newHolderMs: heldAt - since };
   } finally {
     first.stop();

@@ -1,0 +1,62 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startCluster } from '../clusters.ts';
+import { etcd } from '../etcd.ts';
+import { goLocks } from '../go-locks.ts';
+import type { Endpoint, OtherLock } from '../model.ts';
+import type { Options } from '../options.ts';
+import { freePorts, scratchDirectory, startServer } from '../processes.ts';
+import { cutOffHolder, type OverlapFigures } from './overlap.ts';
+
+export interface Overlap extends OverlapFigures {
+  readonly style: string;
+}
+
+/** Measures the overlap of the locks of other libraries, on an etcd and on a Redis. */
+export async function otherOverlaps(options: Options, ttls: readonly number[]): Promise<Overlap[]> {
+  const found: Overlap[] = [];
+  const measure: Measure = async (style, endpoint, lock) => {
+    const all = await Promise.all(ttls.map((ttl) => cutOffHolder(endpoint, lock, ttl)));
+    found.push(...all.map((figures) => ({ style, ...figures })));
+  };
+  await onEtcd(options, measure);
+  await onRedis(options, measure);
+  return found;
+}
+
+type Measure = (style: string, endpoint: Endpoint, lock: OtherLock) => Promise<void>;
+
+async function onEtcd(options: Options, measure: Measure): Promise<void> {
+  const program = goLocks();
+  const cluster = await startCluster(etcd(options.etcd), 1, options.dataRoot);
+  const [endpoint] = cluster.endpoints;
+  try {
+    if (program !== undefined) await measure('go client', endpoint, { library: 'go', program });
+    await measure('etcd3', endpoint, { library: 'etcd3' });
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function onRedis({ dataRoot }: Options, measure: Measure): Promise<void> {
+  if (spawnSync('redis-server', ['--version']).error !== undefined) {
+    console.error('bench: Redlock is not measured; on Debian run: apt-get install redis-server');
+    return;
+  }
+  const [port = 0] = await freePorts(1);
+  const endpoint = { host: '127.0.0.1', port };
+  const flags = ['--bind', endpoint.host, '--port', String(port), '--save', ''];
+  const redis = startServer('redis-server', flags, join(scratchDirectory(dataRoot), 'redis.log'));
+  try {
+    while (!redis.logTail().includes('Ready to accept')) {
+      if (redis.exited()) throw new Error(`redis-server exited:\n${redis.logTail()}`);
+      await sleep(50);
+    }
+    const impatient = { library: 'redlock', commandTimeoutMs: 500 } as const;
+    await measure('redlock, commandTimeout 500 ms', endpoint, impatient);
+    await measure('redlock', endpoint, { library: 'redlock' });
+  } finally {
+    await redis.stop();
+  }
+}
