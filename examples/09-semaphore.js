@@ -11,7 +11,7 @@ const third = await startWaiting({ weight: 1 });
 const heavy = await startWaiting({ weight: 2 });
 await show('two hold, two wait');
 
-// The same as `npx lockstep semaphore resize uploads 3`.
+// The same as `lockstep semaphore resize uploads 3`.
 await uploads.resize(3);
 permits.push(await third.permit);
 await show('the third permit was granted');

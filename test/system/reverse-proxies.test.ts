@@ -13,10 +13,9 @@ import { freePortRun, http, temporaryDirectory, until } from '../support/process
 import { type RealCluster, startCluster } from '../support/real-cluster.ts';
 import { noProxies, startHaproxy, startNginx } from '../support/reverse-proxies.ts';
 
-const page = 'docs/guide/browsers-and-proxies.md';
-
 /** Returns the configuration in the page, with the ports of the test. */
 function documented(language: string, member: string, port: number): string {
+  const page = language === 'html' ? 'docs/guide/browsers.md' : 'docs/operate/proxies.md';
   const blocks = codeBlocks(read(page)).filter((block) => block.language === language);
   assert.equal(blocks.length, 1, `${page} has one block in ${language}`);
   return `${blocks[0]?.code}`
