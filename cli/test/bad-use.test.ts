@@ -276,7 +276,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ["''", 'the name "" is empty'],
     [
       'a',
-      /the semaphore "a" does not exist.*\n {2}set a limit with "lockstep semaphore acquire --limit"/,
+      /the semaphore "a" does not exist.*\n {2}set a limit with --limit, or with "lockstep semaphore resize NAME LIMIT"/,
     ],
   ],
   'inspect lock': [

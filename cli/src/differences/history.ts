@@ -78,7 +78,7 @@ export async function revisionAt(
   for await (const { kv, revision } of known) {
     if (kv.writtenAt === undefined) {
       throw new Error(
-        `the store does not know when revision ${revision} was written; use --rev, and "lockstep history" to find the revision`,
+        `the store does not know when revision ${revision} was written; use --rev, and "lockstep history PREFIX --prefix" to find the revision`,
       );
     }
     if (kv.writtenAt > time) {

@@ -48,7 +48,7 @@ test('describeFailure adds the next step for an error code', () => {
     ['request_too_large', /split the value over several keys/],
     ['lease_exists', /choose another --id/],
     ['future_revision', /"lockstep status" prints the current revision/],
-    ['no_space', /free space: delete keys, then run "lockstep compact"/],
+    ['no_space', /free space: delete keys, then run "lockstep compact REVISION"/],
     ['too_many_operations', /the limit is 128/],
   ] as const) {
     const { message, exitCode } = describeFailure(new LockstepError(code, 'refused'), at);
@@ -58,7 +58,7 @@ test('describeFailure adds the next step for an error code', () => {
   const { message } = describeFailure(new CompactedError('gone', 41), at);
   assert.match(message, /history up to revision 41 is compacted: .*from a newer revision/);
   const missed = describeFailure(new WatchCompactedError(41, 41), at);
-  assert.match(missed.message, /missed events\n.* 41 is compacted: .*"lockstep get --watch"$/);
+  assert.match(missed.message, /missed events\n.* 41 is compacted: .*"lockstep get KEY --watch"$/);
 });
 
 test('describeFailure mentions LOCKSTEP_ENDPOINTS if the endpoints are from there', () => {

@@ -96,7 +96,7 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
   if (code === 'compacted') {
     const next =
       name === 'WatchCompactedError'
-        ? 'print the current values and then all changes with "lockstep get --watch"'
+        ? 'print the current values and then all changes with "lockstep get KEY --watch"'
         : 'read without --rev, or from a newer revision';
     const kept =
       typeof compactRevision === 'number' && compactRevision > 0
@@ -121,7 +121,7 @@ const nextSteps: Readonly<Record<string, string>> = {
   lease_exists: 'choose another --id, or omit it to let the cluster choose',
   lease_ttl_too_large: 'the TTL is in seconds, at most 9000000000',
   no_space:
-    'free space: delete keys, then run "lockstep compact" with the revision that "lockstep status" prints; for an etcd behind ' +
+    'free space: delete keys, then run "lockstep compact REVISION" with the revision that "lockstep status" prints; for an etcd behind ' +
     'a gateway, then also "etcdctl defrag" and "lockstep alarm disarm"',
   corrupt:
     'the data of this member is corrupt, and it no longer serves requests: set --endpoints to other members',
@@ -138,11 +138,11 @@ const nextSteps: Readonly<Record<string, string>> = {
     '"lockstep user get NAME" prints the roles of a user, "lockstep role get ROLE" the permissions of a role',
   root_user_missing: 'create the user: "lockstep user add root"',
   user_not_found: '"lockstep user list" prints the existing users',
-  role_not_found: '"lockstep role list" prints the existing roles; "lockstep role add" creates one',
+  role_not_found:
+    '"lockstep role list" prints the existing roles; "lockstep role add ROLE" creates one',
   permission_not_granted:
-    '"lockstep role get" prints the granted permissions: revoke one with exactly the same keys',
-  NoLimitError:
-    'set a limit with "lockstep semaphore acquire --limit", or with "lockstep semaphore resize"',
+    '"lockstep role get ROLE" prints the granted permissions: revoke one with exactly the same keys',
+  NoLimitError: 'set a limit with --limit, or with "lockstep semaphore resize NAME LIMIT"',
   LimitMismatchError: 'omit --limit to use the stored limit',
   not_enough_started_members:
     'after this change the running members would be no quorum: first start or remove the members that are down',

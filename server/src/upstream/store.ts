@@ -227,7 +227,7 @@ export class UpstreamStore implements Store {
     }
     if (format === undefined) {
       const sentence =
-        'an etcd cluster makes snapshots in its own format: run "etcdctl snapshot save" with the address of the gateway or of a member; "lockstep snapshot restore" reads the file';
+        'an etcd cluster makes snapshots in its own format: run "etcdctl snapshot save" with the address of the gateway or of a member; "lockstep snapshot restore FILE" reads the file';
       throw new TableError('unsupported', sentence);
     }
     return UpstreamSnapshot.begin(await cluster.openSnapshot(this.#user), cluster.stamp);

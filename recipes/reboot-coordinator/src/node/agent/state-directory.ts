@@ -124,7 +124,7 @@ async function readSecret(directory: string): Promise<string | undefined> {
   const secret = text.trim();
   if (!/^[0-9a-f]{64}$/.test(secret)) {
     throw new Error(
-      `${path} is damaged: expected 64 hexadecimal digits. Restore the file; or remove it and run "lockstep reboot decommission" for this host, which then registers as a new machine`,
+      `${path} is damaged: expected 64 hexadecimal digits. Restore the file; or remove it and run "lockstep reboot decommission HOST" for this host, which then registers as a new machine`,
     );
   }
   const { mode } = await stat(path);

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { Auth, Client } from '@lockstep/client';
+import { FleetKeys } from '@lockstep/reboot-coordinator';
+import type { Command, CommanderError } from 'commander';
+import { files, read, shippedSources } from '../../test/lint/sources.ts';
+import {
+  argumentsOf,
+  commandsInPage,
+  commandsInSource,
+  filledIn,
+  type Suggestion,
+} from '../../test/lint/suggested-commands.ts';
+import { openApis } from '../../test/support/apis.ts';
+import { type CommandOptions, lockstep } from '../../test/support/command.ts';
+import { holding, writeHost } from '../../test/support/written-fleet.ts';
+import { buildProgram } from '../src/program.ts';
+import { processIo } from '../src/shell/io.ts';
+
+const pages = files.filter((file) => file.endsWith('.md') && file !== 'docs/reference/commands.md');
+/** Strings that only begin like a command, or whose subcommand the program fills in. */
+const noCommand = new RegExp(
+  `^lockstep (is not built|needs Node|runs here|log$|member$|(reboot )?${filledIn})`,
+);
+const suggestions = [
+  ...pages.flatMap((file) => commandsInPage(file, read(file))),
+  ...[...shippedSources()].flatMap(([file, source]) => commandsInSource(file, source)),
+].filter(({ line }) => !noCommand.test(line));
+
+/** Returns the error of the parser for a command line, without running the command. */
+async function parserError(line: string): Promise<CommanderError | undefined> {
+  const { command } = buildProgram(processIo);
+  const disarm = (one: Command): void => {
+    one.exitOverride().configureOutput({ writeOut() {}, writeErr() {} });
+    if (one.commands.length === 0) one.action(() => {});
+    one.commands.forEach(disarm);
+  };
+  disarm(command);
+  return command.parseAsync(argumentsOf(line), { from: 'user' }).then(
+    () => undefined,
+    (error: CommanderError) => (error.exitCode === 0 ? undefined : error),
+  );
+}
+
+async function faultsOf(all: readonly Suggestion[]): Promise<string[]> {
+  const faults: string[] = [];
+  for (const { file, line, kind } of all) {
+    const error = await parserError(line);
+    if (error === undefined || (kind === 'mention' && /missing|help/i.test(error.code))) continue;
+    faults.push(`${file}: ${line}: ${error.message}`);
+  }
+  return faults;
+}
+
+test('the parser accepts every command that a page or a message suggests', async () => {
+  assert.ok(suggestions.length > 300, `${suggestions.length} commands`);
+  assert.deepEqual(await faultsOf(suggestions), []);
+});
+
+test('wrong commands in pages and messages are found', async () => {
+  const page =
+    'Run `lockstep lock --tri`, or `lockstep lock`.\n\n```console\n$ lockstep get\n```\n';
+  const source = `warn('run "lockstep role get"');\nwarn('next: lockstep member lisst');`;
+  const faults = await faultsOf([
+    ...commandsInPage('a.md', page),
+    ...commandsInSource('a.ts', source),
+  ]);
+  assert.deepEqual(
+    faults.map((fault) => fault.split(': ')[1]),
+    ['lockstep lock --tri', 'lockstep get', 'lockstep role get', 'lockstep member lisst'],
+  );
+});
+
+/** These run until they are stopped, or need files, other members or agents. They have tests of their own. */
+const needsMore =
+  /^lockstep (serve|dev|watch|files|completion|get .*--watch|member (writes|recover|add|promote|replace|remove)|snapshot|reboot (serve|agent |confirm))|--cacert/;
+
+/** Every name in a command is `x`: a key, a user, a role, a group and a host of the store. */
+async function startStore(t: TestContext, line: string): Promise<CommandOptions> {
+  const { apis } = await openApis(t);
+  const client = new Client({ endpoints: apis.address });
+  const auth = new Auth(client);
+  await client.put('x', '1');
+  await auth.addUser('x');
+  if (line.includes('auth enable')) await auth.addUser('root');
+  if (!line.includes('role add')) await auth.addRole('x');
+  await client.put(new FleetKeys().group('x'), '{"limit":{"count":1}}');
+  const slot = line.includes('reboot release') ? holding('x', 'rebooting') : {};
+  await writeHost(client, { id: 'x', group: 'x', ...slot }, { isAlive: false });
+  await client.close();
+  return { env: { LOCKSTEP_ENDPOINTS: apis.address }, input: 'y\n' };
+}
+
+const placeholders = new RegExp(`(${filledIn})+|\\b[A-Z]{3,}\\b`, 'g');
+
+test('every command that a message suggests runs', async (t) => {
+  const messages = suggestions.filter(
+    ({ kind, line }) => kind === 'message' && !needsMore.test(line),
+  );
+  const lines = new Set(
+    messages.map(({ line }) =>
+      line.replace(/(?<=--rev )\S+|REVISION|LIMIT/g, '1').replace(placeholders, 'x'),
+    ),
+  );
+  assert.ok(lines.size > 30, `${lines.size} commands`);
+  const failed: Record<string, string> = {};
+  for (const line of lines) {
+    const options = await startStore(t, line);
+    // On a terminal, revert asks before it writes.
+    const inputIsTerminal = line.startsWith('lockstep revert');
+    const { exitCode, stderr } = await lockstep(argumentsOf(line), {
+      ...options,
+      inputIsTerminal,
+      errorIsTerminal: true,
+    });
+    if (exitCode !== 0) failed[line] = stderr.split('\n')[0] ?? '';
+  }
+  assert.deepEqual(failed, {});
+});
