@@ -1,0 +1,299 @@
+/** Types the `console` and `crontab` blocks of the manual, which need other hosts, files or an earlier state. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { describe, test } from 'node:test';
+import { files, root } from '../../lint/sources.ts';
+import { until } from '../../support/processes.ts';
+import { blocksOf, codeOf, commandsOf } from './blocks.ts';
+import { type Running, Shell, type Variables } from './shell.ts';
+
+const typed = new Set<string>();
+
+/** Declares a test that types the blocks of these sections. */
+function scene<const Sections extends readonly string[]>(
+  name: string,
+  sections: Sections,
+  run: (shell: Shell, ...sections: Sections) => Promise<void>,
+): void {
+  for (const section of sections) typed.add(section);
+  test(name, async (t) => run(await Shell.open(t), ...sections));
+}
+
+function writeFile(shell: Shell, path: string, text: string): void {
+  const own = shell.translate(` ${path}`).trim();
+  mkdirSync(dirname(own), { recursive: true });
+  writeFileSync(own, shell.translate(text), { mode: 0o755 });
+}
+
+/** Returns the variables in lines such as `NAME="value"`. */
+function variablesIn(text: string): Variables {
+  const found = [...text.matchAll(/^(?:export )?(LOCKSTEP_\w+)="?([^"\n]*)/gm)];
+  return Object.fromEntries(found.map(([, name, value]) => [name, value]));
+}
+
+function eventually(shell: Shell, command: string, pattern: RegExp): Promise<boolean> {
+  return until(`${command} prints ${pattern}`, async () => pattern.test(await shell.run(command)));
+}
+
+const clusters = 'docs/operate/clusters.md';
+const threeMembers = `${clusters}: Start three members`;
+
+async function startThree(shell: Shell): Promise<Running[]> {
+  const [serve, exported = '', status = ''] = commandsOf(threeMembers);
+  const members = await Promise.all(
+    ['a', 'b', 'c'].map((name, at) => {
+      const own = serve
+        .replace('--name a', `--name ${name}`)
+        .replaceAll('listen 10.0.0.1', `listen 10.0.0.${at + 1}`);
+      return shell.serve(own, { LOCKSTEP_DATA_DIR: name });
+    }),
+  );
+  shell.export(variablesIn(shell.translate(exported)));
+  await eventually(shell, status, /(│ (leader|follower) .*){3}/s);
+  return members;
+}
+
+/** Runs a command that prints the settings of a new member, and starts that member. */
+async function addMember(shell: Shell, command: string, dataDir: string): Promise<Running> {
+  // A change is refused until the members have been connected for a moment.
+  const printed = await until(command, () => shell.run(command));
+  const serve = `lockstep serve --listen 10.0.0.4:2379 --data-dir ${dataDir}`;
+  const member = await shell.serve(serve, variablesIn(printed));
+  await eventually(shell, 'lockstep member list', /started, d, .*voter/);
+  return member;
+}
+
+describe('the manual', { concurrency: 2 }, () => {
+  scene(
+    'changes the members of a cluster',
+    [
+      `${clusters}: Add, move or remove a member`,
+      `${clusters}: Move the leader`,
+      `${clusters}: Replace a member`,
+      threeMembers,
+    ],
+    async (shell, changes, leader, replacement) => {
+      const [, b] = await startThree(shell);
+      const [add, ...later] = commandsOf(changes);
+      const added = await addMember(shell, add, 'added');
+      for (const command of later) await until(command, () => shell.run(command));
+      await added.stop('SIGKILL');
+      assert.match(await shell.run(commandsOf(leader)[0]), /leadership moved to b/);
+      await addMember(shell, commandsOf(replacement)[0], 'replacement');
+      assert.equal(await b?.exit, '1');
+    },
+  );
+
+  scene(
+    'runs the jobs of crontabs, and recovers from the last member',
+    [
+      'README.md: Use it',
+      'docs/guide/scheduled-jobs.md: With cron',
+      'docs/operate/backup.md: Save snapshots on a schedule',
+      `${clusters}: Two of three members are lost`,
+    ],
+    async (shell, readme, jobs, backups, recovery) => {
+      const members = await startThree(shell);
+      const cron = (section: string): Promise<string> => {
+        const [crontab] = codeOf(section, 'crontab');
+        const [, command = ''] = /^0 (?:\S+ +){4}(.*)$/m.exec(crontab) ?? [];
+        return shell.run(command, { LOCKSTEP_ENDPOINTS: '', ...variablesIn(crontab) });
+      };
+      writeFile(shell, '/opt/jobs/backup.sh', '#!/bin/sh\necho ran >> runs\n');
+      await Promise.all([readme, jobs, jobs].map(cron));
+      assert.equal(readFileSync(`${shell.folder}/runs`, 'utf8'), 'ran\n');
+
+      mkdirSync(`${shell.folder}/srv/backups`, { recursive: true });
+      const schedule = shell.start(commandsOf(backups)[0]);
+      await schedule.said(/\.snap/);
+      assert.equal(await schedule.stop(), '0');
+      await cron(backups);
+      assert.ok(readdirSync(`${shell.folder}/srv/backups`).length > 0);
+
+      await shell.run('lockstep put color blue --endpoints 10.0.0.1:2379');
+      await Promise.all(members.map((member) => member.stop('SIGKILL')));
+      const [look, recover = '', serve] = commandsOf(recovery);
+      const looked = shell.start(look);
+      assert.equal(await looked.exit, '1', looked.describe());
+      await shell.run(recover);
+      await shell.serve(serve);
+      await eventually(shell, 'lockstep get color', /blue/);
+    },
+  );
+
+  scene(
+    'shows who holds a lock and who leads',
+    ['docs/guide/locks.md: Who holds a lock', 'docs/guide/elections.md: Find the leader'],
+    async (shell, locks, elections) => {
+      await shell.serve();
+      for (const [command, inspect] of [
+        ['lockstep lock nightly', commandsOf(locks)[0]],
+        ['lockstep elect billing address', commandsOf(elections)[0]],
+      ] as const) {
+        await shell.start(`${command} --identity web-1`).said(/\//);
+        shell.start(`${command} --identity web-2`);
+        await eventually(shell, inspect, /web-2/);
+      }
+      const form = (text: string) => text.replace('10.0.0.7:8080', 'address').replace(/\d+/g, '0');
+      for (const section of [locks, elections]) {
+        const shown = codeOf(section)[0].replace(/^.*\n/, '');
+        assert.equal(form(await shell.run(commandsOf(section)[0])), form(shown));
+      }
+      const [, listen = '', curl = ''] = commandsOf(elections);
+      await shell.start(listen).said(/^billing\/.*\naddress/);
+      assert.match(await shell.run(curl), /"identity":"web-1"/);
+    },
+  );
+
+  scene('holds a lock from the program in the README', [], async (shell) => {
+    await shell.serve();
+    await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
+    writeFileSync(`${shell.folder}/job.mjs`, codeOf('README.md: Use it', 'ts')[0]);
+    assert.match(await shell.run(`'${process.execPath}' job.mjs`), /fencing token \d+\n$/);
+  });
+
+  const security = 'docs/operate/security.md';
+  scene(
+    'starts a member from a file, frees its quota, and sets a new password of root',
+    [
+      'docs/operate/configuration.md: Configuration',
+      'docs/operate/monitoring.md: The quota',
+      `${security}: A forgotten password of root`,
+    ],
+    async (shell, configuration, quota, forgotten) => {
+      const [settings] = codeOf(configuration, 'yaml');
+      const [serve, check = ''] = commandsOf(configuration);
+      writeFile(shell, '/etc/lockstep/member.yaml', settings);
+      assert.match(await shell.run(check), /a new cluster of "a", "b", "c"/);
+      writeFile(shell, '/etc/lockstep/member.yaml', settings.replace(/^ {2}[bc]:.*\n/gm, ''));
+      const member = await shell.serve(serve);
+      shell.export({ LOCKSTEP_ENDPOINTS: shell.translate('10.0.0.1:2379') });
+      await shell.run('lockstep put old/a 1');
+      await shell.run(codeOf(quota)[0].replace('4711', '3'));
+
+      await shell.run('lockstep user add root:forgotten; lockstep auth enable');
+      await member.stop();
+      const [certificates, rescue, passwd] = commandsOf(forgotten);
+      await shell.run(certificates);
+      await shell.serve(rescue);
+      assert.match(await shell.run(`echo new | ${passwd}`), /Password updated/);
+    },
+  );
+
+  scene(
+    'connects with TLS, and as the user of a certificate',
+    [`${security}: TLS`, `${security}: Certificates as identity`],
+    async (shell, tls, identity) => {
+      const [, serve] = codeOf(tls, 'sh');
+      await shell.run('lockstep certs dev --client worker');
+      await shell.serve(serve);
+      await shell.run(codeOf(tls)[0]);
+      await shell.run(
+        'cp certs/ca.pem .; cp certs/client.pem worker.pem; cp certs/client-key.pem worker-key.pem',
+      );
+      const root = {
+        LOCKSTEP_CACERT: 'ca.pem',
+        LOCKSTEP_CERT: 'worker.pem',
+        LOCKSTEP_KEY: 'worker-key.pem',
+        LOCKSTEP_USER: 'root:secret',
+      };
+      const [add, grant, get = ''] = commandsOf(identity);
+      const rights =
+        'lockstep role add ops; lockstep role grant-permission ops readwrite config/ --prefix';
+      await shell.run(`lockstep user add root:secret; ${rights}; lockstep put config/a 1`, root);
+      await shell.run(`lockstep auth enable; ${add}; ${grant}`, root);
+      assert.equal(await shell.run(get), 'config/a\n1\n');
+    },
+  );
+
+  scene('signs tokens with a key', [`${security}: Tokens`], async (shell, tokens) => {
+    await shell.run(
+      'openssl genrsa -out jwt.key 2048; openssl rsa -in jwt.key -pubout -out jwt.pub',
+    );
+    await shell.serve(commandsOf(tokens)[0]);
+    await shell.run('lockstep user add root:secret; lockstep auth enable');
+    assert.equal(await shell.run('lockstep put a 1 --user root:secret'), 'OK\n');
+  });
+
+  const fromEtcd = 'docs/operate/from-etcd.md';
+  scene(
+    'runs a gateway to an etcd, and restores a snapshot of that etcd',
+    [
+      'docs/operate/gateway.md: Gateway to an etcd cluster',
+      `${fromEtcd}: Restore a snapshot of an etcd`,
+      `${fromEtcd}: The settings of etcd`,
+      'docs/reboots/fleetlock.md: Replace airlock or locksmith',
+    ],
+    async (shell, gateway, snapshot, settings, airlock) => {
+      const urls = ['listen-client', 'advertise-client'].map(
+        (name) => `${name}-urls: http://etcd-1:2379`,
+      );
+      const peers = ['listen-peer', 'initial-advertise-peer'].map(
+        (name) => `${name}-urls: http://etcd-1:2380`,
+      );
+      const lines = [...urls, ...peers, 'initial-cluster: default=http://etcd-1:2380'];
+      writeFile(shell, '/etc/etcd/etcd.conf.yml', `${lines.join('\n')}\ndata-dir: etcd\n`);
+      const etcd = shell.start('etcd --config-file /etc/etcd/etcd.conf.yml');
+      await etcd.said(/ready to serve client requests/);
+      shell.export({ ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: shell.translate('etcd-1:2379') });
+
+      const [serve, exported = '', put = '', watch = '', lock = ''] = commandsOf(gateway);
+      await shell.serve(serve, { LOCKSTEP_WAL_SEGMENT_BYTES: '' });
+      const atGateway = variablesIn(exported);
+      await shell.start(watch, atGateway).said(/blue/, () => shell.run(put, atGateway));
+      writeFileSync(`${shell.folder}/backup.sh`, '#!/bin/sh\necho saved\n', { mode: 0o755 });
+      assert.equal(await shell.run(lock, atGateway), 'saved\n');
+
+      const slots = '{"total_slots":1,"holders":["host-1"]}';
+      await shell.run(`etcdctl put com.coreos.airlock/groups/web/v1/semaphore '${slots}'`);
+      assert.match(await shell.run(commandsOf(airlock).join('\n'), atGateway), /host-1/);
+
+      await shell.run(codeOf(snapshot)[0]);
+      await etcd.stop('SIGKILL');
+      writeFile(shell, '/etc/etcd/etcd.conf.yml', `${lines.join('\n')}\ndata-dir: a\n`);
+      await shell.serve(commandsOf(settings)[0]);
+      await eventually(shell, 'lockstep get config/color --endpoints etcd-1:2379', /blue/);
+    },
+  );
+
+  const fleetLock = 'docs/reboots/fleetlock.md';
+  scene(
+    'grants a slot by FleetLock',
+    [`${fleetLock}: Reboot Fedora CoreOS hosts with FleetLock`, `${fleetLock}: Try it`],
+    async (shell, start, tryIt) => {
+      await shell.serve();
+      const [declare, serve = ''] = commandsOf(start);
+      await shell.run(declare);
+      await shell.start(serve).said(/serves FleetLock/);
+      const output = await shell.run(`rm .curlrc\n${commandsOf(tryIt).join('\n')}`);
+      assert.deepEqual(output.match(/(?<=HTTP\/1\.1 )\d+/g), ['200', '423', '200']);
+    },
+  );
+});
+
+/** Sections whose commands no scene types. `cli/test/suggestions.test.ts` still checks their options. */
+const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
+  [/^docs\/operate\/install\.md/, 'installs packages'],
+  [/^docs\/reboots\/(agent|kubernetes)\.md/, 'needs systemd or Kubernetes'],
+  [/policies\.md: Conditions/, 'names servers of the reader'],
+  [/Find the members by DNS/, 'needs a domain; see discovery.test.ts'],
+  [/from-etcd\.md: Move (the keys|back)/, 'migration.test.ts types them'],
+  [/A disk that was set back/, 'disk-set-back.test.ts types them as the member prints them'],
+  [/config-files\.md|history\.md|schemas\.md/, 'shows output with times and authors'],
+];
+
+test('every other block with a command has a scene', () => {
+  const sections = files
+    .filter((file) => /^README\.md$|^docs\/(?!reference|internals).*\.md$/.test(file))
+    .flatMap(blocksOf)
+    .filter(
+      ({ language, code }) =>
+        /console|crontab/.test(language) && /(?<!=)\blockstep [a-z]/.test(code),
+    )
+    .map(({ section }) => section);
+  const without = sections.filter(
+    (section) => !typed.has(section) && !notTyped.some(([pattern]) => pattern.test(section)),
+  );
+  assert.deepEqual(without, []);
+});
