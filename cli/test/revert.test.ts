@@ -79,7 +79,8 @@ test('revert names the oldest revision that is left if its revision is compacted
   const { member, run } = await start(t);
   for (const value of ['1', '2', '3', '4']) member.put('a', value);
   member.compact(4);
-  const compacted = /revision 3 is compacted; the oldest revision that is left is 4$/m;
+  const compacted =
+    /no longer knows the keys of revision 3: the history of a starts at revision 4$/m;
   assertEnds(await run('revert', 'a', '--rev', '3', '--yes'), 1, compacted);
   assert.equal((await run('revert', 'a', '--rev', '4', '--yes')).exitCode, 0);
   assertEnds(await run('revert', 'a', '--rev', '99', '--yes'), 1, /prints the current revision/);
@@ -92,32 +93,34 @@ test('revert names the oldest revision that is left if its revision is compacted
 
 test('history prints the changes of a key, the latest first', async (t) => {
   const { member, run } = await start(t);
+  member.store.time = new Date('2026-01-31T16:02:11Z');
   member.put('a', 'blue');
   member.put('b', 'other');
   member.put('a', 'red');
   member.delete({ key: 'a' });
   const first = member.store.revision - 3;
+  const when = ', 2026-01-31T16:02:11Z';
   assertPrints(
     await run('history', 'a'),
-    `revision ${first + 3} deleted a
+    `revision ${first + 3} deleted a${when}
     - red
-revision ${first + 2} changed a
+revision ${first + 2} changed a${when}
     - blue
     + red
-revision ${first} created a
+revision ${first} created a${when}
     + blue
 `,
   );
   assertPrints(
     await run('history', '', '--prefix', '--limit', '2', '--keys-only'),
-    `revision ${first + 3} deleted a\nrevision ${first + 2} changed a\n`,
+    `revision ${first + 3} deleted a${when}\nrevision ${first + 2} changed a${when}\n`,
   );
   const { events } = JSON.parse(`${(await run('history', 'b', '--output', 'json')).stdout}`);
   assert.equal(events[0].kv.value, 'other');
   await run('compact', `${first + 2}`);
   const compacted = await run('history', 'a');
-  assert.match(`${compacted.stdout}`, /^revision \d+ deleted a\n/);
-  assert.match(compacted.stderr, /earlier changes are gone: the store keeps them from revision/);
+  assert.match(`${compacted.stdout}`, /^revision \d+ deleted a, /);
+  assert.equal(compacted.stderr, 'lockstep: earlier changes are gone\n');
   assert.match((await run('history', 'typo')).stderr, /no change of typo is known/);
 });
 
@@ -138,13 +141,70 @@ test('revert --at returns to the values of a past time, which history shows', as
     `${stdout}`,
     new RegExp(`^revision \\d+ changed config/color, ${second}:\\d\\dZ\\n$`),
   );
+  member.store.archive();
   const to = async (at: string): Promise<string> =>
     `${(await run('revert', 'config/', '--at', at, '--dry-run')).stdout}`;
   assert.match(await to('2h'), /- green\n {4}\+ red\n/);
   assert.match(await to('4h'), /- green\n {4}\+ blue\n/);
   assert.match(await to('6h'), /^- config\/color\n/);
   assert.equal(await to('30m'), 'no differences\n');
+  member.put('config/color', 'black');
   await run('compact', `${member.store.revision}`);
   const compacted = await run('revert', 'config/', '--at', '2h', '--dry-run');
   assertEnds(compacted, 1, /the store no longer knows the keys of that time/);
+});
+
+test('revert restores changed and deleted keys that only the archive knows', async (t) => {
+  const { member, run } = await start(t);
+  const keys = Array.from({ length: 100 }, (_, at) => `config/${at + 100}`);
+  // More than one chunk.
+  member.putAll(keys, 'o'.repeat(1_000));
+  const { revision } = member.store;
+  const before = await run('get', 'config/', '--prefix');
+  member.putAll([...keys.slice(50), 'config/new'], 'new');
+  member.delete({ prefix: 'config/10' });
+  member.store.archive();
+  const { stdout } = await run('revert', 'config/', '--rev', `${revision}`, '--yes');
+  assert.match(`${stdout}`, /^10 keys to add, 50 to change, 1 to delete\nwritten/m);
+  assertPrints(await run('get', 'config/', '--prefix'), `${before.stdout}`);
+});
+
+test('revert --partial leaves the keys whose earlier value is unknown', async (t) => {
+  const { member, run } = await start(t);
+  member.putAll(['known', 'lost'], 'old');
+  const { revision } = member.store;
+  member.put('lost', 'new');
+  member.compact(member.store.revision);
+  member.put('known', 'new');
+  const words = ['revert', '', '--rev', `${revision}`, '--yes'];
+  assertEnds(await run(...words), 1, /add --partial/);
+  assertPrints(await run('get', '', '--prefix'), 'known\nnew\nlost\nnew\n');
+  const { stderr } = await run(...words, '--partial');
+  assert.equal(
+    stderr,
+    `lockstep: the history of lost starts at revision ${revision + 1}, so it stays as it is
+lockstep: keys that were deleted since may be missing
+`,
+  );
+  assertPrints(await run('get', '', '--prefix'), 'known\nold\nlost\nnew\n');
+});
+
+test('history and revert say what a store without an archive lacks', async (t) => {
+  const { member, run } = await start(t);
+  for (const value of ['1', '2', '3', '4']) member.put('a', value);
+  member.compact(3);
+  member.failNext('kv.history', 'unsupported');
+  const { stdout, stderr } = await run('history', 'a', '--keys-only');
+  assert.equal(`${stdout}`, 'revision 5 changed a\nrevision 4 changed a\n');
+  assert.match(
+    stderr,
+    /times and authors are missing: an etcd .*\n.* up to revision 3 may be gone/,
+  );
+  const revert = (...words: string[]): Promise<Outcome> => {
+    member.failNext('kv.recall', 'unknown_method');
+    return run('revert', 'a', '--dry-run', ...words);
+  };
+  assertPrints(await revert('--rev', '3'), '~ a\n    - 4\n    + 2\n1 key to change\n');
+  assertEnds(await revert('--rev', '2'), 1, /compacted; the oldest revision that is left is 3$/m);
+  assertEnds(await revert('--at', '1h'), 1, /does not know the times of writes: it is an etcd/);
 });

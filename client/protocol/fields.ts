@@ -102,6 +102,19 @@ const methods: {
     serializable: optional('flag'),
     minRevision: optional('count'),
   },
+  'kv.history': {
+    ...selector,
+    revision: optional('count'),
+    after: optional('bytes'),
+    limit: optional('count'),
+    keysOnly: optional('flag'),
+  },
+  'kv.recall': {
+    ...selector,
+    revision: optional('count'),
+    time: optional('count'),
+    after: optional('bytes'),
+  },
   'kv.txn': {
     compare: optional('compares'),
     success: optional('operations'),

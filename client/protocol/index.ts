@@ -4,6 +4,7 @@ export * from './auth-model.ts';
 export * from './bytes.ts';
 export * from './errors.ts';
 export * from './frame.ts';
+export type * from './history-model.ts';
 export * from './json-bounds.ts';
 export * from './limits.ts';
 export * from './method-names.ts';

@@ -6,6 +6,8 @@ const known: { readonly [Name in MethodName]: true } = {
   'kv.put': true,
   'kv.deleteRange': true,
   'kv.scan': true,
+  'kv.history': true,
+  'kv.recall': true,
   'kv.txn': true,
   'kv.compact': true,
   'lease.grant': true,

@@ -15,6 +15,7 @@ import type {
   UserParams,
   UserRoleParams,
 } from './auth-model.ts';
+import type { HistoryParams, HistoryResult, RecallParams, RecallResult } from './history-model.ts';
 import type {
   AlarmArmParams,
   AlarmArmResult,
@@ -80,6 +81,8 @@ export interface Methods {
   'kv.put': { params: PutParams; result: PutResult; changes: true };
   'kv.deleteRange': { params: DeleteRangeParams; result: DeleteRangeResult; changes: true };
   'kv.scan': { params: ScanParams; result: ScanResult };
+  'kv.history': { params: HistoryParams; result: HistoryResult };
+  'kv.recall': { params: RecallParams; result: RecallResult };
   'kv.txn': { params: TxnParams; result: TxnResult; changes: true };
   'kv.compact': { params: CompactParams; result: CompactResult; changes: true };
   'lease.grant': { params: LeaseGrantParams; result: LeaseGrantResult; changes: true };

@@ -78,6 +78,12 @@ export {
   TransientMap,
   waitChannels,
 } from './for-recipes.ts';
+export {
+  type ChangesOptions,
+  type ChangesReply,
+  KeyHistory,
+  type PastChunk,
+} from './key-history.ts';
 export { type Bytes, KeyValue, type Selector } from './key-value.ts';
 export {
   type LeaseInfo,

@@ -12,6 +12,7 @@ export {
 } from './differences/difference.ts';
 export { transactionsOf, valueBytesMax, writeGuarded } from './differences/guarded-write.ts';
 export { listed } from './differences/listed.ts';
+export { ForgottenError, revertComparison } from './differences/past-keys.ts';
 export { StoredKeys, type StoredPair } from './differences/stored-keys.ts';
 export {
   byAge,

@@ -19,6 +19,8 @@ import type {
   AuthInfo,
   AuthPermission,
   AuthView,
+  ChangesReply,
+  ChangesRequest,
   DeleteRangeReply,
   DeleteRangeRequest,
   History,
@@ -30,6 +32,8 @@ import type {
   PutRequest,
   RangeReply,
   RangeRequest,
+  RecallReply,
+  RecallRequest,
   TxnReply,
   TxnRequest,
   WatchRequest,
@@ -45,6 +49,8 @@ export type {
   AuthRole,
   AuthUser,
   AuthView,
+  ChangesReply,
+  ChangesRequest,
   Compare,
   DeleteRangeReply,
   DeleteRangeRequest,
@@ -57,6 +63,8 @@ export type {
   PutRequest,
   RangeReply,
   RangeRequest,
+  RecallReply,
+  RecallRequest,
   TxnOperation,
   TxnOperationReply,
   TxnReply,
@@ -213,6 +221,9 @@ export interface NewUserRequest extends UserRequest {
 export interface StoreMethods {
   'kv.range': { request: RangeRequest; reply: RangeReply };
   'kv.scan': { request: ScanRequest; reply: ScanReply };
+  'kv.history': { request: ChangesRequest; reply: ChangesReply };
+  /** @throws TableError `future_revision`; `cluster_too_old` for a time. */
+  'kv.recall': { request: RecallRequest; reply: RecallReply };
   /** @throws TableError `lease_not_found`, `key_not_found`, `no_space`. */
   'kv.put': { request: PutRequest; reply: PutReply };
   'kv.deleteRange': { request: DeleteRangeRequest; reply: DeleteRangeReply };

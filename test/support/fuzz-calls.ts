@@ -25,6 +25,14 @@ export const samples: Samples = {
     { prefix: '', limit: 1, keysOnly: true },
     { key: 'a', rangeEnd: '\0', after: 'a' },
   ],
+  'kv.history': [
+    { prefix: '', limit: 1, keysOnly: true },
+    { key: 'a', rangeEnd: '\0', revision: 2, after: 'a' },
+  ],
+  'kv.recall': [
+    { prefix: '', revision: 1 },
+    { key: 'a', rangeEnd: 'z', time: 1_800_000_000, after: 'a' },
+  ],
   'kv.txn': [
     {
       compare: [

@@ -150,6 +150,11 @@ export class TestStore extends MemberStore {
     this.#apply({ type: 'leaseExpire', marks: [{ id, renewals }] });
   }
 
+  /** Compacts all history, as the member does by itself after an hour. */
+  archive(): void {
+    this.#apply({ type: 'archive', revision: this.revision, stepsMax: 1e6, bytesMax: 1e9 });
+  }
+
   /** @throws TableError if the command is refused. */
   #apply(command: Command): void {
     let refusal: ErrorCode | undefined;

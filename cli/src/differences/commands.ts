@@ -89,8 +89,9 @@ lockstep history app/ --prefix --limit 5`,
 }
 
 const historyHelp = `
-The store keeps changes until they are compacted: "lockstep serve --auto-compaction-retention-ms"
-sets for how long. "lockstep revert" writes the values of an earlier revision.`;
+The store keeps the last 1,000 versions of each key, also of a deleted one, within the memory of
+"lockstep serve --archive-bytes". Keys with a lease have their history for an hour.
+"lockstep revert" writes the values of an earlier revision.`;
 
 function addRevert({ program, context, run }: Cli): void {
   const command = program
@@ -105,7 +106,11 @@ function addRevert({ program, context, run }: Cli): void {
       '--at <time>',
       'time to return to: 2h (ago), 17:00, "yesterday 17:00" or 2026-01-31T17:00',
     )
-    .option('--exact', 'select only the key PREFIX');
+    .option('--exact', 'select only the key PREFIX')
+    .option(
+      '--partial',
+      'if the store no longer knows all keys of that time, reset the known ones',
+    );
   withApplyOptions(command)
     .addHelpText('after', revertHelp)
     .action(async (prefix: string, options: RevertOptions) =>

@@ -1,4 +1,4 @@
-import { type Client, WatchCompactedError, type WatchEvent } from '@lockstep/client';
+import { type ChangesReply, KeyHistory, type WatchEvent } from '@lockstep/client';
 import { coloursOf } from '../output/colours.ts';
 import { json, refuseTable } from '../output/format.ts';
 import { printable, printableText } from '../output/printable.ts';
@@ -25,106 +25,44 @@ export async function history(
   refuseTable(context, 'history');
   const limit = wholeNumber(options.limit, '--limit', 1);
   const selector = options.prefix === true ? { prefix: key } : { key };
+  const { keysOnly } = options;
   return withClient(context, async (client) => {
-    const { events, compactRevision } = await changesOf(client, selector, limit);
+    const reply = await new KeyHistory(client).changes(selector, { limit, keysOnly });
     const { io, output } = context;
     if (output === 'json') {
-      await print(io, json({ events, compactRevision }));
+      await print(io, json(reply));
       return exitCodes.ok;
     }
-    for (const event of events) await print(io, changeLines(io, event, options));
-    if (events.length === 0) warn(io, `no change of ${shellWord(key)} is known`);
-    if (compactRevision > 0 && events.length < limit) {
-      warn(
-        io,
-        `earlier changes are gone: the store keeps them from revision ${compactRevision} on`,
-      );
+    for (const event of reply.events) await print(io, changeLines(io, event, options));
+    for (const note of notesOn(reply, key, options)) warn(io, note);
+    const [latest] = reply.events;
+    if (latest !== undefined && io.stdout.isTTY === true) {
+      const operands = shellWord(key) + (options.prefix === true ? '' : ' --exact');
+      const undo = `lockstep revert ${operands} --rev ${latest.revision - 1}`;
+      await print(io, `to undo the latest change: ${undo}\n`);
     }
     return exitCodes.ok;
   });
 }
 
-type KeySelector = { readonly prefix: string } | { readonly key: string };
-
-interface Changes {
-  /** The latest first. */
-  readonly events: readonly WatchEvent[];
-  /** The oldest revision that is left; 0 if all are. */
-  readonly compactRevision: number;
-}
-
-async function changesOf(client: Client, selector: KeySelector, limit: number): Promise<Changes> {
-  const events: WatchEvent[] = [];
-  const known = new KnownChanges(client, selector);
-  for await (const event of known) {
-    events.push(event);
-    // Shortens the list seldom, so that a long history takes little time and memory.
-    if (events.length > 2 * limit) events.splice(0, events.length - limit);
+/** Says what the list lacks. */
+function* notesOn(
+  { events, more, completeRevision }: ChangesReply,
+  key: string,
+  { prefix = false }: HistoryOptions,
+): Generator<string> {
+  if (events.length === 0) {
+    const hint = prefix ? '' : '; for the keys that begin with it, add --prefix';
+    yield `no change of ${shellWord(key)} is known${hint}`;
   }
-  return { events: events.slice(-limit).reverse(), compactRevision: known.compactRevision };
-}
-
-/**
- * Returns the revision at which the keys were as at a past time.
- * @throws Error if the store no longer knows, or never knew, when the keys were written.
- */
-export async function revisionAt(
-  client: Client,
-  selector: KeySelector,
-  time: Date,
-): Promise<number> {
-  const known = new KnownChanges(client, selector);
-  let isFirst = true;
-  for await (const { kv, revision } of known) {
-    if (kv.writtenAt === undefined) {
-      throw new Error(
-        `the store does not know when revision ${revision} was written; use --rev, and "lockstep history PREFIX --prefix" to find the revision`,
-      );
-    }
-    if (kv.writtenAt > time) {
-      if (!isFirst || known.compactRevision === 0) return revision - 1;
-      break;
-    }
-    isFirst = false;
+  if (events.some(({ kv }) => kv.writtenAt === undefined)) {
+    yield 'times and authors are missing: an etcd does not store them, and neither do members before version 1.0';
   }
-  if (!isFirst || known.compactRevision === 0) return known.lastRevision;
-  throw new Error(
-    `the store no longer knows the keys of that time: it keeps changes from revision ${known.compactRevision} on`,
-  );
-}
-
-/** The changes that the store still knows, the oldest first. */
-class KnownChanges implements AsyncIterable<WatchEvent> {
-  readonly #client: Client;
-  readonly #selector: KeySelector;
-  /** The oldest revision that is left; 0 if all are. */
-  compactRevision = 0;
-  lastRevision = 0;
-
-  constructor(client: Client, selector: KeySelector) {
-    this.#client = client;
-    this.#selector = selector;
-  }
-
-  async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent, void, undefined> {
-    const { header } = await this.#client.range(this.#selector, { countOnly: true });
-    this.lastRevision = header.revision;
-    for (;;) {
-      const startRevision = this.compactRevision + 1;
-      const watch = this.#client.watch({ ...this.#selector, startRevision, prevKv: true });
-      try {
-        for await (const item of watch.items()) {
-          if (item.type === 'events') yield* item.events;
-          if (item.revision >= this.lastRevision) return;
-        }
-        return;
-      } catch (error) {
-        if (!(error instanceof WatchCompactedError)) throw error;
-        this.compactRevision = error.compactRevision;
-      } finally {
-        watch.close();
-      }
-    }
+  if (more) return;
+  if (events.some(({ kv, prevKv }) => prevKv === undefined && kv.version !== 1)) {
+    yield 'earlier changes are gone';
+  } else if (completeRevision > 0) {
+    yield `changes up to revision ${completeRevision} may be gone`;
   }
 }
 

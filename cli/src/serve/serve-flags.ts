@@ -76,6 +76,10 @@ export const serveFlags: readonly (readonly [flag: string, description: string])
     '--auto-compaction-revisions <count>',
     'in revision mode, the number of revisions to keep; 0 keeps all (100000)',
   ],
+  [
+    '--archive-bytes <bytes>',
+    'memory for earlier values that outlast automatic compaction, at most a quarter of the free quota; 0 keeps none (512 MiB)',
+  ],
   ['--hash-check-ms <ms>', 'interval at which members compare hashes (1 minute)'],
   [
     '--cluster-version-max <version>',

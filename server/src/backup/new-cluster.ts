@@ -97,7 +97,7 @@ export class NewClusterState {
         `revision ${machine.store.revision} cannot be raised by ${revisionBump}: the maximum is ${most}`,
       );
     }
-    machine.store.continueAt(revision);
+    machine.continueAt(revision);
     return machine;
   }
 }

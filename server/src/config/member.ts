@@ -66,6 +66,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   readonly autoCompactionRetentionMs: number;
   /** For mode `revision`; 0 keeps all history. */
   readonly autoCompactionRevisions: number;
+  /** 0 keeps no compacted versions. */
+  readonly archiveBytes: number;
   readonly hashCheckMs: number;
   /** While a member has this limit, the cluster version is not raised above it. */
   readonly clusterVersionMax?: number | undefined;

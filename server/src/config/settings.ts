@@ -50,6 +50,7 @@ export const defaults = {
   autoCompactionMode: 'periodic',
   autoCompactionRetentionMs: 60 * minuteMs,
   autoCompactionRevisions: 100_000,
+  archiveBytes: 512 * mebibyte,
   hashCheckMs: minuteMs,
   logLevel: 'info',
   ...authDefaults,
@@ -91,6 +92,7 @@ export const schema = z.object({
     .refine((ms) => ms === 0 || ms >= 1_000, 'must be at least 1000, or 0 to keep all history')
     .default(defaults.autoCompactionRetentionMs),
   autoCompactionRevisions: wholeNumber(0, 2 ** 50).default(defaults.autoCompactionRevisions),
+  archiveBytes: bytes(0).default(defaults.archiveBytes),
   hashCheckMs: milliseconds(1_000, 2 ** 40).default(defaults.hashCheckMs),
   clusterVersionMax: wholeNumber(1, 255).optional(),
   logLevel: oneOf(logLevels).default(defaults.logLevel),

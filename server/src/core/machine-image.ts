@@ -3,6 +3,7 @@ import { writeAuth } from './auth/auth-codec.ts';
 import type { AuthState } from './auth/auth-state.ts';
 import { Writer } from './base/codec.ts';
 import {
+  archiveSince,
   authVersion,
   historyVersion,
   leaseUserSince,
@@ -19,6 +20,8 @@ import { writeMessage } from './messages/log-form.ts';
 import { count, Message, since, text, texts } from './messages/message.ts';
 import { keyValueMessage } from './messages/requests.ts';
 import type { History } from './model.ts';
+import { type ArchiveContent, archiveMarksMessage } from './mvcc/archive.ts';
+import { pageMessage } from './mvcc/archive-page.ts';
 import type { StoreContent } from './mvcc/view.ts';
 
 /**
@@ -41,6 +44,8 @@ export const sections = {
   status: 8,
   auth: 9,
   history: 10,
+  archiveMarks: 11,
+  archivePages: 12,
 } as const;
 
 export const leaseMessage: Message<LeaseRecord> = new Message({
@@ -59,6 +64,7 @@ export const historyMessage: Message<History> = new Message({
 export interface MachineTables {
   readonly clusterVersion: number;
   readonly store: StoreContent;
+  readonly archive: ArchiveContent;
   readonly leases: LeaseView;
   readonly replies: readonly ClientRecord<Reply>[];
   readonly members: readonly MemberRecord[];
@@ -121,6 +127,11 @@ export class MachineImage {
     );
     yield* listChunks(sections.base, store.base(), write(keyValueMessage));
     yield* listChunks(sections.events, store.events(), write(keyValueMessage));
+    if (clusterVersion >= archiveSince) {
+      const { archive } = this.#tables;
+      yield* listChunks(sections.archiveMarks, [archive.marks], write(archiveMarksMessage));
+      yield* listChunks(sections.archivePages, archive.pages(), write(pageMessage));
+    }
     yield new Writer(1).u8(sections.end).finish();
   }
 }

@@ -10,11 +10,14 @@ import { Machine } from './machine.ts';
 import { historyMessage, imageFormats, leaseMessage, sections } from './machine-image.ts';
 import { readMessage } from './messages/log-form.ts';
 import { keyValueMessage } from './messages/requests.ts';
+import { archiveMarksMessage } from './mvcc/archive.ts';
+import { pageMessage } from './mvcc/archive-page.ts';
 
 export class MachineRestorer {
   readonly #machine: Machine;
   readonly #clients: ClientRecord<Reply>[] = [];
   #header: { revision: number; compactRevision: number; eventCount: number } | undefined;
+  #hasArchive = false;
   #ended = false;
 
   /** @param machine an empty machine. */
@@ -32,7 +35,7 @@ export class MachineRestorer {
     if ((section === sections.header) !== (this.#header === undefined)) {
       throw new DecodeError('a snapshot must have exactly one header, at its start');
     }
-    const { store, leases, clusterVersion: version } = this.#machine;
+    const { store, archive, leases, clusterVersion: version } = this.#machine;
     switch (section) {
       case sections.header:
         return this.#readHeader(reader);
@@ -58,6 +61,12 @@ export class MachineRestorer {
         return;
       case sections.events:
         while (!reader.atEnd) store.record(readMessage(reader, keyValueMessage, version));
+        return;
+      case sections.archiveMarks:
+        this.#hasArchive = true;
+        return archive.restoreMarks(readMessage(reader, archiveMarksMessage, version));
+      case sections.archivePages:
+        while (!reader.atEnd) archive.restorePage(readMessage(reader, pageMessage, version));
         return;
       case sections.end:
         this.#ended = true;
@@ -122,6 +131,7 @@ export class MachineRestorer {
     if (!this.#ended || store.events.length !== header?.eventCount) {
       throw new DecodeError('the snapshot is truncated');
     }
+    if (!this.#hasArchive) this.#machine.archive.clear(store);
     this.#machine.replies.restore(this.#clients);
     return this.#machine;
   }

@@ -5,6 +5,7 @@ import { crc32c } from './base/crc32c.ts';
 import { finish, type Steps } from './base/steps.ts';
 import { AlarmTable } from './cluster/alarm-table.ts';
 import {
+  archiveSince,
   type Build,
   checkSupported,
   clientSharesSince,
@@ -25,9 +26,10 @@ import { LeaseTable } from './lease/lease-table.ts';
 import { MachineImage, type MachineTables } from './machine-image.ts';
 import { deleteRangeMessage } from './messages/requests.ts';
 import { type KeyValue, noLease, type TxnReply } from './model.ts';
+import { Archive } from './mvcc/archive.ts';
 import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { Pace } from './mvcc/pace.ts';
-import { MvccStore } from './mvcc/store.ts';
+import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
 import type { StoreTxn } from './mvcc/store-txn.ts';
 import { lonePutRefusal, runPut, runTxn, txnKeysReadMax } from './mvcc/txn.ts';
 import type { MembershipChange } from './raft/membership.ts';
@@ -54,6 +56,7 @@ const nothing: readonly KeyValue[] = [];
 export class Machine {
   readonly leases = new LeaseTable();
   readonly store = new MvccStore(this.leases);
+  readonly archive = new Archive();
   readonly members = new MemberTable();
   readonly replies = new ReplyTable<Reply>();
   readonly alarms = new AlarmTable();
@@ -72,9 +75,9 @@ export class Machine {
     for (const record of members) this.members.set(record);
   }
 
-  /** Estimated memory of the state, to which the quota applies: keys, their history and leases. */
+  /** Estimated memory of the state, to which the quota applies: keys, their history, the archive and leases. */
   get stateBytes(): number {
-    return this.store.stateBytes + this.leases.bytes;
+    return this.store.stateBytes + this.archive.bytes + this.leases.bytes;
   }
 
   get clusterVersion(): number {
@@ -114,6 +117,7 @@ export class Machine {
       const reply = { type: 'refused', code } as const;
       return { origin, reply, revision: this.store.revision, events: nothing };
     }
+    this.archive.noteTime(envelope.proposedAt, this.store);
     const ran = yield* this.#runOnce(envelope, index, pace);
     const { reply, events, revision = this.store.writtenRevision } = ran;
     return { origin, reply, revision, events };
@@ -173,6 +177,10 @@ export class Machine {
         return yield* this.#revoke(this.leases.revoke(command.id), pace, this.#originOf(envelope));
       case 'leaseExpire':
         return yield* this.#expire(command, pace, this.#originOf(envelope));
+      case 'archive': {
+        const refused = yield* this.archive.run(this.store, command, pace);
+        return { reply: this.#doneUnless(refused), events: nothing };
+      }
       default:
         return { reply: this.#change(command, envelope, index), events: nothing };
     }
@@ -213,6 +221,26 @@ export class Machine {
     return { type: 'refused', code, compactRevision: this.store.compactRevision };
   }
 
+  #doneUnless(refused: Refusal['code'] | undefined): Reply {
+    return refused === undefined ? { type: 'done' } : this.#refusal(refused);
+  }
+
+  /** A compaction that does not archive leaves no earlier version, so it also frees memory and removes leaked secrets. */
+  #discarded(refused: RevisionRefusal | undefined, now: number): Reply {
+    if (refused === undefined) this.archive.clear(this.store, now);
+    return this.#doneUnless(refused);
+  }
+
+  /** Compacts all history, and continues at a higher revision. Only for a new cluster with the data of another one. */
+  continueAt(revision: number): void {
+    const { store, archive } = this;
+    const isArchived = this.#clusterVersion >= archiveSince;
+    const all = { revision: store.revision, stepsMax: Infinity, bytesMax: Infinity };
+    if (isArchived) finish(archive.run(store, all, this.pace()));
+    store.continueAt(revision);
+    if (!isArchived) archive.clear(store);
+  }
+
   /** All keys of a lease are deleted at one revision. */
   *#revoke(
     keys: readonly ByteString[] | undefined,
@@ -246,20 +274,16 @@ export class Machine {
   #change(
     command: Exclude<
       Command,
-      { type: 'put' | 'deleteRange' | 'txn' | 'leaseRevoke' | 'leaseExpire' }
+      { type: 'put' | 'deleteRange' | 'txn' | 'leaseRevoke' | 'leaseExpire' | 'archive' }
     >,
-    { origin, authInfo }: Envelope,
+    { origin, authInfo, proposedAt }: Envelope,
     index: number,
   ): Reply {
     switch (command.type) {
-      case 'compact': {
-        const refused = this.store.compact(command.revision);
-        return refused === undefined ? { type: 'done' } : this.#refusal(refused);
-      }
-      case 'advance': {
-        const refused = this.store.advance(command.revision);
-        return refused === undefined ? { type: 'done' } : this.#refusal(refused);
-      }
+      case 'compact':
+        return this.#discarded(this.store.compact(command.revision), proposedAt);
+      case 'advance':
+        return this.#discarded(this.store.advance(command.revision), proposedAt);
       case 'leaseGrant': {
         const id = command.id === noLease ? this.#freeLeaseId(origin) : command.id;
         const user = this.#clusterVersion >= leaseUserSince ? (authInfo?.user ?? '') : '';
@@ -308,10 +332,8 @@ export class Machine {
         }
         return { type: 'register', refused: this.members.register(record) };
       }
-      case 'auth': {
-        const refused = this.auth.apply(command.change);
-        return refused === undefined ? { type: 'done' } : this.#refusal(refused);
-      }
+      case 'auth':
+        return this.#doneUnless(this.auth.apply(command.change));
       case 'raiseClusterVersion':
         this.raiseClusterVersion(command.version);
         return { type: 'done' };
@@ -371,6 +393,7 @@ export class Machine {
     return {
       clusterVersion: this.#clusterVersion,
       store: this.store.view(),
+      archive: this.archive.view(),
       leases: this.leases.view(),
       replies: this.replies.view(),
       members: this.members.list(),

@@ -21,6 +21,48 @@ export function withoutValue(kv: KeyValue): KeyValue {
   return { ...kv, value: emptyBytes };
 }
 
+/** Reads the changes of a range, also compacted ones that the archive has. */
+export interface ChangesRequest extends KeyRange {
+  /** The latest revision to return; 0 for the current one. */
+  readonly revision: number;
+  /** Of `revision` itself, return only keys after this key. */
+  readonly after: ByteString;
+  /** At least 1. */
+  readonly limit: number;
+  /** The change that reaches this size is still included. */
+  readonly bytesMax: number;
+  readonly keysOnly: boolean;
+}
+
+export interface ChangesReply {
+  /** The latest first. */
+  readonly events: readonly WatchEvent[];
+  readonly more: boolean;
+  /** Keys that were deleted up to this revision may be missing. */
+  readonly completeRevision: number;
+}
+
+/** Reads a range as it was at a revision or a time, in chunks. */
+export interface RecallRequest extends KeyRange {
+  /** 0 if `time` is set. */
+  readonly revision: number;
+  /** In seconds since 1970; 0 if `revision` is set. */
+  readonly time: number;
+  /** Return only keys after this key; empty for all keys. */
+  readonly after: ByteString;
+  readonly bytesMax: number;
+}
+
+export interface RecallReply {
+  readonly kvs: readonly KeyValue[];
+  /** For each key whose history does not go back that far, its oldest version without the value. */
+  readonly unknown: readonly KeyValue[];
+  /** The last key of the chunk if more keys follow. */
+  readonly after: ByteString | undefined;
+  /** False if keys may be missing that were deleted since. */
+  readonly complete: boolean;
+}
+
 export interface LeaseGrantRequest {
   /** "0" for a generated id. */
   readonly id: LeaseId;

@@ -5,6 +5,7 @@ import { crc32c } from '../core/base/crc32c.ts';
 import { historyVersion } from '../core/cluster/cluster-version.ts';
 import type { LeaseRecord } from '../core/lease/types.ts';
 import { MachineImage } from '../core/machine-image.ts';
+import { Archive } from '../core/mvcc/archive.ts';
 import { emptyMembership } from '../core/raft/membership.ts';
 import { BackupError } from '../storage/errors.ts';
 import { storageFormat } from '../storage/identity.ts';
@@ -50,6 +51,7 @@ export function readEtcdSnapshot(
     const image = new MachineImage({
       clusterVersion: historyVersion,
       store: new StoredKeys(database, meta),
+      archive: new Archive().view(),
       leases: leasesOf(database),
       auth: storedUsers(database, secret),
       members: membersOf(database, origin),

@@ -24,6 +24,8 @@ export interface MemberOptions {
   /** Writes that need room are refused when the estimated size of the state reaches this limit. */
   readonly quotaBytes: number;
   readonly autoCompaction: AutoCompactionOptions;
+  /** The limit of the archive's memory, if the quota leaves room for it; 0 for no archive. */
+  readonly archiveBytes: number;
   readonly hashCheckTicks: number;
   readonly events: MemberEvents;
 }

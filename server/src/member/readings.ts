@@ -23,6 +23,7 @@ export function readingsOf(member: Member): StoreReadings {
       expired: counts.leasesExpired,
     },
     hashChecks: { passed: counts.hashChecksPassed, mismatches: counts.hashMismatches },
+    archiveBytes: member.machine.archive.bytes,
     diskLosses: member.losses.count,
     snapshots: { saved, sent, installed, saveSeconds },
     logWriteSeconds: member.wal.writeSeconds,

@@ -3,9 +3,19 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
 import { type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
 import { Pace } from '../core/mvcc/pace.ts';
+import { type Past, readChanges, recall } from '../core/mvcc/past.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
-import type { RangeReply, RangeRequest, ScanReply, ScanRequest } from '../store.ts';
+import type {
+  ChangesReply,
+  ChangesRequest,
+  RangeReply,
+  RangeRequest,
+  RecallReply,
+  RecallRequest,
+  ScanReply,
+  ScanRequest,
+} from '../store.ts';
 import type { Member } from './member.ts';
 
 /** Visiting this many keys takes a fraction of a millisecond. */
@@ -56,18 +66,34 @@ export async function readTxn(
   return { outcome, revision: txn.revision };
 }
 
+type PastReader = Reader & { readonly machine: Past };
+
+/** A version from the archive takes longer than a key of the store. */
+const versionsPerTurn = 250;
+
+export async function readHistory(
+  member: PastReader,
+  request: ChangesRequest,
+): Promise<ChangesReply> {
+  return inTurns(member, readChanges(member.machine, request, new Pace(versionsPerTurn)));
+}
+
+export async function readPast(member: PastReader, request: RecallRequest): Promise<RecallReply> {
+  return inTurns(member, recall(member.machine, request, new Pace(versionsPerTurn)));
+}
+
 /** Returns the ids of all leases. */
 export function readLeaseIds(
   member: Pick<Member, 'pause' | 'machine'>,
 ): readonly LeaseId[] | Promise<readonly LeaseId[]> {
-  return inTurns(member, member.machine.leases.ids(), () => () => {});
+  return inTurns(member, member.machine.leases.ids());
 }
 
 /** @param pin keeps the revisions in memory that the steps read. */
 function inTurns<Result>(
   member: Reader,
   steps: Steps<Result>,
-  pin: () => () => void,
+  pin: () => () => void = () => () => {},
 ): Result | Promise<Result> {
   const first = steps.next();
   return first.done ? first.value : remaining(member, steps, pin());

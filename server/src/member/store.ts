@@ -4,6 +4,7 @@ import {
   type MemberId,
   TableError,
 } from '@lockstep/client/protocol';
+import { writeOriginSince } from '../core/cluster/cluster-version.ts';
 import { type Command, needsRoom } from '../core/commands/command.ts';
 import type { Reply } from '../core/commands/reply.ts';
 import { isReadOnly } from '../core/model.ts';
@@ -37,7 +38,14 @@ import type { ChangeRequest } from './membership/change-request.ts';
 import { memberInfos } from './membership/member-info.ts';
 import { readingsOf } from './readings.ts';
 import { refusalError } from './refusal-error.ts';
-import { readLeaseIds, readRange, readScan, readTxn } from './sliced-reads.ts';
+import {
+  readHistory,
+  readLeaseIds,
+  readPast,
+  readRange,
+  readScan,
+  readTxn,
+} from './sliced-reads.ts';
 import { Backups } from './snapshots/backups.ts';
 import { hashHistory } from './snapshots/history-hash.ts';
 import { storedUserMethods } from './users.ts';
@@ -84,6 +92,20 @@ export class MemberStore implements Store {
       this.#member.machine.counts.ranges++;
       const { revision, kvs, more } = await readScan(this.#member, request);
       return { revision, kvs, more, stamp };
+    },
+    'kv.history': async (request) => {
+      await this.#readable();
+      const stamp = this.stamp();
+      return { stamp, ...(await readHistory(this.#member, request)) };
+    },
+    'kv.recall': async (request) => {
+      await this.#readable();
+      const stamp = this.stamp();
+      if (request.revision > stamp.revision) throw this.#refusal('future_revision');
+      if (request.time > 0 && this.#member.machine.clusterVersion < writeOriginSince) {
+        throw new TableError('cluster_too_old');
+      }
+      return { stamp, ...(await readPast(this.#member, request)) };
     },
     'kv.put': (request, options) => this.#change('put', { type: 'put', ...request }, options),
     'kv.deleteRange': (request, options) =>

@@ -51,6 +51,7 @@ export interface StoreReadings {
   };
   /** How often another member no longer had entries that it had confirmed to this member. */
   readonly diskLosses: number;
+  readonly archiveBytes: number;
   readonly snapshots: {
     readonly saved: number;
     readonly sent: number;

@@ -66,6 +66,8 @@ export interface Rule<Name extends StoreMethod> {
 export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'kv.range': { kind: 'read', check: checkRange, authorise: authoriseRead },
   'kv.scan': { kind: 'read', check: checkRange, authorise: authoriseRead },
+  'kv.history': { kind: 'read', check: checkRange, authorise: authoriseRead },
+  'kv.recall': { kind: 'read', check: checkRange, authorise: authoriseRead },
   'kv.put': { kind: 'change', check: checkWholePut, authorise: authoriseLeasedPut },
   'kv.deleteRange': { kind: 'change', check: checkRange, authorise: authoriseDelete },
   'kv.txn': {

@@ -117,6 +117,7 @@ export function memberOptions(
       revisions: config.autoCompactionRevisions,
       everyTicks: Math.ceil(compactionEveryMs(config) / tickMs),
     },
+    archiveBytes: config.archiveBytes,
     hashCheckTicks: Math.ceil(config.hashCheckMs / tickMs),
     events,
   };

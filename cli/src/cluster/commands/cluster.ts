@@ -35,7 +35,8 @@ export function addClusterCommands(cli: Cli): void {
     .alias('compaction')
     .summary('discard the history below a revision')
     .description(
-      'Discards the history below a revision. By default, members discard history older than an hour.',
+      'Discards the history below a revision, also the earlier values that "lockstep history" shows. By default, members ' +
+        'compact the history after an hour, and keep these values.',
     )
     .option('--physical', 'wait until the member has removed the history from memory')
     .action(async (revision: string, options: CompactOptions) =>

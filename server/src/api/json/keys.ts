@@ -68,6 +68,11 @@ export function requestRange(selector: KeySelector, path = 'params'): KeyRange {
   return start.length === 0 ? everyKey : { key: start, rangeEnd: prefixEnd(start) };
 }
 
+/** Returns the key after which a read in chunks continues. @throws TableError `invalid_params`. */
+export function requestAfter({ after }: { readonly after?: WireBytes | undefined }): ByteString {
+  return after === undefined ? emptyBytes : requestBytes(after, 'after');
+}
+
 const everyKey: KeyRange = { key: fromKeyEnd, rangeEnd: fromKeyEnd };
 
 export function wirePair(kv: KeyValue): WireKeyValue {

@@ -74,6 +74,12 @@ export const ownRows: readonly Row[] = [
     read: ({ status }) => status.liveBytes,
   },
   {
+    name: 'lockstep_archive_bytes',
+    type: 'gauge',
+    help: 'Memory of the earlier values that outlast automatic compaction.',
+    read: ({ store }) => store.archiveBytes,
+  },
+  {
     name: 'lockstep_alarms',
     type: 'gauge',
     help: 'Active alarms, by kind.',

@@ -45,6 +45,9 @@ export const stepsSince = 4;
 /** Introduced the time and the author of each write. */
 export const writeOriginSince = 5;
 
+/** Introduced the archive of compacted versions. */
+export const archiveSince = 5;
+
 export const thisBuild: Build = {
   versions: { lowest: 1, highest: writeOriginSince },
   firstVersionOf: (command) => {

@@ -12,6 +12,7 @@ import {
 } from '../messages/message.ts';
 import { deleteRangeMessage, putMessage } from '../messages/requests.ts';
 import type { AuthChange, AuthInfo, LeaseGrantRequest, TxnRequest } from '../model.ts';
+import { archiveRequestMessage } from '../mvcc/archive.ts';
 
 /**
  * Identifies a proposal, so that the proposing member finds the waiting request when the command is applied.
@@ -88,6 +89,8 @@ const described = {
   advance: command(18, new Message({ revision: count() }), 3),
   /** Gives the history of the store its id, which is derived from the origin of the proposal. */
   beginHistory: command(19, nothing, 4),
+  /** A part of an automatic compaction, which keeps the replaced versions in the archive. */
+  archive: command(20, archiveRequestMessage, 5),
 };
 
 type DescribedCommand = {

@@ -40,7 +40,7 @@ export function withNewer(versions: Versions, next: KeyValue): Versions {
 }
 
 /** Returns the number of versions up to `revision`. */
-function countAt(versions: readonly KeyValue[], revision: number): number {
+export function countAt(versions: readonly KeyValue[], revision: number): number {
   let low = 0;
   let high = versions.length;
   while (low < high) {

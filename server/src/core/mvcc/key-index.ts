@@ -5,8 +5,12 @@ import { latestOf, type Versions } from './key-history.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
-type Tree = InstanceType<typeof BTree<ByteString, Versions>>;
-type Visit = (versions: Versions, key: ByteString) => boolean;
+type Tree<Value = Versions> = InstanceType<typeof BTree<ByteString, Value>>;
+type Visit<Value = Versions> = (value: Value, key: ByteString) => boolean;
+
+export function newKeyTree<Value>(): Tree<Value> {
+  return new BTree<ByteString, Value>(undefined, compareBytes);
+}
 
 /**
  * The versions of every key, in key order. Deleted keys are in a separate tree, because only reads of past revisions
@@ -14,8 +18,8 @@ type Visit = (versions: Versions, key: ByteString) => boolean;
  * as existing ones.
  */
 export class KeyIndex {
-  readonly #existing: Tree = new BTree<ByteString, Versions>(undefined, compareBytes);
-  readonly #deleted: Tree = new BTree<ByteString, Versions>(undefined, compareBytes);
+  readonly #existing: Tree = newKeyTree();
+  readonly #deleted: Tree = newKeyTree();
 
   get(key: ByteString): Versions | undefined {
     return this.#existing.get(key) ?? this.#deleted.get(key);
@@ -49,17 +53,13 @@ export class KeyIndex {
     withDeleted: boolean,
     visit: Visit,
   ): ByteString | undefined {
-    if (range.rangeEnd === '') {
-      const tree = withDeleted ? this : this.#existing;
-      const versions = after < range.key ? tree.get(range.key) : undefined;
-      return versions !== undefined && visit(versions, range.key) ? range.key : undefined;
-    }
-    const low = after > range.key ? after : range.key;
     if (!withDeleted || this.#deleted.size === 0) {
-      return walkTree(this.#existing, { ...range, key: low }, after, visit);
+      return walkTree(this.#existing, range, after, visit);
     }
+    if (range.rangeEnd === '') return visitKey(this, range.key, after, visit);
+    const low = after > range.key ? after : range.key;
     const deleted = new DeletedKeys(this.#deleted, { ...range, key: low }, after);
-    const stopped = walkTree(this.#existing, { ...range, key: low }, after, (versions, key) => {
+    const stopped = walkTree(this.#existing, range, after, (versions, key) => {
       deleted.visitBelow(key, visit);
       return deleted.stoppedAt !== undefined || visit(versions, key);
     });
@@ -73,17 +73,30 @@ export class KeyIndex {
   }
 }
 
-function walkTree(
-  tree: Tree,
-  { key: low, rangeEnd }: KeyRange,
+function visitKey<Value>(
+  keys: { get(key: ByteString): Value | undefined },
+  key: ByteString,
   after: ByteString,
-  visit: Visit,
+  visit: Visit<Value>,
 ): ByteString | undefined {
+  const value = after < key ? keys.get(key) : undefined;
+  return value !== undefined && visit(value, key) ? key : undefined;
+}
+
+/** See {@link KeyIndex.walk}. */
+export function walkTree<Value>(
+  tree: Tree<Value>,
+  { key: first, rangeEnd }: KeyRange,
+  after: ByteString,
+  visit: Visit<Value>,
+): ByteString | undefined {
+  if (rangeEnd === '') return visitKey(tree, first, after, visit);
+  const low = after > first ? after : first;
   const toTheEnd = rangeEnd === '\0';
   const high = toTheEnd ? tree.maxKey() : rangeEnd;
   if (high === undefined || high < low) return undefined;
-  const stopped = tree.forRange(low, high, toTheEnd, (key, versions) => {
-    if (key === after || !visit(versions, key)) return;
+  const stopped = tree.forRange(low, high, toTheEnd, (key, value) => {
+    if (key === after || !visit(value, key)) return;
     return { break: key };
   });
   return typeof stopped === 'string' ? stopped : undefined;

@@ -68,6 +68,10 @@ export class MvccStore {
     return this.#revision;
   }
 
+  get isUnwritten(): boolean {
+    return this.#written === initialRevision;
+  }
+
   /** Includes the writes of the log entry in progress. */
   get writtenRevision(): number {
     return this.#written;

@@ -5,9 +5,8 @@ import type { Command } from '../../core/commands/command.ts';
 import type { Applied, Machine } from '../../core/machine.ts';
 import type { EventReports } from '../event-reports.ts';
 import type { MemberOptions } from '../options.ts';
-import type { Outcome } from '../proposals.ts';
 import { RevisionWaits } from '../revision-waits.ts';
-import { AutoCompaction } from './auto-compaction.ts';
+import { type CompactionEvents, Compactions } from './compactions.ts';
 import { HashChecks, type HashTaken } from './hash-checks.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { Quota } from './quota.ts';
@@ -16,11 +15,8 @@ import { Quota } from './quota.ts';
 const sweptPerTurn = 100;
 const watchProgressMs = 10_000;
 
-export interface BackgroundEvents {
+export interface BackgroundEvents extends CompactionEvents {
   readonly reports: EventReports;
-  machine(): Machine;
-  leads(): boolean;
-  propose(command: Command, done: (outcome: Outcome) => void): void;
   /** The highest cluster version that every member supports; undefined until all members have reported theirs. */
   highestForAll(): number | undefined;
   /** Called when progress notifications of watches are due. */
@@ -46,7 +42,7 @@ export class BackgroundTasks {
   readonly authListeners = new Set<() => void>();
   readonly #events: BackgroundEvents;
   readonly #options: MemberOptions;
-  readonly #compaction: AutoCompaction;
+  readonly #compactions: Compactions;
   readonly #hashes: HashChecks;
   readonly #progressTicks: number;
   /** Types of commands that are proposed but not applied yet; at most one of each. */
@@ -74,7 +70,7 @@ export class BackgroundTasks {
       ticksPerSecond,
     );
     this.quota = new Quota({ quotaBytes: options.quotaBytes });
-    this.#compaction = new AutoCompaction(options.autoCompaction);
+    this.#compactions = new Compactions(options, events);
     this.#hashes = new HashChecks(
       { memberId: options.memberId, everyTicks: options.hashCheckTicks },
       (command) => this.#once(command),
@@ -82,25 +78,13 @@ export class BackgroundTasks {
     this.#progressTicks = Math.ceil(watchProgressMs / options.tickMs);
   }
 
-  /** History may take half of what the existing keys leave, so that it does not exceed the quota alone. */
-  get #historyBytesMax(): number {
-    const { store } = this.#events.machine();
-    return Math.max(0, this.#options.quotaBytes - store.liveBytes) / 2;
-  }
-
   tick(): void {
-    const { store, alarms, stateBytes } = this.#events.machine();
+    const { alarms, stateBytes } = this.#events.machine();
     const leads = this.#events.leads();
     this.leases.tick(leads);
     this.#hashes.tick(leads);
     this.sweeps.expire(++this.#tick);
-    const compactTo = this.#compaction.tick({
-      revision: store.revision,
-      compactRevision: store.compactRevision,
-      historyBytes: store.stateBytes - store.liveBytes,
-      historyBytesMax: this.#historyBytesMax,
-    });
-    if (leads && compactTo !== undefined) this.#once({ type: 'compact', revision: compactTo });
+    this.#compactions.tick();
     if (leads) this.#checkQuota(stateBytes, alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
     if (leads) this.#raiseClusterVersion();

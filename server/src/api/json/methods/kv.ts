@@ -1,8 +1,8 @@
-import { emptyBytes, limits, type ScanResult } from '@lockstep/client/protocol';
+import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
 import { type Answer, answerTo, buildWhenRoom } from '../answer.ts';
-import { answerBytes, pairOverheadBytes, requestBytes, requestRange, wirePair } from '../keys.ts';
+import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePair } from '../keys.ts';
 import {
   checkedOnce,
   deleteRangeRequest,
@@ -10,6 +10,7 @@ import {
   rangeRequest,
   readOptions,
 } from '../requests.ts';
+import { historyMethods } from './history.ts';
 import type { MethodGroup } from './method.ts';
 import { txnMethod } from './txn.ts';
 
@@ -42,7 +43,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
     },
     'kv.scan': (params, store, context) => {
       const request = {
-        after: params.after === undefined ? emptyBytes : requestBytes(params.after, 'after'),
+        after: requestAfter(params),
         revision: params.revision ?? 0,
         limit: Math.min(params.limit || chunkPairsMax, chunkPairsMax),
         bytesMax: limits.scanChunkBytesMax,
@@ -65,6 +66,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
         },
       });
     },
+    ...historyMethods(service),
     'kv.txn': txnMethod(service),
     'kv.compact': async (params, store) => {
       const { revision, physical = false, advance = false } = params;

@@ -1,0 +1,59 @@
+import { limits, TableError, wireFromBytes } from '@lockstep/client/protocol';
+import type { Service } from '../../../service/service.ts';
+import { buildWhenRoom } from '../answer.ts';
+import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '../keys.ts';
+import type { MethodGroup } from './method.ts';
+
+/** Each chunk of changes takes a walk over all keys of the range, so these chunks are larger than those of a scan. */
+const changesMax = 1_000;
+const changesBytesMax = 1024 * 1024;
+
+export function historyMethods(service: Service): MethodGroup<'kv.history' | 'kv.recall'> {
+  return {
+    'kv.history': (params, store, context) => {
+      const changes = store.run('kv.history', {
+        revision: params.revision ?? 0,
+        after: requestAfter(params),
+        limit: Math.min(params.limit || changesMax, changesMax),
+        bytesMax: changesBytesMax,
+        keysOnly: params.keysOnly === true,
+        ...requestRange(params),
+      });
+      return buildWhenRoom(changes, context, {
+        isWrite: false,
+        bytes: ({ events }) =>
+          answerBytes(events.flatMap(({ kv, prevKv }) => (prevKv ? [kv, prevKv] : [kv]))),
+        result: ({ events, more, completeRevision, stamp }) => ({
+          header: service.header(stamp),
+          events: events.map(wireEvent),
+          more,
+          completeRevision,
+        }),
+      });
+    },
+    'kv.recall': (params, store, context) => {
+      const { revision = 0, time = 0 } = params;
+      if (revision > 0 === time > 0) {
+        throw new TableError('invalid_params', 'set either params.revision or params.time');
+      }
+      const recalled = store.run('kv.recall', {
+        revision,
+        time,
+        after: requestAfter(params),
+        bytesMax: limits.scanChunkBytesMax,
+        ...requestRange(params),
+      });
+      return buildWhenRoom(recalled, context, {
+        isWrite: false,
+        bytes: ({ kvs, unknown }) => answerBytes(kvs) + answerBytes(unknown),
+        result: ({ kvs, unknown, after, complete, stamp }) => ({
+          header: service.header(stamp),
+          kvs: kvs.map(wirePair),
+          unknown: unknown.map(wirePair),
+          after: after === undefined ? undefined : wireFromBytes(after),
+          complete,
+        }),
+      });
+    },
+  };
+}

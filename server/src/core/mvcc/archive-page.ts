@@ -1,0 +1,109 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import { Reader, Writer } from '../base/codec.ts';
+import { decodeLatin1, encodeLatin1 } from '../base/latin1.ts';
+import { readMessage, writeMessage } from '../messages/log-form.ts';
+import { bytes, count, flag, Message, type Of } from '../messages/message.ts';
+import { keyValueMessage } from '../messages/requests.ts';
+import { emptyBytes, isTombstone, type KeyValue } from '../model.ts';
+import { keyBytes } from './key-value.ts';
+
+export const pageMessage = new Message({
+  key: bytes(),
+  /** The number of earlier pages of the key, with those that were dropped. */
+  index: count(),
+  /** Oldest first, each in the form of a snapshot without its key. */
+  versions: bytes(),
+  count: count(),
+  /** The revision and the time of the write that replaced or deleted the last value. */
+  endRevision: count(),
+  endTime: count(),
+  endsDeleted: flag(),
+});
+
+/** Successive versions of one key. In a page, a version takes a fifth of the memory of its own object. */
+export type Page = Of<typeof pageMessage>;
+
+/** A write, and the version that it replaced or deleted. */
+export interface Replacement {
+  readonly kv: KeyValue;
+  readonly prevKv: KeyValue;
+}
+
+const { key: _, ...versionFields } = keyValueMessage.shape;
+const versionMessage = new Message<Omit<KeyValue, 'key'>>(versionFields);
+
+/** The cluster version whose fields the versions in a page have. */
+const pageVersion = 5;
+/** A page is copied for each addition until it has this length. */
+const fullLength = 1024;
+/** Measured on Node 20: the object of a page, and the header of its string. */
+const pageOverheadBytes = 104;
+/** The array of a key's pages. */
+const listOverheadBytes = 48;
+
+/** Reused for all pages. */
+const writer = new Writer(2 * fullLength);
+const readBytes = new Uint8Array(2 * fullLength);
+
+/** Returns the pages of a key with the replaced versions, and the deletions, at their end. */
+export function withReplaced(pages: readonly Page[], writes: readonly Replacement[]): Page[] {
+  const last = pages.at(-1);
+  const open = last !== undefined && last.versions.length < fullLength ? last : undefined;
+  const all = pages.slice(0, open === undefined ? undefined : -1);
+  let index = open?.index ?? (last?.index ?? -1) + 1;
+  let count = open?.count ?? 0;
+  let start = open?.versions ?? emptyBytes;
+  writer.reset();
+  for (const write of writes) {
+    const { kv, prevKv } = write;
+    const endsDeleted = isTombstone(kv);
+    for (const version of endsDeleted ? [prevKv, kv] : [prevKv]) {
+      writeMessage(writer, versionMessage, version, pageVersion);
+      count++;
+    }
+    if (start.length + writer.length < fullLength && write !== writes.at(-1)) continue;
+    all.push({
+      key: last?.key ?? kv.key,
+      index: index++,
+      versions: joined(start, writer.written()),
+      count,
+      endRevision: kv.modRevision,
+      endTime: kv.writtenAt,
+      endsDeleted,
+    });
+    writer.reset();
+    start = emptyBytes;
+    count = 0;
+  }
+  return all;
+}
+
+/** Returns one flat string. The operator + would keep each part as an object. */
+function joined(start: ByteString, added: Uint8Array): ByteString {
+  return [start, decodeLatin1(added, 0, added.length)].join('') as ByteString;
+}
+
+/** Returns the versions of a page, oldest first. */
+export function versionsOf({ key, versions }: Page): KeyValue[] {
+  const { length } = versions;
+  const bytes = length > readBytes.length ? new Uint8Array(length) : readBytes.subarray(0, length);
+  encodeLatin1(versions, bytes, 0);
+  const reader = new Reader(bytes);
+  const ofKey = { ...keyValueMessage.empty, key };
+  const read: KeyValue[] = [];
+  while (!reader.atEnd)
+    read.push(readMessage(reader, versionMessage, pageVersion, ofKey) as KeyValue);
+  return read;
+}
+
+export function pageBytes({ versions }: Page): number {
+  return pageOverheadBytes + versions.length;
+}
+
+/** Estimates the memory of a key with its pages. */
+export function pagesBytes(pages: readonly Page[]): number {
+  const [first] = pages;
+  let total = first === undefined ? 0 : keyBytes(first.key) + listOverheadBytes;
+  for (const page of pages) total += pageBytes(page);
+  return total;
+}

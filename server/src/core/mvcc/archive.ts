@@ -1,0 +1,283 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import type { Steps } from '../base/steps.ts';
+import { bytes, count, Message, type Of } from '../messages/message.ts';
+import { emptyBytes, type KeyRange, noLease } from '../model.ts';
+import {
+  type Page,
+  pageBytes,
+  pagesBytes,
+  type Replacement,
+  withReplaced,
+} from './archive-page.ts';
+import { newKeyTree, walkTree } from './key-index.ts';
+import { keyBytes, versionBytes } from './key-value.ts';
+import type { Pace } from './pace.ts';
+import type { MvccStore, RevisionRefusal } from './store.ts';
+
+export const archiveRequestMessage = new Message({
+  /** The store is compacted at this revision when all events up to it are archived. */
+  revision: count(),
+  /** The amount of work, in events, after which the command ends. The leader then repeats it. */
+  stepsMax: count(),
+  /** The memory that the archive may take. */
+  bytesMax: count(),
+});
+
+export const archiveMarksMessage = new Message({
+  /** The events up to this revision are archived. */
+  revision: count(),
+  /** Keys that existed before this revision, or before this time, may be missing. The time is 0 while writes have none. */
+  completeRevision: count(),
+  completeTime: count(),
+  /** A full archive drops the pages that end at or before this revision. */
+  oldRevision: count(),
+  /** The same for keys that are deleted. */
+  oldDeletedRevision: count(),
+  /** The key after which the search for old pages continues. */
+  searchedKey: bytes(),
+});
+
+type ArchiveRequest = Of<typeof archiveRequestMessage>;
+type Marks = typeof archiveMarksMessage.empty;
+
+/** The content of an archive at one moment. */
+export interface ArchiveContent {
+  readonly marks: Readonly<Marks>;
+  /** By key, and oldest first. */
+  pages(): Iterable<Page>;
+}
+
+/** Each key keeps this many versions, unless they take more than its share. */
+const versionsKept = 1_000;
+/** These shares of the memory keep a counter or a queue from displacing the history of settings. */
+const shareOfOneKey = 1 / 16;
+const shareOfDeletedKeys = 1 / 4;
+/** Each search through a full archive drops the pages of this part of its revisions. */
+const partDropped = 1 / 8;
+/** So a step of the search drops as many keys as a step of archiving can add. */
+const searchesPerStep = 1 / partDropped;
+/** Copying this many bytes takes about as long as archiving an event. */
+const bytesPerStep = 1024;
+const bytesPerPause = 1024 * bytesPerStep;
+
+/**
+ * Keeps the versions that automatic compaction takes from the store, so that people can find and restore earlier values.
+ * Watches and reads of etcd's API do not use them.
+ *
+ * The history of a key starts with its first version without a lease, so locks and registrations leave nothing here. Only
+ * commands of the log change the archive, and no rule depends on a clock.
+ */
+export class Archive {
+  #keys = newKeyTree<readonly Page[]>();
+  #marks: Marks = { ...archiveMarksMessage.empty };
+  #bytes = 0;
+  #deletedBytes = 0;
+
+  /** Estimated memory. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get marks(): Readonly<Marks> {
+    return this.#marks;
+  }
+
+  exceeds(bytesMax: number): boolean {
+    return this.#bytes > bytesMax || this.#deletedBytes > bytesMax * shareOfDeletedKeys;
+  }
+
+  /** Does a part of the work of an automatic compaction. The last part compacts the store. */
+  *run(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<RevisionRefusal | undefined> {
+    const { revision, bytesMax } = request;
+    if (revision > store.revision) return 'future_revision';
+    yield* this.#dropOld(request, pace);
+    if (!this.exceeds(bytesMax)) yield* this.#add(store, request, pace);
+    if (this.#marks.revision >= revision) store.compact(revision);
+    return undefined;
+  }
+
+  /** Archives whole revisions, until the steps are used up or the archive is full. */
+  *#add(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<void> {
+    const { events } = store;
+    const { bytesMax } = request;
+    const marks = this.#marks;
+    const found = new Replacements();
+    const foundBytesMax = Math.min(bytesPerPause, bytesMax * shareOfOneKey);
+    const end = events.positionOf(request.revision + 1);
+    let stepsLeft = request.stepsMax;
+    let position = events.positionOf(marks.revision + 1);
+    for (; position < end; position++) {
+      const kv = events.at(position);
+      if (kv.modRevision > marks.revision && (stepsLeft < 0 || this.exceeds(bytesMax))) break;
+      marks.revision = kv.modRevision;
+      stepsLeft--;
+      const prevKv = kv.version === 1 ? undefined : store.before(kv.key, kv.modRevision);
+      if (prevKv !== undefined && (prevKv.lease === noLease || this.#has(kv.key, found))) {
+        found.add({ kv, prevKv });
+        stepsLeft -= prevKv.value.length / bytesPerStep;
+      }
+      if (!pace.visit() && found.bytes < foundBytesMax) continue;
+      this.#store(found, bytesMax);
+      yield;
+    }
+    this.#store(found, bytesMax);
+    if (position >= end) marks.revision = Math.max(marks.revision, request.revision);
+  }
+
+  #has(key: ByteString, found: Replacements): boolean {
+    return found.byKey.has(key) || this.#keys.has(key);
+  }
+
+  /** Empties `found`. */
+  #store(found: Replacements, bytesMax: number): void {
+    for (const [key, writes] of found.byKey) {
+      const old = this.#keys.get(key) ?? [];
+      const pages = newestOf(withReplaced(old, writes), bytesMax * shareOfOneKey);
+      // One revision can delete more than the archive holds.
+      if (this.#bytes > bytesMax * (1 + partDropped)) this.#forget(old, pages.at(-1) as Page);
+      else this.#replace(key, old, pages);
+    }
+    found.clear();
+  }
+
+  /** Continues the search for old pages. Each round through all keys counts more pages as old. */
+  *#dropOld({ stepsMax, bytesMax }: ArchiveRequest, pace: Pace): Steps<void> {
+    const marks = this.#marks;
+    for (let left = stepsMax * searchesPerStep; left >= 0 && this.exceeds(bytesMax); left--) {
+      const next = this.#keys.nextHigherPair(marks.searchedKey);
+      marks.searchedKey = next?.[0] ?? emptyBytes;
+      if (next === undefined) this.#countMoreAsOld(bytesMax);
+      else this.#dropOldOf(...next);
+      if (pace.visit()) yield;
+    }
+  }
+
+  #countMoreAsOld(bytesMax: number): void {
+    const marks = this.#marks;
+    const isDeleted = this.#deletedBytes > bytesMax * shareOfDeletedKeys;
+    const name = isDeleted ? 'oldDeletedRevision' : 'oldRevision';
+    marks[name] += Math.ceil((marks.revision - marks[name]) * partDropped);
+  }
+
+  #dropOldOf(key: ByteString, pages: readonly Page[]): void {
+    const marks = this.#marks;
+    const last = pages.at(-1) as Page;
+    const isOld = last.endsDeleted && last.endRevision <= marks.oldDeletedRevision;
+    const first = isOld ? -1 : pages.findIndex((page) => page.endRevision > marks.oldRevision);
+    if (first < 0) this.#forget(pages, last);
+    else if (first > 0) this.#replace(key, pages, pages.slice(first));
+  }
+
+  /** Drops a key whose history ends with this page. */
+  #forget(pages: readonly Page[], { key, endRevision, endTime }: Page): void {
+    const marks = this.#marks;
+    this.#replace(key, pages, []);
+    marks.completeRevision = Math.max(marks.completeRevision, endRevision);
+    marks.completeTime = Math.max(marks.completeTime, endTime);
+  }
+
+  #replace(key: ByteString, old: readonly Page[], pages: readonly Page[]): void {
+    this.#count(old, -1);
+    this.#count(pages, 1);
+    if (pages.length === 0) this.#keys.delete(key);
+    else this.#keys.set(key, pages);
+  }
+
+  #count(pages: readonly Page[], sign: 1 | -1): void {
+    const change = sign * pagesBytes(pages);
+    this.#bytes += change;
+    if (pages.at(-1)?.endsDeleted) this.#deletedBytes += change;
+  }
+
+  /**
+   * Drops all versions, because the store was compacted without archiving them.
+   * @param now stands for the time of the compact revision, if that has no event.
+   */
+  clear({ compactRevision: revision, events }: MvccStore, now = 0): void {
+    const position = events.positionOf(revision);
+    const event = position < events.length ? events.at(position) : undefined;
+    const time = event?.modRevision === revision ? event.writtenAt : now;
+    this.#keys = newKeyTree();
+    this.#bytes = 0;
+    this.#deletedBytes = 0;
+    this.#marks = {
+      revision,
+      completeRevision: revision,
+      completeTime: Math.max(this.#marks.completeTime, time),
+      oldRevision: revision,
+      oldDeletedRevision: revision,
+      searchedKey: emptyBytes,
+    };
+  }
+
+  /** Called with the time of each command. The first one tells since when writes have a time. */
+  noteTime(time: number, store: MvccStore): void {
+    if (this.#marks.completeTime > 0 || time === 0) return;
+    this.#marks.completeTime = store.isUnwritten ? 1 : time;
+  }
+
+  /** See {@link MvccStore.walk}. */
+  walk(
+    range: KeyRange,
+    after: ByteString,
+    visit: (pages: readonly Page[], key: ByteString) => boolean,
+  ): ByteString | undefined {
+    return walkTree(this.#keys, range, after, visit);
+  }
+
+  /** Copies nothing: the tree is copied on write. */
+  view(): ArchiveContent {
+    const keys = this.#keys.clone();
+    return {
+      marks: { ...this.#marks },
+      *pages() {
+        for (const pages of keys.values()) yield* pages;
+      },
+    };
+  }
+
+  restoreMarks(marks: Marks): void {
+    this.#marks = marks;
+  }
+
+  /** Expects the pages in the order of {@link ArchiveContent.pages}. */
+  restorePage(page: Page): void {
+    const old = this.#keys.get(page.key) ?? [];
+    const key = old[0]?.key ?? page.key;
+    this.#replace(key, old, old.concat({ ...page, key }));
+  }
+}
+
+/** Collects the writes of each key, so that its last page is copied once for all of them. */
+class Replacements {
+  readonly byKey = new Map<ByteString, Replacement[]>();
+  bytes = 0;
+
+  add(write: Replacement): void {
+    const { key } = write.kv;
+    const writes = this.byKey.get(key);
+    if (writes === undefined) this.byKey.set(key, [write]);
+    else writes.push(write);
+    this.bytes += keyBytes(key) + versionBytes(write.prevKv);
+  }
+
+  clear(): void {
+    this.byKey.clear();
+    this.bytes = 0;
+  }
+}
+
+/** Returns the pages that a key keeps: at least the last one. */
+function newestOf(pages: readonly Page[], bytesMax: number): Page[] {
+  let from = pages.length - 1;
+  let versions = 0;
+  let total = 0;
+  for (; from > 0; from--) {
+    const page = pages[from] as Page;
+    versions += page.count;
+    total += pageBytes(page);
+    if (versions >= versionsKept || total + pageBytes(pages[from - 1] as Page) > bytesMax) break;
+  }
+  // Also a whole list is copied, to free its spare capacity.
+  return pages.slice(from);
+}

@@ -1,0 +1,222 @@
+/** Reads the past of keys from the store and its archive. */
+import type { ByteString } from '@lockstep/client/protocol';
+import type { Steps } from '../base/steps.ts';
+import {
+  type ChangesReply,
+  type ChangesRequest,
+  emptyBytes,
+  isTombstone,
+  type KeyRange,
+  type KeyValue,
+  type RecallReply,
+  type RecallRequest,
+  type WatchEvent,
+  withoutValue,
+} from '../model.ts';
+import type { Archive } from './archive.ts';
+import { type Page, versionsOf } from './archive-page.ts';
+import { compacted, countAt } from './key-history.ts';
+import { keyBytes, versionBytes } from './key-value.ts';
+import type { Pace } from './pace.ts';
+import type { MvccStore } from './store.ts';
+
+export interface Past {
+  readonly store: MvccStore;
+  readonly archive: Archive;
+}
+
+/** Returns the changes of a range, the latest first, and those of one revision by key. */
+export function* readChanges(past: Past, request: ChangesRequest, pace: Pace): Steps<ChangesReply> {
+  const revision = Math.min(request.revision || Infinity, past.store.revision);
+  const shown = (kv: KeyValue): KeyValue => (request.keysOnly ? withoutValue(kv) : kv);
+  const latest = new LatestChanges(request);
+  for (const known of knownKeys(past, request, emptyBytes)) {
+    if (pace.visit()) yield;
+    const { key } = known;
+    const upTo = key <= request.after && revision === request.revision ? revision - 1 : revision;
+    if (!latest.hasRoomFor(key, Math.min(upTo, known.lastRevision))) continue;
+    const versions = known.newestFirst(upTo);
+    let kv = versions.next().value;
+    while (kv !== undefined && latest.hasRoomFor(key, kv.modRevision)) {
+      const previous = versions.next().value;
+      const prevKv = previous === undefined || isTombstone(previous) ? undefined : shown(previous);
+      latest.add({ kv: shown(kv), prevKv });
+      kv = previous;
+      if (pace.visit()) yield;
+    }
+  }
+  const { completeRevision } = past.archive.marks;
+  return { events: latest.sorted(), more: latest.isCut, completeRevision };
+}
+
+/** Returns the keys of a range as they were at a revision or a time. */
+export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<RecallReply> {
+  const { time, after, bytesMax } = request;
+  const revision = request.revision || past.store.revision;
+  const isComplete = (): boolean => {
+    const { completeRevision, completeTime } = past.archive.marks;
+    return time > 0 ? completeTime > 0 && time >= completeTime : revision >= completeRevision;
+  };
+  const kvs: KeyValue[] = [];
+  const unknown: KeyValue[] = [];
+  const isOneKey = request.rangeEnd === emptyBytes;
+  let keys = 0;
+  let bytes = 0;
+  for (const known of knownKeys(past, request, after)) {
+    if (pace.visit()) yield;
+    keys++;
+    let kv: KeyValue | undefined;
+    for (const version of known.newestFirst(revision)) {
+      if (time === 0 || version.writtenAt <= time) {
+        kv = version;
+        break;
+      }
+      if (pace.visit()) yield;
+    }
+    // A version without a time is older than all others, but may be newer than an early time.
+    const isKnown =
+      kv === undefined
+        ? isComplete() && known.startsWithCreation()
+        : time === 0 || kv.writtenAt > 0 || isComplete();
+    if (isKnown && (kv === undefined || isTombstone(kv))) continue;
+    const found = isKnown ? (kv as KeyValue) : withoutValue(known.oldest());
+    (isKnown ? kvs : unknown).push(found);
+    bytes += pairBytes(found);
+    if (bytes >= bytesMax && !isOneKey)
+      return { kvs, unknown, after: known.key, complete: isComplete() };
+  }
+  // Only keys that the store has forgotten can be missing.
+  return { kvs, unknown, after: undefined, complete: (isOneKey && keys > 0) || isComplete() };
+}
+
+/** The versions of a key, without gaps. Later writes and compactions do not affect them. */
+class KnownKey {
+  readonly key: ByteString;
+  /** Oldest first. The first ones may also be in the archive. */
+  stored: readonly KeyValue[] = [];
+  pages: readonly Page[] = [];
+
+  constructor(key: ByteString) {
+    this.key = key;
+  }
+
+  get lastRevision(): number {
+    return this.stored.at(-1)?.modRevision ?? this.pages.at(-1)?.endRevision ?? 0;
+  }
+
+  oldest(): KeyValue {
+    const [page] = this.pages;
+    const [first] = this.stored;
+    const archived = page === undefined ? undefined : versionsOf(page)[0];
+    if (archived === undefined || first === undefined) return (archived ?? first) as KeyValue;
+    return archived.modRevision < first.modRevision ? archived : first;
+  }
+
+  startsWithCreation(): boolean {
+    return (this.pages[0]?.index ?? 0) === 0 && this.oldest().version === 1;
+  }
+
+  *newestFirst(revision: number): Generator<KeyValue, undefined, undefined> {
+    const { stored, pages } = this;
+    for (let at = countAt(stored, revision) - 1; at >= 0; at--) yield stored[at] as KeyValue;
+    const upTo = Math.min(revision, (stored[0]?.modRevision ?? Infinity) - 1);
+    for (let at = pages.length - 1; at >= 0; at--) {
+      // A page starts where the one before it ends, or later.
+      if ((pages[at - 1]?.endRevision ?? 0) > upTo) continue;
+      const versions = versionsOf(pages[at] as Page);
+      yield* versions.slice(0, countAt(versions, upTo)).reverse();
+    }
+  }
+}
+
+/** Keys read at a time from the store, and from the archive. */
+const sliceKeys = 256;
+
+/** Yields the keys of the range after `start` in order, deleted keys included. */
+function* knownKeys(
+  { store, archive }: Past,
+  range: KeyRange,
+  start: ByteString,
+): Generator<KnownKey, void, undefined> {
+  for (let after: ByteString | undefined = start; after !== undefined; ) {
+    const slice = new Map<ByteString, KnownKey>();
+    const knownOf = (key: ByteString): KnownKey => {
+      const known = slice.get(key) ?? new KnownKey(key);
+      slice.set(key, known);
+      return known;
+    };
+    let [inStore, inArchive] = [0, 0];
+    const storeEnd = store.walk(range, after, 0, (versions, key) => {
+      // Compacted versions are gone, also before their memory is freed.
+      const left = compacted(versions, store.compactRevision, () => {}) ?? [];
+      knownOf(key).stored = Array.isArray(left) ? left : [left];
+      return ++inStore === sliceKeys;
+    });
+    const archiveEnd = archive.walk(range, after, (pages, key) => {
+      knownOf(key).pages = pages;
+      return ++inArchive === sliceKeys;
+    });
+    after = [storeEnd, archiveEnd].sort()[0];
+    for (const key of [...slice.keys()].sort()) {
+      if (after !== undefined && key > after) break;
+      const known = knownOf(key);
+      if (known.lastRevision > 0) yield known;
+    }
+  }
+}
+
+/** Keeps the latest changes that fit into a reply. */
+class LatestChanges {
+  readonly #limit: number;
+  readonly #bytesMax: number;
+  readonly #events: WatchEvent[] = [];
+  #bytes = 0;
+  /** The latest change that does not fit. */
+  #firstCut: Position | undefined;
+
+  constructor({ limit, bytesMax }: ChangesRequest) {
+    this.#limit = limit;
+    this.#bytesMax = bytesMax;
+  }
+
+  get isCut(): boolean {
+    return this.#firstCut !== undefined;
+  }
+
+  hasRoomFor(key: ByteString, modRevision: number): boolean {
+    return this.#firstCut === undefined || latestFirst({ key, modRevision }, this.#firstCut) < 0;
+  }
+
+  add(event: WatchEvent): void {
+    this.#events.push(event);
+    this.#bytes += eventBytes(event);
+    if (this.#events.length > 2 * this.#limit || this.#bytes > 2 * this.#bytesMax) this.sorted();
+  }
+
+  /** Drops the changes that do not fit, and returns the others. */
+  sorted(): readonly WatchEvent[] {
+    const events = this.#events.sort((one, other) => latestFirst(one.kv, other.kv));
+    let kept = 0;
+    this.#bytes = 0;
+    while (kept < Math.min(events.length, this.#limit) && this.#bytes < this.#bytesMax) {
+      this.#bytes += eventBytes(events[kept++] as WatchEvent);
+    }
+    this.#firstCut = events[kept]?.kv ?? this.#firstCut;
+    events.length = kept;
+    return events;
+  }
+}
+
+type Position = Pick<KeyValue, 'key' | 'modRevision'>;
+
+function latestFirst(one: Position, other: Position): number {
+  return other.modRevision - one.modRevision || (one.key < other.key ? -1 : 1);
+}
+
+function eventBytes({ kv, prevKv }: WatchEvent): number {
+  return pairBytes(kv) + (prevKv === undefined ? 0 : pairBytes(prevKv));
+}
+
+function pairBytes(kv: KeyValue): number {
+  return keyBytes(kv.key) + versionBytes(kv);
+}
