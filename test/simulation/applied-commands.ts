@@ -20,7 +20,7 @@ export class AppliedCommands {
 
   applied(applied: Applied, command: Command, now: number): void {
     this.#workload.leases.applied(applied, command, now, (id) => this.#reference.leases.has(id));
-    if (command.type === 'compact' && applied.reply.type === 'done') {
+    if (command.type === 'archive' && applied.reply.type === 'done') {
       this.#coverage.reach('automatic compaction');
     }
     if (command.type === 'hashCheck') this.#coverage.reach('hash check started');

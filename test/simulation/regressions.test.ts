@@ -316,6 +316,8 @@ test('etcd 10776: a nospace alarm is cleared after space was freed, even after a
   script.cluster.crash(leader);
   script.cluster.start(leader);
   script.until(() => script.cluster.leader !== undefined, 'the member is the leader again');
+  const compacted = () => script.memberOf(leader).machine.store.compactRevision === revision;
+  script.until(compacted, 'the member has applied its log');
   assert.ok(
     script.memberOf(leader).machine.alarms.has('nospace'),
     'the alarm must survive the restart',

@@ -285,7 +285,8 @@ export class SimCluster {
           applied: (entry) => {
             const command = this.#checks.applied(host, entry, this.time.now);
             host.crashPlan.reach('after an entry was applied');
-            if (command === 'compact') host.crashPlan.reach('after a compaction was applied');
+            if (command === 'compact' || command === 'archive')
+              host.crashPlan.reach('after a compaction was applied');
           },
         },
       },

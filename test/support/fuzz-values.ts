@@ -143,6 +143,7 @@ export const commands: fc.Arbitrary<Command> = fc.oneof(
   { weight: 2, arbitrary: tagged('deleteRange', deleteRange) },
   { weight: 4, arbitrary: tagged('txn', trees.txn) },
   tagged('compact', record({ revision: number })),
+  tagged('archive', record({ revision: number, stepsMax: number, bytesMax: number })),
   tagged('advance', record({ revision: number })),
   { weight: 2, arbitrary: tagged('leaseGrant', record({ id: leaseId, ttl: number })) },
   tagged('leaseRevoke', record({ id: leaseId })),

@@ -20,6 +20,6 @@ export const tightLimits = {
   retention: { entries: 20, bytes: 8 * kibibyte },
   snapshotBytesMin: 4 * kibibyte,
   autoCompaction: { mode: 'revision', retentionTicks: 0, revisions: 60, everyTicks: 50 },
-  archiveBytes: 16 * kibibyte,
+  archiveBytes: 4 * kibibyte,
   hashCheckTicks: 60,
 } as const satisfies Partial<MemberOptions>;

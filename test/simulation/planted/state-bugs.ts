@@ -18,6 +18,19 @@ export const stateBugs: readonly PlantedBug[] = [
     seeds: 20,
   },
   {
+    name: 'search-of-the-archive-starts-anew',
+    edits: [
+      {
+        file: `${mvcc}/archive.ts`,
+        find: 'this.#marks = marks;',
+        replace: 'this.#marks = { ...marks, searchedKey: emptyBytes };',
+      },
+    ],
+    effect:
+      'A member that starts from a snapshot drops other pages of a full archive than the others.',
+    seeds: 100,
+  },
+  {
     name: 'swept-one-revision-too-far',
     edits: [
       {

@@ -31,18 +31,18 @@ export class Compactions {
     this.#schedule = new AutoCompaction(options.autoCompaction);
   }
 
-  /** History may take half of what the existing keys leave, and the archive a quarter, so that they stay below the quota. */
+  /** What the existing keys leave of the quota. History may take half of it, of which the archive may take half. */
   get #roomBytes(): number {
     return Math.max(0, this.#options.quotaBytes - this.#events.machine().store.liveBytes);
   }
 
   tick(): void {
-    const { store } = this.#events.machine();
+    const { store, archive } = this.#events.machine();
     const due = this.#schedule.tick({
       revision: store.revision,
       compactRevision: store.compactRevision,
       historyBytes: store.stateBytes - store.liveBytes,
-      historyBytesMax: this.#roomBytes / 2,
+      historyBytesMax: this.#roomBytes / 2 - Math.min(archive.bytes, this.#roomBytes / 4),
     });
     this.#target = this.#events.leads() ? Math.max(this.#target, due ?? 0) : 0;
     this.#proposeNext(0);
