@@ -15,10 +15,4 @@ export const modules: readonly ModuleRule[] = [
     libraries: ['commander', 'picocolors', 'cli-table3', 'p-retry'],
     node: ['*'],
   },
-  {
-    name: 'cli: its build',
-    files: ['cli/build.js'],
-    libraries: ['esbuild'],
-    node: ['fs/promises', 'path', 'url'],
-  },
 ];

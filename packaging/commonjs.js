@@ -2,15 +2,16 @@
 // ECMAScript modules. Newer Nodes prefer the condition `module-sync`, so that `import` and `require` share one copy.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { build } from 'esbuild';
-import { libraries } from './libraries.js';
+import { transform } from 'esbuild';
+import { bundle } from './bundle.js';
+import { bundleInputsOf, libraries } from './libraries.js';
 
 for (const { folder, manifest } of await libraries()) {
   const dist = join(folder, 'dist');
   const copy = join(dist, 'cjs');
   const earlier = await readdir(copy, { recursive: true }).catch(() => []);
   const contents = new Map([
-    ...(await modulesIn(dist, copy)),
+    ...(await modulesOf({ folder, manifest }, copy)),
     ...(await declarationsIn(dist)),
     ['package.json', manifestOf(manifest)],
   ]);
@@ -23,21 +24,26 @@ for (const { folder, manifest } of await libraries()) {
   }
 }
 
-async function modulesIn(dist, copy) {
-  const { outputFiles } = await build({
-    entryPoints: (await filesIn(dist, '.js')).map((name) => join(dist, name)),
-    outbase: dist,
-    outdir: copy,
-    format: 'cjs',
-    platform: 'node',
-    target: 'node20',
-    // Jest does not support `import()` in CommonJS modules.
-    supported: { 'dynamic-import': false },
-    define: { 'import.meta.url': 'moduleUrl' },
-    logLevel: 'warning',
-    write: false,
-  });
-  return outputFiles.map(({ path, text }) => [path.slice(copy.length + 1), withModuleUrl(text)]);
+/** Bundles the library first, because esbuild shares code between entry points only in ECMAScript modules. */
+async function modulesOf(library, copy) {
+  const fileOf = (target) => (target.require ?? target).default.replace(/^\.\/dist\/(cjs\/)?/, '');
+  const files = await bundle({ ...bundleInputsOf(library, fileOf), outdir: copy });
+  return Promise.all(
+    files.map(async ({ path, contents }) => {
+      const { code } = await transform(contents, {
+        // With this extension, the default import of a CommonJS package is its `module.exports`, as in Node.
+        sourcefile: 'module.mjs',
+        format: 'cjs',
+        platform: 'node',
+        target: 'node20',
+        // Jest does not support `import()` in CommonJS modules.
+        supported: { 'dynamic-import': false },
+        define: { 'import.meta.url': 'moduleUrl' },
+        logLevel: 'warning',
+      });
+      return [path.slice(copy.length + 1), withModuleUrl(code)];
+    }),
+  );
 }
 
 /** Defines `moduleUrl` in a module that uses it. The others may run in a browser. */
@@ -47,13 +53,9 @@ function withModuleUrl(text) {
 }
 
 async function declarationsIn(dist) {
-  const names = await filesIn(dist, '.d.ts');
+  const all = await readdir(dist, { recursive: true });
+  const names = all.filter((name) => name.endsWith('.d.ts') && !name.startsWith('cjs/'));
   return Promise.all(names.map(async (name) => [name, await readFile(join(dist, name))]));
-}
-
-async function filesIn(dist, extension) {
-  const names = await readdir(dist, { recursive: true });
-  return names.filter((name) => name.endsWith(extension) && !/^(cjs|console)\//.test(name));
 }
 
 /** Returns a package.json that marks the copy as CommonJS and repeats the package's `imports`. */

@@ -6,6 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { inject } from 'postject';
+import { alias } from './bundle.js';
 import { root } from './libraries.js';
 import { licensesOf } from './licenses.js';
 
@@ -28,8 +29,7 @@ const shared = {
   platform: 'node',
   target: 'node20',
   conditions: ['lockstep-source'],
-  // As in cli/build.js.
-  alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
+  alias,
   logLevel: 'warning',
   metafile: true,
   absWorkingDir: root,

@@ -134,7 +134,7 @@ export class References {
     const candidates =
       owner === undefined || built === undefined
         ? new Set([bare, `${bare}/`, source(bare)])
-        : [`${owner}/build.js`, `${owner}/${source(built)}`];
+        : [`packaging/${owner}-bundle.js`, `${owner}/${source(built)}`];
     return [...candidates].filter((one) => this.#paths.has(one));
   }
 }

@@ -1,5 +1,5 @@
 /** The types of setting values, with error messages that state the valid values. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { booleanOf, durationMs, plainNumber, sizeBytes } from './units.ts';
 
 export interface ClusterEntry {

@@ -1,6 +1,6 @@
 /** The settings of a member and a gateway with their types and defaults. */
 import { defaultClientPort } from '@lockstep/client/protocol';
-import { z } from 'zod';
+import * as z from 'zod';
 import { authDefaults, authSettings } from './auth-token.ts';
 import {
   address,

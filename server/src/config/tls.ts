@@ -1,5 +1,5 @@
 /** The TLS settings of the client port and the peer port, with etcd's names. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { list, text, yesOrNo } from './setting-kinds.ts';
 
 /** The TLS settings of a port; see `TlsIdentityOptions`. */

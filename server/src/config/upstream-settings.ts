@@ -1,5 +1,5 @@
 /** The settings that only a gateway has. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { bytes, hostPortOf, text } from './setting-kinds.ts';
 
 /** The port of an endpoint without one. */

@@ -12,12 +12,12 @@ const run = promisify(execFile);
 
 test("a build of the command keeps the previous build's files, which running commands may still load", async () => {
   const project = temporaryDirectory();
-  for (const path of ['package.json', 'cli/build.js', 'cli/src']) {
+  for (const path of ['package.json', 'packaging', 'cli/src']) {
     cpSync(join(root, path), join(project, path), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'));
   const build = async (): Promise<string[]> => {
-    await run(process.execPath, [join(project, 'cli/build.js')]);
+    await run(process.execPath, [join(project, 'packaging/cli-bundle.js')]);
     return readdirSync(join(project, 'cli/dist/command'));
   };
 

@@ -1,0 +1,13 @@
+// Bundles the command into cli/dist/command. Each verb has a file of its own, which other verbs do not load.
+import { join } from 'node:path';
+import { writeBundle } from './bundle.js';
+import { root } from './libraries.js';
+
+await writeBundle({
+  outdir: join(root, 'cli/dist/command'),
+  entryPoints: { main: join(root, 'cli/src/main.ts') },
+  // Bundled CommonJS packages load Node's modules with `require`.
+  banner: {
+    js: "import { createRequire as requireFrom } from 'node:module';\nconst require = requireFrom(import.meta.url);",
+  },
+});
