@@ -74,7 +74,7 @@ export function documentText(): string {
     '',
     '## Tested clients',
     '',
-    'The tests run these clients unmodified. Their expected results were verified with etcd.',
+    'The tests run these clients unmodified. Their expected results were verified with etcd, except those for Go.',
     '',
     '| Client | Version | API | Tested features | Differences |',
     '| --- | --- | --- | --- | --- |',

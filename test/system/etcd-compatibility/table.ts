@@ -101,6 +101,13 @@ export const clients: readonly TestedClient[] = [
     differences: none,
   },
   {
+    name: '`clientv3` for Go, Debian',
+    version: '3.4.23',
+    api: 'gRPC',
+    features: 'before a release: a watch, a lock and a transaction under it',
+    differences: none,
+  },
+  {
     name: '`etcd3`, npm',
     version: '1.1.2',
     api: 'gRPC',
