@@ -148,7 +148,7 @@ describe('the examples of the help texts', () => {
     // No example starts a second agent for the same host.
     if (verb === 'reboot confirm') return assert.match(stderr, /no other machine asks to be/);
     // These examples run while authentication is disabled.
-    const warning = /(grant|revoke)-/.test(verb)
+    const warning = / (grant|revoke)-/.test(line)
       ? /^lockstep: authentication is not enabled.*\n/
       : '';
     assert.deepEqual([exitCode, stderr.replace(warning, '')], [0, ''], `${verb}: ${line}`);

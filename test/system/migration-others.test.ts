@@ -331,5 +331,5 @@ test('lockstep migrate cuts over on Ctrl-C and stops on SIGTERM', async (t) => {
   assert.doesNotMatch(terminated.stdout.toString(), /Done|does not answer/);
   const ended = await stopped('SIGINT');
   assert.equal(ended.exitCode, 0);
-  assert.match(ended.stdout.toString(), /Done: both sides have the same 1 keys/);
+  assert.match(ended.stdout.toString(), /Done: both sides have the same 1 key,/);
 });

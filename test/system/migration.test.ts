@@ -184,6 +184,6 @@ describe('a migration', { skip }, () => {
     assert.match(refused.stderr, /the source refuses: etcdserver: authentication failed/);
     const done = await type('reader:theirs');
     assert.deepEqual([done.code, done.stderr], [0, '']);
-    assert.match(done.stdout, /Done: both sides have the same 1 keys/);
+    assert.match(done.stdout, /Done: both sides have the same 1 key,/);
   });
 });
