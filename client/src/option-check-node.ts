@@ -1,5 +1,7 @@
 import { nearest } from '@lockstep/client/protocol';
 import { shared } from './connection/shared-node.ts';
+import { isObject } from './errors.ts';
+import type { ClientOptions } from './options.ts';
 
 const warned = shared('warnings', () => new Set<string>());
 
@@ -30,6 +32,12 @@ export function checkTtl(ttl = 0): void {
   const hours = (ttl / 3_600).toFixed(1);
   const text = `ttl is ${ttl} seconds (${hours} hours); for ${ttl} milliseconds, write ${ttl / 1_000}`;
   warnOnce('ttl', text);
+}
+
+/** Calls `onLoginIgnored` if the error of a login says that authentication is not enabled. */
+export function reportIgnoredLogin({ onLoginIgnored }: ClientOptions, error: unknown): void {
+  const code = isObject(error) && isObject(error.data) ? error.data.code : undefined;
+  if (code === 'auth_not_enabled') onLoginIgnored?.();
 }
 
 function warnOnce(id: string, text: string): void {

@@ -50,7 +50,7 @@ export interface ClientOptions {
    * return a new password or token.
    */
   readonly auth?: OptionValue<ClientAuth> | undefined;
-  /** Called when a member ignores `auth` because authentication is not enabled. The client then has all permissions. */
+  /** On Node, called when a member ignores `auth` because authentication is not enabled: all clients have all permissions. */
   readonly onLoginIgnored?: (() => void) | undefined;
   /** Backoff between connection attempts, and the timeout for silent connections. */
   readonly connection?: ConnectionOptions | undefined;

@@ -37,7 +37,6 @@ export class Login {
   #auth: ClientAuth | undefined;
   readonly #clock: Clock;
   readonly #send: (frame: string) => void;
-  readonly #onIgnored: (() => void) | undefined;
   /** The token of the last login. Reusing it saves the member a password check. */
   #token: { readonly text: string; readonly expiresAt: number } | undefined;
   #underWay = false;
@@ -49,13 +48,11 @@ export class Login {
     auth: ClientAuth | (() => Promise<ClientAuth | undefined>),
     clock: Clock,
     send: (frame: string) => void,
-    onIgnored?: () => void,
   ) {
     if (typeof auth === 'function') this.#read = auth;
     else this.#auth = auth;
     this.#clock = clock;
     this.#send = send;
-    this.#onIgnored = onIgnored;
   }
 
   /** Reads the credentials. Must be called before {@link up} if they are returned by a function. */
@@ -80,7 +77,7 @@ export class Login {
     this.#underWay = false;
     if (error === undefined) return this.#loggedIn(isObject(result) ? result : {});
     const { code, retryable } = dataOf(error);
-    if (code === 'auth_not_enabled') return this.#onIgnored?.();
+    if (code === 'auth_not_enabled') return;
     if (code === 'invalid_auth_token' && this.#token !== undefined && this.#isRenewable()) {
       this.#token = undefined;
       this.#renew();

@@ -8,6 +8,7 @@ export * from './trace-browser.ts';
 // Bundlers remove calls of empty functions, and the names of the options with them.
 export function checkOptionNames(): void {}
 export function checkTtl(): void {}
+export function reportIgnoredLogin(): void {}
 
 export function checkDomain(endpoint: string): void {
   throw invalid(`"${endpoint}" works only in Node; list the members instead`);

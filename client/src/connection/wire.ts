@@ -1,5 +1,5 @@
 import type { HeartbeatParams, KeySelector } from '@lockstep/client/protocol';
-import { checkDomain, connectionChannel, connections } from '#platform';
+import { checkDomain, connectionChannel, connections, reportIgnoredLogin } from '#platform';
 import { Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
 import { ClosedError, invalid, isObject } from '../errors.ts';
@@ -91,7 +91,7 @@ export class Wire {
     this.#link = link;
     if (auth !== undefined) {
       const source = typeof auth === 'function' ? () => this.auth() : checkedAuth(auth);
-      this.#login = new Login(source, clock, (frame) => link.send([frame]), options.onLoginIgnored);
+      this.#login = new Login(source, clock, (frame) => link.send([frame]));
     }
     this.requests = new Requests(
       {
@@ -128,8 +128,10 @@ export class Wire {
     this.#receiver = {
       reply: (id, result, error) => {
         if (error === undefined) this.#noteResult(result);
-        if (id === loginId) this.#login?.reply(result, error);
-        else this.requests.reply(id, result, this.#login?.translate(error) ?? error);
+        if (id === loginId) {
+          reportIgnoredLogin(this.options, error);
+          this.#login?.reply(result, error);
+        } else this.requests.reply(id, result, this.#login?.translate(error) ?? error);
       },
       events: (params, bytes) => {
         this.#store.noteRevision(params.revision);
