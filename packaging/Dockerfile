@@ -5,6 +5,10 @@ FROM debian:12-slim
 
 COPY LICENSE dist/executable/lockstep.licenses /usr/share/doc/lockstep/
 COPY --chmod=0755 dist/executable/lockstep /usr/local/bin/lockstep
+# Node 25 and later need a library that the base image lacks.
+RUN if ldd /usr/local/bin/lockstep | grep -q libatomic; then \
+      apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists/*; \
+    fi && lockstep --version
 # Existing commands of containers begin with the name etcd.
 RUN ln -s lockstep /usr/local/bin/etcd
 

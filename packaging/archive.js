@@ -1,8 +1,9 @@
 // Builds the archive from the single executable: `npm run build:archive`. Its install.sh works on any Linux.
 import { copyFile, mkdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { buildPackage, runTool } from './build-package.js';
+import { buildPackage, writeArchive } from './build-package.js';
 import { root } from './libraries.js';
+import { writeManual } from './manual.js';
 
 const files = [
   'LICENSE',
@@ -15,15 +16,15 @@ const files = [
   'recipes/reboot-coordinator/kubernetes/kubernetes-undrain.sh',
 ];
 
-await buildPackage(async (folder, { executable, output, version }) => {
+await buildPackage(async (folder, { executable, output, repository, version }) => {
   const name = `lockstep-${version}-linux-${process.arch}`;
   const content = join(folder, name);
   await mkdir(content);
   await copyFile(executable, join(content, 'lockstep'));
   await copyFile(`${executable}.licenses`, join(content, 'licenses'));
   for (const file of files) await copyFile(join(root, file), join(content, basename(file)));
+  await writeManual(join(content, 'manual'), repository);
   const file = join(output, `${name}.tar.gz`);
-  const attributes = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
-  runTool('tar', ['-C', folder, ...attributes, '-czf', file, name], 'tar');
+  writeArchive(file, folder, [name]);
   return file;
 });

@@ -1,4 +1,5 @@
 // Builds the Debian package from the single executable: `npm run build:deb`.
+import { execFileSync } from 'node:child_process';
 import { chmod, copyFile, mkdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buildPackage, runTool } from './build-package.js';
@@ -7,9 +8,9 @@ import { writeTree } from './linux-files.js';
 
 const architectures = { x64: 'amd64', arm64: 'arm64' };
 
-await buildPackage(async (folder, { executable, output, version, description }) => {
+await buildPackage(async (folder, { executable, output, repository, version, description }) => {
   const tree = join(folder, 'tree');
-  await writeTree(tree, executable);
+  await writeTree(tree, executable, repository);
   const control = join(tree, 'DEBIAN');
   await mkdir(control);
   // In Debian a version with ~ is older than the same version without it, as a prerelease is.
@@ -23,12 +24,15 @@ await buildPackage(async (folder, { executable, output, version, description }) 
     Maintainer: 'Lockstep maintainers',
     'Installed-Size': Math.ceil(size / 1024),
     // The libraries that Node needs, and useradd.
-    Depends: 'libc6 (>= 2.28), libstdc++6, passwd',
+    Depends: `libc6 (>= 2.28), libstdc++6, ${needsLibatomic(executable) ? 'libatomic1, ' : ''}passwd`,
     Section: 'admin',
     Priority: 'optional',
+    Homepage: repository,
     Description: description,
   };
-  const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}\n`);
+  const lines = Object.entries(fields)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name}: ${value}\n`);
   await writeFile(join(control, 'control'), lines.join(''));
   await writeFile(
     join(control, 'conffiles'),
@@ -43,3 +47,8 @@ await buildPackage(async (folder, { executable, output, version, description }) 
   runTool('dpkg-deb', options, 'dpkg');
   return file;
 });
+
+/** Node 25 and later need this library, which a plain Debian lacks. */
+function needsLibatomic(executable) {
+  return execFileSync('ldd', [executable], { encoding: 'utf8' }).includes('libatomic.so');
+}

@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 import { inject } from 'postject';
 import { alias } from './bundle.js';
 import { root } from './libraries.js';
-import { licensesOf } from './licenses.js';
+import { licenses } from './licenses.js';
 
 const { values } = parseArgs({
   options: {
@@ -31,11 +31,10 @@ const shared = {
   conditions: ['lockstep-source'],
   alias,
   logLevel: 'warning',
-  metafile: true,
   absWorkingDir: root,
 };
 const main = join(parts, 'main.cjs');
-const command = await build({
+await build({
   ...shared,
   stdin: {
     contents: "import { runProcess } from './cli/src/main.ts'; runProcess();",
@@ -54,7 +53,7 @@ const command = await build({
   banner: { js: "const moduleUrl = require('node:url').pathToFileURL(process.execPath).href;" },
 });
 const bcrypt = join(parts, 'bcrypt.js');
-const passwords = await build({
+await build({
   ...shared,
   stdin: { contents: "export * from 'bcryptjs';", resolveDir: join(root, 'server') },
   outfile: bcrypt,
@@ -74,12 +73,11 @@ const config = {
 };
 const configFile = join(parts, 'config.json');
 await writeFile(configFile, JSON.stringify(config));
-execFileSync(values.node, ['--experimental-sea-config', configFile], { stdio: 'inherit' });
+execFileSync(values.node, ['--experimental-sea-config', configFile], { stdio: 'pipe' });
 await copyFile(values.node, output);
 await chmod(output, 0o755);
 await inject(output, 'NODE_SEA_BLOB', await readFile(blob), {
   sentinelFuse: 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2',
 });
-const metafiles = [command.metafile, passwords.metafile];
-await writeFile(`${output}.licenses`, await licensesOf(values.node, metafiles));
+await writeFile(`${output}.licenses`, await licenses(values.node));
 console.log(output);

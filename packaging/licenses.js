@@ -1,25 +1,16 @@
-// Collects the licences of the software that the single executable contains. They must accompany each copy.
+// Collects the licences of the software that the bundles and the single executable contain. They must accompany each copy.
 import { readdir, readFile, realpath } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
-import { root } from './libraries.js';
+import { dirname, join } from 'node:path';
+import { thirdParties } from './third-parties.js';
 
-/**
- * Returns the licence of Node and of each package in the bundles.
- * @param metafiles the metafiles of esbuild for the bundles.
- */
-export async function licensesOf(node, metafiles) {
-  const inputs = metafiles.flatMap((metafile) => Object.keys(metafile.inputs));
-  const folders = inputs.map((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0]);
-  const parts = [`Node.js\n\n${await licenseOfNode(node)}`];
-  for (const folder of [...new Set(folders)].filter(Boolean).sort()) {
-    const path = resolve(root, folder);
-    const { name, version, license } = JSON.parse(
-      await readFile(join(path, 'package.json'), 'utf8'),
-    );
-    const file = (await readdir(path)).find((each) => /^licen[cs]e/i.test(each));
+/** @param node the path of a Node that is contained too. */
+export async function licenses(node) {
+  const parts = node === undefined ? [] : [`Node.js\n\n${await licenseOfNode(node)}`];
+  for (const { folder, manifest } of await thirdParties()) {
+    const file = (await readdir(folder)).find((each) => /^licen[cs]e/i.test(each));
     // Some packages only name their licence.
-    const text = file === undefined ? license : await readFile(join(path, file), 'utf8');
-    parts.push(`${name} ${version}\n\n${text}`);
+    const text = file === undefined ? manifest.license : await readFile(join(folder, file), 'utf8');
+    parts.push(`${manifest.name} ${manifest.version}\n\n${text}`);
   }
   return parts.map((part) => `${part.trim()}\n`).join(`\n${'-'.repeat(80)}\n\n`);
 }

@@ -2,13 +2,15 @@
 import { chmod, copyFile, mkdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { root } from './libraries.js';
+import { writeManual } from './manual.js';
 
 const units = 'usr/lib/systemd/system';
 const agentUnit = 'lockstep-reboot-agent.service';
 const kubernetes = 'recipes/reboot-coordinator/kubernetes';
 
 /** Copies the files into `tree`, which stands for the root directory of the host. */
-export async function writeTree(tree, executable) {
+export async function writeTree(tree, executable, repository) {
+  await writeManual(join(tree, 'usr/share/doc/lockstep'), repository);
   const files = [
     [executable, 'usr/bin/lockstep', 0o755],
     ['packaging/linux/lockstep.service', `${units}/lockstep.service`, 0o644],

@@ -4,6 +4,7 @@ Version: %{project_version}
 Release: 1
 Summary: %{project_description}
 License: %{project_license}
+%{?project_url:URL: %{project_url}}
 Requires(pre): /usr/sbin/useradd
 
 # The executable contains the program as a note that these steps would remove.
@@ -27,6 +28,11 @@ cp -a %{tree}/. %{buildroot}
 %dir /etc/lockstep
 %config(noreplace) /etc/lockstep/member.yaml
 %config(noreplace) /etc/lockstep/reboot-agent.env
+%dir /usr/share/doc/lockstep
+%doc /usr/share/doc/lockstep/*.md
+%doc /usr/share/doc/lockstep/docs
+%doc /usr/share/doc/lockstep/examples
+%doc /usr/share/doc/lockstep/packaging
 %license /usr/share/doc/lockstep/copyright
 %license /usr/share/doc/lockstep/licenses
 

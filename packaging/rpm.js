@@ -5,9 +5,10 @@ import { buildPackage, runTool } from './build-package.js';
 import { root } from './libraries.js';
 import { writeTree } from './linux-files.js';
 
-await buildPackage(async (folder, { executable, output, version, description, license }) => {
+await buildPackage(async (folder, options) => {
+  const { executable, output, repository, version, description, license } = options;
   const tree = join(folder, 'tree');
-  await writeTree(tree, executable);
+  await writeTree(tree, executable, repository);
   const values = {
     _topdir: folder,
     _rpmdir: join(folder, 'rpm'),
@@ -17,6 +18,7 @@ await buildPackage(async (folder, { executable, output, version, description, li
     project_description: description,
     project_license: license,
   };
+  if (repository !== undefined) values.project_url = repository;
   const definitions = Object.entries(values).flatMap(([name, value]) => [
     '--define',
     `${name} ${value}`,

@@ -18,6 +18,12 @@ case "$#:${1:-}" in
 esac
 cd "$(dirname "$0")"
 
+# Checks before anything is replaced.
+if ldd ./lockstep 2>/dev/null | grep -q 'libatomic.*not found'; then
+  echo 'Lockstep needs the library libatomic: "apt install libatomic1" on Debian and Ubuntu, "dnf install libatomic" on Fedora.' >&2
+  exit 1
+fi
+
 # Replaces a file in one step, so that it may be in use.
 put() {
   mkdir -p "$(dirname "$3")"
@@ -32,10 +38,17 @@ put_settings() {
   if [ -e "$3" ]; then echo "kept $3"; else put "$@"; fi
 }
 
+put_documents() {
+  put 644 LICENSE "$1/LICENSE"
+  put 644 licenses "$1/licenses"
+  rm -rf "$1/docs" "$1/examples" "$1/packaging"
+  cp -R manual/. "$1"
+  echo "installed the manual in $1"
+}
+
 if [ -n "$prefix" ]; then
   put 755 lockstep "$prefix/bin/lockstep"
-  put 644 LICENSE "$prefix/share/doc/lockstep/LICENSE"
-  put 644 licenses "$prefix/share/doc/lockstep/licenses"
+  put_documents "$prefix/share/doc/lockstep"
   echo
   case ":$PATH:" in
     *":$prefix/bin:"*) echo 'Start a member: lockstep serve' ;;
@@ -49,8 +62,7 @@ if [ "$(id -u)" -ne 0 ]; then
   exit 1
 fi
 put 755 lockstep /usr/local/bin/lockstep
-put 644 LICENSE /usr/local/share/doc/lockstep/LICENSE
-put 644 licenses /usr/local/share/doc/lockstep/licenses
+put_documents /usr/local/share/doc/lockstep
 put_settings 644 member.yaml /etc/lockstep/member.yaml
 put_settings 600 reboot-agent.env /etc/lockstep/reboot-agent.env
 sed 's|/usr/bin/|/usr/local/bin/|' lockstep.service | put 644 - /etc/systemd/system/lockstep.service

@@ -10,13 +10,11 @@ export const run = promisify(execFile);
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** Packs the built working tree and returns the path of the tarball. */
-export async function packRoot(): Promise<string> {
-  const directory = temporaryDirectory();
-  const flags = ['--json', '--ignore-scripts', '--pack-destination', directory];
-  const { stdout } = await run('npm', ['pack', ...flags], { cwd: root, maxBuffer: 1 << 26 });
-  const [{ filename }] = JSON.parse(stdout);
-  return join(directory, filename);
+/** Builds the npm packages of the built working tree. Returns the paths of the tarballs, that of `lockstep` first. */
+export async function npmPackages(repository: string): Promise<string[]> {
+  const flags = ['--output', temporaryDirectory(), '--repository', repository];
+  const { stdout } = await run(process.execPath, [join(root, 'packaging/npm.js'), ...flags]);
+  return stdout.trim().split('\n');
 }
 
 /** Creates an empty project and installs a tarball or a git URL in it. */

@@ -17,6 +17,7 @@ import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { run, write } from '../support/installed-package.ts';
 import { atExit, freePortRun, http, temporaryDirectory, until } from '../support/processes.ts';
+import { assertWhole } from '../support/whole-command.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -53,8 +54,13 @@ describe('packages for Linux', { skip: noDebian }, () => {
     assert.equal(settings, names.map((name) => `/etc/lockstep/${name}\n`).join(''));
     assert.equal(statSync(join(tree, 'etc/lockstep/reboot-agent.env')).mode & 0o777, 0o600);
     const documents = join(tree, 'usr/share/doc/lockstep');
-    assert.deepEqual(readdirSync(documents).sort(), ['copyright', 'licenses']);
-    assert.match(readFileSync(join(documents, 'licenses'), 'utf8'), /^Node\.js\n.*^ws \d/ms);
+    for (const name of ['copyright', 'README.md', 'docs/start.md']) {
+      assert.ok(existsSync(join(documents, name)), name);
+    }
+    assert.match(
+      readFileSync(join(documents, 'licenses'), 'utf8'),
+      /^Node\.js\n.*^lit-html \d.*^ws \d/ms,
+    );
   });
 
   test('the settings files are those of the released version', () => {
@@ -174,6 +180,9 @@ exit 1
     assert.deepEqual(await once(member, 'exit'), [0, null]);
   });
 
+  test('the packaged command serves the console and checks passwords', () =>
+    assertWhole(join(tree, 'usr/bin/lockstep')));
+
   test('the archive installs the command for a user, also a second time', async () => {
     // A small program instead of the real executable saves time.
     const program = join(work, 'program');
@@ -191,6 +200,7 @@ exit 1
       'lockstep',
       'lockstep-reboot-agent.service',
       'lockstep.service',
+      'manual',
       'member.yaml',
       'reboot-agent.env',
     ]);
@@ -201,6 +211,49 @@ exit 1
       });
       assert.match(stdout, /^installed .*\n\nStart a member: .*\/prefix\/bin\/lockstep serve\n$/s);
       assert.equal((await run(command, ['--version'])).stdout, `${version}\n`);
+      assert.ok(existsSync(join(work, 'prefix/share/doc/lockstep/docs/start.md')));
+    }
+  });
+
+  test('the files for the images contain all that the Dockerfiles copy', async () => {
+    write(work, { small: '', 'small.licenses': '' });
+    const archive = await build('image.js', '--executable', join(work, 'small'), '--output', work);
+    const folder = temporaryDirectory();
+    await run('tar', ['-C', folder, '-xzf', archive]);
+    for (const name of ['Dockerfile', 'reboot-agent.dockerfile']) {
+      const copies = readFileSync(join(folder, name), 'utf8').matchAll(
+        /^COPY (?:--\S+ )?(.*) \S+$/gm,
+      );
+      const sources = [...copies].map(([, paths]) => paths);
+      assert.notDeepEqual(sources, []);
+      await run('sh', ['-c', `ls ${sources.join(' ')}`], { cwd: folder });
+    }
+  });
+
+  test('the Debian package depends on libatomic if its Node needs it', async () => {
+    for (const [library, expected] of [
+      ['libatomic.so.1', true],
+      ['libm.so.6', false],
+    ] as const) {
+      // Stands for the output of ldd with a Node of version 25 or later, and with an earlier one.
+      const folder = temporaryDirectory();
+      write(folder, {
+        ldd: `#!/bin/sh\necho '${library} => /lib'\n`,
+        node: '',
+        'node.licenses': '',
+      });
+      chmodSync(join(folder, 'ldd'), 0o755);
+      const words = [
+        join(root, 'packaging/deb.js'),
+        '--executable',
+        join(folder, 'node'),
+        '--output',
+        folder,
+      ];
+      const env = { PATH: `${folder}:${process.env.PATH}` };
+      const { stdout: file } = await run(process.execPath, words, { env });
+      const { stdout } = await run('dpkg-deb', ['--field', file.trim(), 'Depends']);
+      assert.equal(stdout.includes('libatomic1'), expected, stdout);
     }
   });
 });

@@ -1,6 +1,6 @@
 /** The package `lockstep` in a project outside the repository, which other tools then compile, bundle and test. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -8,9 +8,11 @@ import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { startMember } from '@lockstep/server';
 import { build } from 'esbuild';
+import { brokenLinks } from '../lint/documents.ts';
 import { noBrowser, openBrowser } from '../support/browser.ts';
-import { addModules, packRoot, projectWith, run, write } from '../support/installed-package.ts';
+import { addModules, npmPackages, projectWith, run, write } from '../support/installed-package.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { assertWhole } from '../support/whole-command.ts';
 
 const tools = fileURLToPath(new URL('toolchains/', import.meta.url));
 const modules = join(tools, 'node_modules');
@@ -124,14 +126,77 @@ main(new URL(location.href).searchParams.get('member') ?? '').then(
 );
 `;
 
+const repository = 'https://git.example/team/lockstep';
+let tarballs: string[] = [];
 let project = '';
 before(async () => {
-  project = await projectWith(await packRoot());
+  tarballs = await npmPackages(repository);
+  project = await projectWith(tarballs[0] ?? '');
 });
+
+test('the installed packages have no scripts, name their repository, and link only to what exists', () => {
+  const installed = join(project, 'node_modules/lockstep');
+  const own = filesIn(installed).filter((file) => !/node_modules\/(?!@lockstep\/)/.test(file));
+  const read = (file: string) => readFileSync(join(installed, file), 'utf8');
+  const manifests = own.filter((file) => /(?<!dist\/cjs\/)package\.json$/.test(file));
+  assert.equal(manifests.length, tarballs.length);
+  for (const file of manifests) {
+    const { scripts, workspaces, devDependencies, dependencies, homepage } = JSON.parse(read(file));
+    assert.deepEqual([scripts, workspaces, devDependencies], [undefined, undefined, undefined]);
+    assert.equal(homepage, repository);
+    for (const name of Object.keys(dependencies)) {
+      assert.ok(existsSync(join(installed, 'node_modules', name)), `${file} needs ${name}`);
+    }
+  }
+  const pages = own.filter((file) => file.endsWith('.md'));
+  assert.ok(pages.includes('docs/start.md'));
+  const broken = pages.flatMap((file) => brokenLinks(file, read(file), { files: own, read }));
+  assert.deepEqual(broken, []);
+});
+
+test('the installed command serves the console and checks passwords', () =>
+  assertWhole(join(project, 'node_modules/.bin/lockstep')));
+
+test('the client alone takes less than 1 MB with its dependency, and renews from its thread', async (t) => {
+  const body = `
+(async () => {
+  const client = new Client({ endpoints: process.argv[2] });
+  const session = await Session.open(client, { keepAlive: 'worker' });
+  await client.put('a', 'b');
+  console.log((await client.get('a')).value);
+  await session.close();
+  await client.close();
+})();`;
+  const alone = await projectWith(tarballs.find((file) => /lockstep-client-\d/.test(file)) ?? '', {
+    'read.mjs': `import { Client, Session } from '@lockstep/client';${body}`,
+    'read.cjs': `const { Client, Session } = require('@lockstep/client');${body}`,
+  });
+  const installed = join(alone, 'node_modules');
+  const bytes = filesIn(installed).reduce(
+    (sum, file) => sum + statSync(join(installed, file)).size,
+    0,
+  );
+  t.diagnostic(`${bytes} bytes`);
+  assert.ok(bytes < 1_000_000, `${bytes} bytes`);
+  await using member = await startMember({ listen: '127.0.0.1:0', dataDir: temporaryDirectory() });
+  for (const words of [['read.mjs'], ['--no-experimental-require-module', 'read.cjs']]) {
+    const { stdout } = await run(process.execPath, [...words, member.clientAddress], {
+      cwd: alone,
+    });
+    assert.equal(stdout, 'b\n');
+  }
+});
+
+function filesIn(folder: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => statSync(join(folder, name)).isFile());
+}
 
 test('the tarball of the root installs the command and the libraries', async () => {
   write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
-  const { stdout: version } = await run('npx', ['lockstep', '--version'], { cwd: project });
+  const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
+    cwd: project,
+  });
   assert.match(version, /^\d+\.\d+\.\d+\n$/);
   const one = await run(process.execPath, ['one-copy.mjs'], { cwd: project });
   assert.equal(one.stdout, 'true true,true,true true\n');

@@ -17,7 +17,9 @@ await member.stop();
 test('the git URL of the repository installs the command and the libraries', async () => {
   const repository = fileURLToPath(new URL('../../..', import.meta.url));
   const project = await projectWith(`git+file://${repository}`, { 'put.mjs': program });
-  const { stdout: version } = await run('npx', ['lockstep', '--version'], { cwd: project });
+  const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
+    cwd: project,
+  });
   assert.match(version, /^\d+\.\d+\.\d+\n$/);
   const { stdout } = await run(process.execPath, ['put.mjs'], { cwd: project });
   assert.equal(stdout, 'b\n');

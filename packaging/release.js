@@ -1,0 +1,133 @@
+// Builds all files of a version into dist/release: `npm run release`. It uploads nothing.
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { copyFile, mkdir, readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import { join, relative, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { billOfMaterials } from './bill-of-materials.js';
+import { exitOnError, requireTool } from './build-package.js';
+import { manifestIn, root } from './libraries.js';
+import { currentCommit, hasUncommittedChanges, repositoryUrl } from './repository.js';
+
+const usage = `usage: npm run release -- [OPTION...]
+  --repository URL   the address that the packages name; by default that of git's remote "origin"
+  --node PATH        the Node that the executable contains; by default the one that runs this script
+  --without KIND     omit deb or rpm, whose tools this host lacks; may be repeated
+`;
+
+/** The packages that need a program besides tar, with its Debian package. */
+const tools = { deb: ['dpkg-deb', 'dpkg'], rpm: ['rpmbuild', 'rpm'] };
+
+await exitOnError(async () => {
+  const { values } = parseArgs({
+    options: {
+      repository: { type: 'string' },
+      node: { type: 'string', default: process.execPath },
+      without: { type: 'string', multiple: true, default: [] },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help) return void process.stdout.write(usage);
+  // npm runs this script in the root of the project.
+  const node = resolve(process.env.INIT_CWD ?? '', values.node);
+  await release({
+    kinds: kindsWithout(values.without),
+    repository: repositoryUrl(values.repository),
+    node,
+    nodeVersion: versionOfNode(node),
+  });
+});
+
+async function release({ kinds, repository, node, nodeVersion }) {
+  const manifest = await manifestIn(root);
+  const { version } = manifest;
+  runScript('clean');
+  runScript('build');
+  // The folder gets its name at the end, so that an interrupted release does not look complete.
+  const [draft, output] = [join(root, 'dist/packages'), join(root, 'dist/release')];
+  await mkdir(draft);
+  runScript('build:executable', '--node', node);
+  const flags = repository === undefined ? [] : ['--repository', repository];
+  for (const kind of kinds) runScript(`build:${kind}`, ...flags);
+
+  for (const suffix of ['', '.licenses']) {
+    const name = `lockstep-${version}-linux-${process.arch}${suffix}`;
+    await copyFile(join(root, `dist/executable/lockstep${suffix}`), join(draft, name));
+  }
+  const bill = await billOfMaterials(manifest, nodeVersion, repository);
+  await writeFile(join(draft, `lockstep-${version}.cdx.json`), JSON.stringify(bill, undefined, 2));
+  const notes = await notesOf({ version, node: nodeVersion }, await readdir(draft));
+  await writeFile(join(draft, 'RELEASE-NOTES.md'), notes);
+  await writeFile(join(draft, 'SHA256SUMS'), await checksumsOf(draft));
+  await rename(draft, output);
+  await report(output, version, repository);
+}
+
+/** @throws Error if a tool is missing, before anything is built. */
+function kindsWithout(omitted) {
+  if (process.platform !== 'linux') throw new Error('a release can only be built on Linux');
+  const unknown = omitted.find((kind) => !Object.hasOwn(tools, kind));
+  if (unknown !== undefined) throw new Error(`--without is "${unknown}"; it must be deb or rpm`);
+  const kinds = Object.keys(tools).filter((kind) => !omitted.includes(kind));
+  for (const kind of kinds) {
+    requireTool(...tools[kind], `, or omit the package: npm run release -- --without ${kind}`);
+  }
+  return ['npm', 'archive', 'image', ...kinds];
+}
+
+function versionOfNode(node) {
+  const { stdout } = spawnSync(node, ['--version'], { encoding: 'utf8' });
+  const [, version] = /^v(\d+\.\d+\.\d+)/.exec(stdout ?? '') ?? [];
+  if (version === undefined) throw new Error(`--node is "${node}", which does not run as Node`);
+  return version;
+}
+
+function runScript(name, ...flags) {
+  console.log(`npm run ${name}`);
+  const args = ['run', '--silent', name, '--', ...flags];
+  const { status, stdout, stderr } = spawnSync('npm', args, { cwd: root, encoding: 'utf8' });
+  // postject warns of each note section of Node, which it leaves as it is.
+  process.stderr.write((stderr ?? '').replace(/^.*Can't find string offset for section.*\n/gm, ''));
+  if (status !== 0) throw new Error(`${stdout ?? ''}"npm run ${name}" failed`);
+}
+
+/** Fills in release-notes.md. `{*.deb}` is the file whose name ends so; a line about a file that was omitted is dropped. */
+async function notesOf(values, files) {
+  const commit = currentCommit();
+  const changes = hasUncommittedChanges() ? ' with changes that were not committed' : '';
+  const source = commit === undefined ? 'a copy of the sources' : `commit ${commit}${changes}`;
+  const known = { ...values, source, arch: process.arch };
+  const textOf = (name) =>
+    name[0] === '*' ? files.find((file) => file.endsWith(name.slice(1))) : known[name];
+  const template = await readFile(join(root, 'packaging/release-notes.md'), 'utf8');
+  const placeholder = /\{([*.\w]+)\}/g;
+  return template
+    .split('\n')
+    .filter((line) => [...line.matchAll(placeholder)].every(([, name]) => textOf(name)))
+    .map((line) => line.replace(placeholder, (_, name) => textOf(name)))
+    .join('\n');
+}
+
+/** In the format of `sha256sum`. */
+async function checksumsOf(folder) {
+  const lines = [];
+  for (const name of (await readdir(folder)).sort()) {
+    const content = await readFile(join(folder, name));
+    lines.push(`${createHash('sha256').update(content).digest('hex')}  ${name}\n`);
+  }
+  return lines.join('');
+}
+
+async function report(output, version, repository) {
+  console.log(`\nVersion ${version} is in ${relative(root, output)}. Nothing was uploaded.`);
+  for (const name of (await readdir(output)).sort()) {
+    const kilobytes = Math.ceil((await stat(join(output, name))).size / 1000);
+    console.log(`${kilobytes.toLocaleString('en').padStart(9)} kB  ${name}`);
+  }
+  if (repository === undefined) {
+    console.error(
+      'The packages name no repository; to name one: npm run release -- --repository URL',
+    );
+  }
+  if (hasUncommittedChanges()) console.error('The files contain changes that are not committed.');
+}

@@ -1,0 +1,40 @@
+// The packages of others that Lockstep contains: for the licences, the bill of materials and the package `lockstep`.
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { manifestIn, root, workspaces } from './libraries.js';
+
+/** Returns folder and package.json of each such package, also of those inside the bundles of command and console. */
+export async function thirdParties() {
+  const shipped = (await workspaces()).filter(({ manifest }) => !manifest.private);
+  const folder = join(root, 'console');
+  const page = await manifestIn(folder);
+  // The console is bundled with the packages that it has for development.
+  const dependencies = { ...page.dependencies, ...page.devDependencies };
+  return dependenciesOf([...shipped, { folder, manifest: { dependencies } }]);
+}
+
+/** Returns the installed packages of others on which these packages depend, directly or not, sorted by name. */
+export async function dependenciesOf(packages) {
+  const found = new Map();
+  const waiting = [...packages];
+  for (const user of waiting) {
+    for (const name of Object.keys(user.manifest.dependencies ?? {})) {
+      const folder = installedFolder(name, user.folder);
+      if (found.has(folder)) continue;
+      const one = { folder, manifest: await manifestIn(folder) };
+      found.set(folder, one);
+      waiting.push(one);
+    }
+  }
+  return [...found.values()]
+    .filter(({ manifest }) => !manifest.name.startsWith('@lockstep/'))
+    .sort((a, b) => a.manifest.name.localeCompare(b.manifest.name, 'en'));
+}
+
+/** Searches as Node does. */
+function installedFolder(name, from) {
+  const folder = join(from, 'node_modules', name);
+  if (existsSync(folder)) return folder;
+  if (dirname(from) === from) throw new Error(`${name} is not installed; run: npm ci`);
+  return installedFolder(name, dirname(from));
+}

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import { run } from './installed-package.ts';
+import { freePortRun, http, temporaryDirectory, until } from './processes.ts';
+
+const builtConsole = new URL('../../server/dist/console/', import.meta.url);
+
+/** Runs a member with a packaged command, and uses the parts that it loads late or from files, which a package could lack. */
+export async function assertWhole(command: string): Promise<void> {
+  const address = `127.0.0.1:${await freePortRun(2)}`;
+  const options = {
+    cwd: temporaryDirectory(),
+    env: { PATH: process.env.PATH, LOCKSTEP_ENDPOINTS: address },
+  };
+  const lockstep = (...words: string[]) => run(command, words, options);
+  const member = spawn(command, ['serve', '--listen', address], { ...options, stdio: 'ignore' });
+  try {
+    await until('the member is ready', async () => (await http(address, '/readyz')).status === 200);
+    for (const name of readdirSync(builtConsole)) {
+      const response = await fetch(`http://${address}/${name === 'console.html' ? '' : name}`);
+      const served = Buffer.from(await response.arrayBuffer());
+      assert.ok(served.equals(readFileSync(new URL(name, builtConsole))), name);
+    }
+    await lockstep('user', 'add', 'root:secret');
+    assert.match((await lockstep('user', 'list')).stdout, /root/);
+  } finally {
+    if (member.kill('SIGKILL')) await once(member, 'exit');
+  }
+}

@@ -1,0 +1,80 @@
+/** The parts of `npm run release` that need no build. test/system/release/release.test.ts runs all of it. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { billOfMaterials } from '../../../packaging/bill-of-materials.js';
+import { mendLinks } from '../../../packaging/manual.js';
+import { repositoryUrl } from '../../../packaging/repository.js';
+import { run, write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+
+const repository = 'https://git.example/team/lockstep';
+
+test('the address of the repository is a web address without a password', () => {
+  for (const remote of [
+    `${repository}/`,
+    'https://user:secret@git.example/team/lockstep.git',
+    'git@git.example:team/lockstep.git',
+    'ssh://git@git.example:2222/team/lockstep.git',
+  ]) {
+    assert.equal(repositoryUrl(remote), repository, remote);
+  }
+  for (const remote of ['', '/srv/lockstep', 'file:///srv/lockstep', 'https://git.example']) {
+    assert.throws(() => repositoryUrl(remote), /it must be the https:\/\/ or ssh address/, remote);
+  }
+});
+
+test('a link to a file that is not packaged leads to the repository, or becomes its path', async () => {
+  const kept = '[b](b.md#c) [web](https://b.example) [here](#d)\n```ts\nall[0](x);\n```\n';
+  const mended = async (url?: string) => {
+    const folder = temporaryDirectory();
+    write(folder, {
+      'a.md': `${kept}[the log](../src/wal.ts) [\`wal.ts\`](../src/wal.ts)`,
+      'b.md': '',
+    });
+    await mendLinks(join(folder, 'a.md'), 'docs/a.md', url);
+    return readFileSync(join(folder, 'a.md'), 'utf8').replace(/blob\/\w+/g, 'blob/COMMIT');
+  };
+  assert.equal(await mended(), `${kept}the log (\`src/wal.ts\`) \`src/wal.ts\``);
+  const far = `(${repository}/blob/COMMIT/src/wal.ts)`;
+  assert.equal(await mended(repository), `${kept}[the log]${far} [\`wal.ts\`]${far}`);
+});
+
+test('the bill of materials has Node and the libraries of all bundles, and none of the tests', async () => {
+  const { components } = await billOfMaterials({ name: 'lockstep', version: '1.0.0' }, '24.1.0');
+  const [node, ...libraries] = components;
+  assert.equal(node.purl, 'pkg:generic/node@24.1.0');
+  const names = libraries.map(({ name }) => name);
+  for (const name of ['ws', 'commander', 'lit-html', 'sonic-boom'])
+    assert.ok(names.includes(name), name);
+  for (const name of ['etcd3', 'ioredis', 'esbuild']) assert.ok(!names.includes(name), name);
+  assert.deepEqual(
+    libraries.filter(({ licenses, hashes }) => !licenses || !hashes),
+    [],
+  );
+});
+
+test('a release with a wrong option or without a tool is refused before it deletes the build', async () => {
+  const script = fileURLToPath(new URL('../../../packaging/release.js', import.meta.url));
+  const neither = ['--without', 'deb', '--without', 'rpm'];
+  for (const [words, message] of [
+    [[], /^dpkg-deb is missing; .* npm run release -- --without deb\n$/],
+    [['--without', 'npm'], /^--without is "npm"; it must be deb or rpm\n$/],
+    [
+      [...neither, '--node', '/dev/null'],
+      /^--node is "\/dev\/null", which does not run as Node\n$/,
+    ],
+    [[...neither, '--repository', 'here'], /^--repository is "here"/],
+    [['--upload'], /^Unknown option '--upload'/],
+  ] as const) {
+    // Without a PATH, a release that is not refused cannot run npm either.
+    const env = { PATH: temporaryDirectory() };
+    await assert.rejects(run(process.execPath, [script, ...words], { env }), {
+      code: 1,
+      stdout: '',
+      stderr: message,
+    });
+  }
+});

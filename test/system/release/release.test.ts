@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { run } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const skip = spawnSync('rpmbuild', ['--version']).error && "install Debian's package rpm";
+
+test('in a clean clone, npm run release writes the files that its notes and the manual name', {
+  skip,
+}, async () => {
+  const clone = temporaryDirectory();
+  await run('git', ['clone', '--quiet', root, clone]);
+  await run('npm', ['ci', '--ignore-scripts'], { cwd: clone });
+  const { stderr } = await run('npm', ['run', '--silent', 'release'], { cwd: clone });
+  assert.match(stderr, /^The packages name no repository; .*\n$/);
+
+  const cwd = join(clone, 'dist/release');
+  const files = readdirSync(cwd);
+  const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
+  assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
+  for (const page of ['dist/release/RELEASE-NOTES.md', 'docs/operate/install.md']) {
+    const text = readFileSync(join(clone, page), 'utf8');
+    const named = text.match(/lockstep[\w.-]*\d[\w.-]*\.(tgz|deb|rpm|tar\.gz|json)\b/g) ?? [];
+    assert.ok(named.length >= 6, page);
+    assert.deepEqual(
+      named.filter((name) => !files.includes(name)),
+      [],
+      page,
+    );
+  }
+});
