@@ -6,6 +6,13 @@ export const modules: readonly ModuleRule[] = [
     name: 'editing',
     files: ['editing/src'],
     modules: ['client', 'protocol'],
-    libraries: ['jsonc-parser', 'yaml'],
+    libraries: [
+      'jsonc-parser',
+      'yaml',
+      'ajv',
+      'ajv/dist/2019.js',
+      'ajv/dist/2020.js',
+      'ajv-formats',
+    ],
   },
 ];

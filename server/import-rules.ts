@@ -12,7 +12,12 @@ export const modules: readonly ModuleRule[] = [
   // The store's data: keys, requests, watches, users.
   {
     name: 'core/model',
-    files: [`${core}/model.ts`, `${core}/key-spans.ts`, `${core}/messages`],
+    files: [
+      `${core}/model.ts`,
+      `${core}/key-spans.ts`,
+      `${core}/schema-keys.ts`,
+      `${core}/messages`,
+    ],
     modules: ['core/base'],
     types: ['protocol'],
   },
@@ -99,8 +104,10 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'service',
     files: ['server/src/service'],
-    modules: ['store', 'core/model', 'protocol', 'metrics'],
+    modules: ['store', 'core/model', 'protocol', 'metrics', 'editing'],
     types: ['ports'],
+    // Limits the time of a schema's validator.
+    node: ['vm'],
   },
   // Message parts, headers of streams, entity tags and the limit of unread responses, for all APIs.
   {

@@ -13,6 +13,7 @@ import { addJobsCommand } from './locks/commands/jobs.ts';
 import { addLockCommand } from './locks/commands/lock.ts';
 import { addSemaphoreCommands } from './locks/commands/semaphore.ts';
 import { addRebootCommands } from './reboot/commands/reboot.ts';
+import { addSchemaCommands } from './schemas/commands.ts';
 import { addMemberCommands } from './serve/commands.ts';
 import { durationMs } from './shell/arguments.ts';
 import { childEnvironment } from './shell/child-environment.ts';
@@ -91,6 +92,7 @@ export function buildProgram(io: Io): Program {
   program.commandsGroup('Read, write and watch keys:');
   addKeyCommands(cli);
   addDifferenceCommands(cli);
+  addSchemaCommands(cli);
   addFilesCommand(cli);
   program.commandsGroup('Manage leases:');
   addLeaseCommands(cli);

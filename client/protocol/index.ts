@@ -16,4 +16,5 @@ export * from './parse.ts';
 export * from './queue-key.ts';
 export type * from './rate-model.ts';
 export * from './request-limits.ts';
+export * from './schema-key.ts';
 export * from './watch-model.ts';

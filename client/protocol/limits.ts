@@ -28,6 +28,11 @@ export const limits = {
   authNameLengthMax: 1024,
   /** bcrypt ignores all further bytes. */
   passwordBytesMax: 72,
+  schemasMax: 1_000,
+  schemaBytesMax: 64 * 1024,
+  /** The keys with the prefix of a schema. A member reads them all for each write to one of them. */
+  schemaKeysMax: 10_000,
+  schemaKeysBytesMax: 4 * 1024 * 1024,
   batchRequestsMax: 64,
   watchesPerConnectionMax: 10_000,
   /** A member closes a connection on which it receives no data, including pongs, for this long. */

@@ -5,6 +5,7 @@ import {
   Client,
   type ClientOptions,
   DeniedError,
+  KeyHistory,
   Session,
   UnauthenticatedError,
 } from '@lockstep/client';
@@ -45,6 +46,17 @@ function clientOf(t: TestContext, open: OpenApis, options: ClientOptions = {}): 
 }
 
 const ada = { name: 'ada', password: 'ada' };
+
+test('the history of keys names their author, and needs the permission to read them', async (t) => {
+  const open = await enforced(t);
+  open.store.time = new Date();
+  const client = clientOf(t, open, { auth: ada });
+  await client.put('a/color', 'blue');
+  const history = new KeyHistory(client);
+  assert.equal((await history.changes({ prefix: 'a/' })).events[0]?.kv.author, 'ada');
+  await assert.rejects(history.changes({ prefix: '' }), DeniedError);
+  await assert.rejects(history.at('b', 1).next(), DeniedError);
+});
 
 describe('a client with a name and a password', () => {
   test('authenticates each connection before its first call', async (t) => {

@@ -331,6 +331,11 @@ export interface RunOptions {
   readonly once?: Once | undefined;
   /** The user whose change the service has authorised. */
   readonly authInfo?: AuthInfo | undefined;
+  /**
+   * The revision of the keys with which the service has checked their schemas. A write below a schema fails with
+   * `schema_check_old` without it, or if these keys have changed since.
+   */
+  readonly checkedRevision?: number | undefined;
 }
 
 /** A function for each of these methods. */

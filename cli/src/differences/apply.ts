@@ -18,6 +18,7 @@ import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
 import { type Io, print, warn } from '../shell/io.ts';
 import { isAffirmed } from '../shell/question.ts';
+import { checkSchemas } from './schema-check.ts';
 import { valueRows } from './shown-values.ts';
 
 export interface ApplyOptions {
@@ -58,6 +59,7 @@ export function apply<Pair extends TargetPair>(
       const comparison = await compare(client);
       const changes = await show(context, client, comparison, options);
       if (changes.length === 0) return exitCodes.ok;
+      await checkSchemas(client, changes, comparison.target);
       if (options.check === true) return exitCodes.different;
       if (options.dryRun === true) return exitCodes.ok;
       if (!(await confirm(context.io, options.yes ?? false))) return exitCodes.refused;

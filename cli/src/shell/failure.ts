@@ -116,6 +116,7 @@ const nextSteps: Readonly<Record<string, string>> = {
     '--ignore-value and --ignore-lease need an existing key: put it without them first',
   too_many_operations: 'the limit is 128 in one transaction: split it',
   duplicate_key: 'a transaction can write each key only once: remove one of the writes',
+  schema_violation: 'nothing was written; "lockstep schema get PREFIX" prints the schema',
   future_revision: '"lockstep status" prints the current revision',
   lease_not_found: '"lockstep lease list" prints the existing leases',
   lease_exists: 'choose another --id, or omit it to let the cluster choose',

@@ -57,6 +57,7 @@ const inconclusive: ReadonlySet<LockstepError['code']> = new Set([
   'invalid_auth_token',
   'auth_failed',
   'auth_revision_old',
+  'schema_violation',
 ]);
 
 /**

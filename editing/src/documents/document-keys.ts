@@ -13,6 +13,8 @@ import { strictJson } from './json.ts';
 export type Values = ReadonlyMap<string, string>;
 
 const isText = '1';
+/** A key can have thousands of slashes, which would overflow the stack. */
+const depthMax = 256;
 
 interface Shape {
   readonly indent: string;
@@ -60,7 +62,7 @@ function shapeText({ indent, shape }: Shape): string {
 export interface Assembled {
   readonly document: DocumentObject;
   readonly indent: string;
-  /** The names that are the name of a folder, too, so that they have no place in the document. */
+  /** The names that are the name of a folder, too, or nested too deeply, so that they have no place in the document. */
   readonly displaced: readonly string[];
 }
 
@@ -71,7 +73,11 @@ export function documentOf(values: Values): Assembled {
   const document = known(shape, '', left);
   const displaced: string[] = [];
   for (const [path, value] of left) {
-    if (!place(document, path.split('/'), strictJson(value) ?? JSON.stringify(value))) {
+    const names = path.split('/');
+    if (
+      names.length > depthMax ||
+      !place(document, names, strictJson(value) ?? JSON.stringify(value))
+    ) {
       displaced.push(path);
     }
   }

@@ -1,6 +1,7 @@
-import { DocumentError, type DocumentFormat } from './document.ts';
+import type { DocumentFormat } from './document.ts';
 import { keysOf, type Values } from './document-keys.ts';
 import { readEnv } from './env.ts';
+import { decode } from './text.ts';
 
 export interface ReadKeys {
   readonly values: Values;
@@ -21,42 +22,4 @@ export async function readDocument(bytes: Uint8Array, format: DocumentFormat): P
       : (await import('./yaml.ts')).readYaml(text);
   const indent = /^([ \t]+)\S/m.exec(text)?.[1] ?? '  ';
   return { values: keysOf(value, indent), hasComments };
-}
-
-/** Editors on Windows save UTF-16 and byte-order marks, which the decoders remove. @throws DocumentError */
-function decode(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  const encoding =
-    first === 0xff && second === 0xfe
-      ? 'utf-16le'
-      : first === 0xfe && second === 0xff
-        ? 'utf-16be'
-        : 'utf-8';
-  let text: string;
-  try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new DocumentError(
-      `line ${invalidLine(bytes)}: this is not UTF-8; save the file as UTF-8`,
-    );
-  }
-  if (!text.includes('\0')) return text;
-  throw new DocumentError('it contains zero bytes; save the file as UTF-8');
-}
-
-/** Returns the number of the first line that is not UTF-8. */
-function invalidLine(bytes: Uint8Array): number {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  let line = 1;
-  for (let start = 0; start < bytes.length; line++) {
-    const next = bytes.indexOf(0x0a, start);
-    const end = next < 0 ? bytes.length : next + 1;
-    try {
-      decoder.decode(bytes.subarray(start, end));
-    } catch {
-      break;
-    }
-    start = end;
-  }
-  return line;
 }

@@ -38,7 +38,11 @@ export function renderedFile(
     const all = new Map(pairs.map(({ name, value }) => [name, value]));
     const { document, indent, displaced } = documentOf(all);
     text = format === 'json' ? `${jsonText(document, indent)}\n` : yamlText(document);
-    problems.push(...displaced.map((name) => `cannot write ${name}: another key has its place`));
+    problems.push(
+      ...displaced.map(
+        (name) => `cannot write ${name}: another key has its place, or it is nested too deeply`,
+      ),
+    );
   }
   return { files: new Map([[file, bytesOfText(text)]]), problems };
 }

@@ -11,6 +11,7 @@ import {
   clientSharesSince,
   leaseUserSince,
   promotionsSince,
+  schemasSince,
   stepsSince,
   thisBuild,
 } from './cluster/cluster-version.ts';
@@ -22,6 +23,7 @@ import { type Command, type Envelope, needsRoom, type Origin } from './commands/
 import { decodeCommand, versionOf } from './commands/command-codec.ts';
 import { type Refusal, type Reply, replyBytes } from './commands/reply.ts';
 import { ReplyTable } from './commands/reply-table.ts';
+import { SchemaGuard } from './commands/schema-guard.ts';
 import { LeaseTable } from './lease/lease-table.ts';
 import { MachineImage, type MachineTables } from './machine-image.ts';
 import { deleteRangeMessage } from './messages/requests.ts';
@@ -51,6 +53,10 @@ interface RunResult {
 }
 
 const nothing: readonly KeyValue[] = [];
+const unchecked: RunResult = {
+  reply: { type: 'refused', code: 'schema_check_old' },
+  events: nothing,
+};
 
 /** The replicated state machine. The same log entries produce the same state on every member. */
 export class Machine {
@@ -62,6 +68,7 @@ export class Machine {
   readonly alarms = new AlarmTable();
   readonly hashCheck = new HashCheck();
   readonly auth = new AuthTable();
+  readonly #schemas = new SchemaGuard(this.store);
   history = newHistory;
   /** Replaced by the counts of the previous machine when a snapshot is installed. */
   counts = new MachineCounts();
@@ -120,6 +127,7 @@ export class Machine {
     this.archive.noteTime(envelope.proposedAt, this.store);
     const ran = yield* this.#runOnce(envelope, index, pace);
     const { reply, events, revision = this.store.writtenRevision } = ran;
+    this.#schemas.written(events);
     return { origin, reply, revision, events };
   }
 
@@ -154,6 +162,8 @@ export class Machine {
       return { reply: { type: 'refused', code, revision }, events: nothing };
     }
     const ran = yield* this.#run(envelope, index, pace);
+    // The service proposes an unchecked write again, with the same number.
+    if (ran === unchecked) return ran;
     this.replies.record(once, ran.reply, this.store.writtenRevision, replyBytes(ran.reply));
     return ran;
   }
@@ -169,6 +179,8 @@ export class Machine {
       case 'put':
       case 'deleteRange':
       case 'txn': {
+        if (this.#clusterVersion >= schemasSince && this.#schemas.needsCheck(envelope))
+          return unchecked;
         const txn = this.store.begin(pace, this.#originOf(envelope));
         const reply = yield* this.#write(command, txn);
         return { reply, events: this.store.end(txn) };

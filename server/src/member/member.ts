@@ -207,9 +207,19 @@ export class Member {
   }
 
   /** Replicates and applies `command`. The outcome arrives within {@link MemberOptions.callTicks}. */
-  propose(command: Command, done: (o: Outcome) => void, once?: Once, authInfo?: AuthInfo): void {
+  propose(
+    command: Command,
+    done: (o: Outcome) => void,
+    once?: Once,
+    authInfo?: AuthInfo,
+    checkedRevision?: number,
+  ): void {
     if (this.#state !== 'running') return done({ ok: false, code: 'server_stopped' });
-    this.proposals.add({ command, once, authInfo }, this.#tick + this.options.callTicks, done);
+    this.proposals.add(
+      { command, once, authInfo, checkedRevision },
+      this.#tick + this.options.callTicks,
+      done,
+    );
     // The disk is idle and there is enough to write: do not wait for the rest of the socket read.
     if (this.#writes.isIdle && this.proposals.unsent >= proposalsForTurn) this.#turns.now();
     this.wakeUp();

@@ -19,6 +19,7 @@ export interface Proposal {
   readonly command: Command;
   readonly once?: Once | undefined;
   readonly authInfo?: AuthInfo | undefined;
+  readonly checkedRevision?: number | undefined;
 }
 
 interface Waiting {
@@ -119,7 +120,7 @@ export class Proposals {
    * `cluster_too_old` if a member does not support the command.
    */
   add(
-    { command, once, authInfo }: Proposal,
+    { command, once, authInfo, checkedRevision }: Proposal,
     deadlineTick: number,
     done: (outcome: Outcome) => void,
   ): void {
@@ -133,7 +134,15 @@ export class Proposals {
     }
     const sequence = this.#waiting.next;
     const origin = { incarnation: this.#incarnation, sequence };
-    const payload = encodeCommand(origin, command, once, version, authInfo, this.#seconds());
+    const payload = encodeCommand(
+      origin,
+      command,
+      once,
+      version,
+      authInfo,
+      this.#seconds(),
+      checkedRevision,
+    );
     if (this.#waiting.size > 0 && this.#bytes + payload.length > this.#bytesMax) {
       this.failed++;
       return done({ ok: false, code: 'too_many_requests' });

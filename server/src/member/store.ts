@@ -276,7 +276,7 @@ export class MemberStore implements Store {
   #propose<Type extends Reply['type']>(
     type: Type,
     command: Command,
-    { once, authInfo }: RunOptions,
+    { once, authInfo, checkedRevision }: RunOptions,
   ): Promise<Stamped<TypedReply<Type>>> {
     return new Promise((resolve, reject) => {
       const done: Parameters<Member['propose']>[1] = (outcome) => {
@@ -291,7 +291,7 @@ export class MemberStore implements Store {
         const { type: _, ...fields } = reply as Extract<Reply, { type: Type }>;
         resolve(Object.assign(fields, { stamp: { revision, term } }));
       };
-      this.#member.propose(command, done, once, authInfo);
+      this.#member.propose(command, done, once, authInfo, checkedRevision);
     });
   }
 

@@ -17,11 +17,13 @@ import type { Access } from './access.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
 import { type Rule, rules } from './rules.ts';
+import { type CheckedWrites, needsCheck } from './schemas/checked-writes.ts';
 
 export interface AuthorisedStoreSetup {
   readonly store: Store;
   readonly access: Access;
   readonly authentication: Authenticator;
+  readonly checkedWrites: CheckedWrites;
 }
 
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
@@ -76,6 +78,9 @@ export class AuthorisedStore {
         rule.authoriseReply?.(access.withCurrentRights(caller), reply);
         return reply;
       } catch (error) {
+        if (needsCheck(error) && options.checkedRevision === undefined) {
+          return this.#runChecked(name, request, options);
+        }
         const isOld = error instanceof TableError && error.code === 'auth_revision_old';
         if (!isOld || triesLeft <= 1) throw error;
         caller = access.withCurrentRights(caller);
@@ -84,6 +89,16 @@ export class AuthorisedStore {
         if (kind === 'read') this.#authoriseAgain(view, rule.authorise, prepared);
       }
     }
+  }
+
+  #runChecked<Name extends StoreMethod>(
+    name: Name,
+    request: RequestOf<Name>,
+    options: RunOptions,
+  ): Promise<Stamped<ReplyOf<Name>>> {
+    return this.#setup.checkedWrites.run(name, request, (checkedRevision) =>
+      this.run(name, request, { ...options, checkedRevision }),
+    );
   }
 
   /** See {@link Store.snapshot}. */
@@ -121,6 +136,6 @@ export class AuthorisedStore {
 
 function withAuthInfo(options: RunOptions, authInfo: AuthInfo | undefined): RunOptions {
   if (authInfo === undefined) return options;
-  const { once, serializable, minRevision } = options;
-  return { once, serializable, minRevision, authInfo };
+  const { once, serializable, minRevision, checkedRevision } = options;
+  return { once, serializable, minRevision, checkedRevision, authInfo };
 }

@@ -20,6 +20,7 @@ import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.t
 import { anyone, type Caller, withoutExpiry } from './caller.ts';
 import { type Counted, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
+import { CheckedWrites } from './schemas/checked-writes.ts';
 import { Watches } from './watches.ts';
 
 export interface ServiceOptions {
@@ -79,7 +80,12 @@ export class Service {
       options.authentication ?? new Authentication({ store, credentials, wallMs });
     this.#store = store;
     this.#access = new Access(store, wallMs, options.needsAuth);
-    this.#setup = { store, access: this.#access, authentication: this.authentication };
+    this.#setup = {
+      store,
+      access: this.#access,
+      authentication: this.authentication,
+      checkedWrites: new CheckedWrites(store, () => this.requests.now()),
+    };
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
     this.#onInternalError = options.onInternalError;
   }

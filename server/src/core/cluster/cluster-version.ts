@@ -48,6 +48,9 @@ export const writeOriginSince = 5;
 /** Introduced the archive of compacted versions. */
 export const archiveSince = 5;
 
+/** Introduced the refusal of writes whose schema is not checked. */
+export const schemasSince = 5;
+
 export const thisBuild: Build = {
   versions: { lowest: 1, highest: writeOriginSince },
   firstVersionOf: (command) => {

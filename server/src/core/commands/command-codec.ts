@@ -12,6 +12,8 @@ import { byHandTag } from './reply-codec.ts';
 const onceTag = 128;
 /** Added to the tag if the command has an {@link AuthInfo}, from cluster version 2 on. */
 const authInfoTag = 64;
+/** Added to the tag if the command has a checked revision, from cluster version 5 on. */
+const checkedTag = 32;
 const alarms = ['', 'nospace', 'corrupt'] as const;
 const byTag = new Map(
   Object.entries<CommandKind>(commands).map(([type, { tag, message }]) => [
@@ -30,9 +32,13 @@ export function encodeCommand(
   version = 1,
   authInfo?: AuthInfo,
   proposedAt = 0,
+  checkedRevision = 0,
 ): Uint8Array {
   writer.reset();
-  const flags = (once === undefined ? 0 : onceTag) + (authInfo === undefined ? 0 : authInfoTag);
+  const flags =
+    (once === undefined ? 0 : onceTag) +
+    (authInfo === undefined ? 0 : authInfoTag) +
+    (checkedRevision === 0 ? 0 : checkedTag);
   writer
     .u8(version)
     .u8(commands[command.type].tag + flags)
@@ -43,6 +49,7 @@ export function encodeCommand(
   }
   if (authInfo !== undefined) writer.text(authInfo.user).number(authInfo.authRevision);
   if (version >= writeOriginSince) writer.number(proposedAt);
+  if (checkedRevision > 0) writer.number(checkedRevision);
   writeBody(command, version);
   return writer.finish();
 }
@@ -101,7 +108,8 @@ export function decodeCommand(payload: Uint8Array, highest = Number.MAX_SAFE_INT
     once,
     authInfo,
     proposedAt,
-    command: readBody(tag & ~(onceTag | authInfoTag), reader, version),
+    checkedRevision: (tag & checkedTag) === 0 ? 0 : reader.number(),
+    command: readBody(tag & ~(onceTag | authInfoTag | checkedTag), reader, version),
   };
 }
 

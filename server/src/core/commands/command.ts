@@ -30,7 +30,7 @@ export interface LeaseCheckpoint {
 }
 
 export interface CommandKind {
-  /** Stored in the log: never reuse a tag. */
+  /** Stored in the log: never reuse a tag. Below 32, because the higher bits are flags. */
   readonly tag: number;
   /** The cluster version that introduced the command. */
   readonly since: number;
@@ -122,6 +122,8 @@ export interface Envelope {
   readonly authInfo: AuthInfo | undefined;
   /** When the command was proposed, in seconds since 1970; 0 below cluster version 5. */
   readonly proposedAt: number;
+  /** The revision of the keys with which the service has checked their schemas; 0 if it has not. */
+  readonly checkedRevision: number;
   readonly command: Command;
 }
 

@@ -53,6 +53,7 @@ const refusals = [
   'permission_denied',
   'auth_revision_old',
   'too_many_operations',
+  'schema_check_old',
 ] as const satisfies readonly Refusal['code'][];
 const alarms = ['nospace', 'corrupt'] as const;
 /** Added to the tag of an alarm that an operator raised, in replies and in commands. */

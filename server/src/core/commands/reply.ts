@@ -16,6 +16,7 @@ export interface Refusal {
     | 'client_expired'
     | 'reply_evicted'
     | 'too_many_requests'
+    | 'schema_check_old'
     | 'cluster_too_old';
   readonly compactRevision?: number;
   readonly revision?: number | undefined;

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { lockstep } from '../../test/support/command.ts';
+import { FakeMember } from '../../test/support/fake-member.ts';
+import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
+
+async function start(t: TestContext) {
+  const member = await FakeMember.start();
+  t.after(() => member.stop());
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-schema-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const env = { LOCKSTEP_ENDPOINTS: member.address };
+  const file = (name: string, content: string | Uint8Array): string => {
+    writeFileSync(join(folder, name), content);
+    return join(folder, name);
+  };
+  return { member, file, run: (...words: string[]) => lockstep(words, { env }) };
+}
+
+const numbers = '{"additionalProperties": {"type": "integer"}}';
+
+test('schema sets, prints, lists and deletes the schema of a prefix', async (t) => {
+  const { file, run } = await start(t);
+  const windows = file('schema.json', Buffer.from(`\ufeff${numbers}\r\n`, 'utf16le'));
+  assert.equal((await run('schema', 'set', 'app', windows)).exitCode, 0);
+  assertPrints(await run('schema', 'get', 'app/'), `${numbers}\n`);
+  assertPrints(await run('schema', 'list'), 'app/\n');
+  assertEnds(await run('put', 'app/port', '80a'), 1, /app\/port must be integer, not string/);
+  assertPrints(await run('schema', 'delete', 'app/'), 'the schema of app/ is deleted\n');
+  assertEnds(await run('schema', 'get', 'app/'), 1, /app\/ has no schema/);
+  assertEnds(await run('schema', 'delete', 'app/'), 1, /app\/ has no schema/);
+  assertEnds(await run('schema', 'set', '', windows), 1, /a schema needs a prefix/);
+  assertPrints(await run('put', 'app/port', '80a'), 'OK\n');
+});
+
+test('import checks all its transactions before it writes the first, also in a dry run', async (t) => {
+  const { member, file, run } = await start(t);
+  await run('schema', 'set', 'app/', file('schema.json', numbers));
+  const { revision } = member.store;
+  const values = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`n${at}`, at]));
+  const typo = file('typo.json', JSON.stringify({ ...values, z: '1' }));
+  for (const mode of ['--dry-run', '--check', '--yes']) {
+    const { exitCode, stderr } = await run('import', typo, 'app/', mode);
+    assert.match(stderr, /the schema of app\/ is violated: app\/z must be integer, not string/);
+    assert.equal(exitCode, 1);
+  }
+  assert.equal(member.store.revision, revision);
+  const good = file('good.json', JSON.stringify(values));
+  assert.equal((await run('import', good, 'app/', '--yes')).exitCode, 0);
+  assert.equal(member.store.revision, revision + 2);
+});

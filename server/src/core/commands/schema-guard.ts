@@ -1,0 +1,83 @@
+import { spanAt, spanOf, unite } from '../key-spans.ts';
+import { emptyBytes, isTombstone, type KeyValue, type TxnOperation } from '../model.ts';
+import { latestOf } from '../mvcc/key-history.ts';
+import type { MvccStore } from '../mvcc/store.ts';
+import {
+  allOperations,
+  describedPrefix,
+  folderRange,
+  prefixesToCheck,
+  schemaKeyStart,
+  schemaKeys,
+  takesSchema,
+} from '../schema-keys.ts';
+import type { Command, Envelope } from './command.ts';
+
+/**
+ * Refuses a write below a schema unless the service has checked it against the present keys. The validator itself does not
+ * run in the state machine: its result could differ between builds, and a slow pattern would block every member at each
+ * replay of the log.
+ */
+export class SchemaGuard {
+  readonly #store: MvccStore;
+  /** The prefixes that have a schema; undefined when they must be read from the keys again. */
+  #described: readonly string[] | undefined;
+
+  constructor(store: MvccStore) {
+    this.#store = store;
+  }
+
+  /** Must be called with the writes of each command. */
+  written(events: readonly KeyValue[]): void {
+    for (const { key } of events) if (key.startsWith(schemaKeyStart)) this.#described = undefined;
+  }
+
+  needsCheck({ command, checkedRevision }: Envelope): boolean {
+    this.#described ??= this.#readDescribed();
+    if (this.#described.length === 0 && !putsSchema(command)) return false;
+    const operations = operationsOf(command);
+    const prefixes = prefixesToCheck(operations, this.#described);
+    if (prefixes.size === 0) return false;
+    const { events, compactRevision } = this.#store;
+    if (checkedRevision === 0 || checkedRevision < compactRevision) return true;
+    // The conditions decide which writes run, so their keys must be unchanged too.
+    const compares = operations.flatMap(({ type, request }) =>
+      type === 'txn' ? request.compares : [],
+    );
+    const read = unite([schemaKeys, ...[...prefixes].map(folderRange), ...compares].map(spanOf));
+    for (let at = events.positionOf(checkedRevision + 1); at < events.length; at++) {
+      if (spanAt(read, events.at(at).key) !== undefined) return true;
+    }
+    return false;
+  }
+
+  #readDescribed(): readonly string[] {
+    const described: string[] = [];
+    this.#store.walk(schemaKeys, emptyBytes, this.#store.revision, (versions, key) => {
+      const prefix = describedPrefix(key) ?? '';
+      if (!isTombstone(latestOf(versions)) && takesSchema(prefix)) described.push(prefix);
+      return false;
+    });
+    return described;
+  }
+}
+
+/** Runs for each write, so it allocates nothing. */
+function putsSchema(write: Command): boolean {
+  if (write.type === 'put') return write.key.startsWith(schemaKeyStart);
+  return (
+    write.type === 'txn' && (write.success.some(isSchemaPut) || write.failure.some(isSchemaPut))
+  );
+}
+
+function isSchemaPut({ type, request }: TxnOperation): boolean {
+  if (type === 'txn') return putsSchema({ type, ...request });
+  return type === 'put' && request.key.startsWith(schemaKeyStart);
+}
+
+function operationsOf(command: Command): TxnOperation[] {
+  const { type } = command;
+  if (type === 'txn') return [{ type, request: command }, ...allOperations(command)];
+  if (type === 'put') return [{ type, request: command }];
+  return type === 'deleteRange' ? [{ type, request: command }] : [];
+}

@@ -1,0 +1,51 @@
+/** Finds the schemas that a request must satisfy, for the service that checks them and for the state machine. */
+import type { ByteString, schemaKeyStart as protocolStart } from '@lockstep/client/protocol';
+import { spanOf } from './key-spans.ts';
+import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
+
+export const schemaKeyStart: typeof protocolStart = '.lockstep-schema/';
+
+/** @param prefix ends with "/". */
+export function folderRange(prefix: string): KeyRange {
+  return { key: prefix as ByteString, rangeEnd: `${prefix.slice(0, -1)}0` as ByteString };
+}
+
+export const schemaKeys = folderRange(schemaKeyStart);
+
+/** Returns the prefix whose schema the key holds; undefined for other keys. */
+export function describedPrefix(key: string): string | undefined {
+  return key.startsWith(schemaKeyStart) ? key.slice(schemaKeyStart.length) : undefined;
+}
+
+export function takesSchema(prefix: string): boolean {
+  return prefix.endsWith('/') && describedPrefix(prefix) === undefined;
+}
+
+/** Returns the operations of both branches, with those of nested transactions. */
+export function allOperations({ success, failure }: TxnRequest): TxnOperation[] {
+  return [...success, ...failure].flatMap((operation) =>
+    operation.type === 'txn' ? [operation, ...allOperations(operation.request)] : [operation],
+  );
+}
+
+/**
+ * Returns the prefixes whose keys the operations write, or whose schema they put.
+ * @param described the prefixes that have a schema.
+ */
+export function prefixesToCheck(
+  operations: readonly TxnOperation[],
+  described: readonly string[],
+): Set<string> {
+  const found = new Set<string>();
+  for (const { type, request } of operations) {
+    if (type === 'range' || type === 'txn') continue;
+    const { key } = request;
+    const prefix = type === 'put' ? describedPrefix(key) : undefined;
+    if (prefix !== undefined) found.add(prefix);
+    const end = type === 'put' ? key : spanOf(request).end;
+    for (const one of described) {
+      if (key.startsWith(one) || (key < one && (end === undefined || one < end))) found.add(one);
+    }
+  }
+  return found;
+}
