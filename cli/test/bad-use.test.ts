@@ -70,6 +70,16 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a a --exact', '"a" and "a" select the same keys'],
     ['a b -w table', '"rename" does not support --output table; use simple or json'],
   ],
+  schema: [['sett', /unknown command 'sett'/]],
+  'schema set': [
+    ['app/', "missing required argument 'file'"],
+    ['app/ no-such-schema.json', /no-such-schema\.json/],
+  ],
+  'schema get': [['', "missing required argument 'prefix'"]],
+  'schema list': [
+    ['-w table', '"schema list" does not support --output table; use simple or json'],
+  ],
+  'schema delete': [['', "missing required argument 'prefix'"]],
   history: [
     ['', "missing required argument 'key'"],
     ['a --limit 0', '--limit is "0"; it must be a whole number, 1 or more'],

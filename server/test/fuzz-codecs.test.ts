@@ -36,8 +36,8 @@ const codecs = [
   codec({
     name: 'a command',
     values: envelopes,
-    encode: ({ origin, command, once, authInfo, proposedAt }) =>
-      encodeCommand(origin, command, once, highest, authInfo, proposedAt),
+    encode: ({ origin, command, once, authInfo, proposedAt, checkedRevision }) =>
+      encodeCommand(origin, command, once, highest, authInfo, proposedAt, checkedRevision),
     decode: decodeCommand,
   }),
   codec({

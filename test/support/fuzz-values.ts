@@ -198,6 +198,7 @@ export const envelopes: fc.Arbitrary<Envelope> = record({
     },
   ),
   proposedAt: number,
+  checkedRevision: fc.oneof(fc.constant(0), number),
   command: commands,
 });
 

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import pRetry from 'p-retry';
 import { refuseTable } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
@@ -6,6 +5,7 @@ import { waitTime } from '../shell/arguments.ts';
 import { signalCode } from '../shell/child-process.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
+import { readGivenFile } from '../shell/given-file.ts';
 import { type StopSignal, stopSignals, warn } from '../shell/io.ts';
 import { callFleetLock, type FleetLockReply, type FleetLockTarget } from './fleetlock-call.ts';
 
@@ -109,13 +109,7 @@ function urlOf(text: string): URL {
 
 async function tokenOf(file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined;
-  let token: string;
-  try {
-    token = (await readFile(file, 'utf8')).trim();
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`cannot read --token-file ${file}: ${reason}`);
-  }
+  const token = `${await readGivenFile(file, '--token-file')}`.trim();
   if (/^[\x21-\x7e]+$/.test(token)) return token;
   throw new UsageError(
     `--token-file ${file} must contain a single word of printable ASCII characters`,

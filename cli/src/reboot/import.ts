@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { type ImportOutcome, Operator } from '@lockstep/reboot-coordinator';
 import type { ImportedHolder } from '@lockstep/reboot-coordinator/node';
 import {
@@ -11,6 +10,7 @@ import { printableText } from '../output/printable.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
+import { readGivenFile } from '../shell/given-file.ts';
 import { ourName } from '../shell/identity.ts';
 import { print } from '../shell/io.ts';
 import { orUsageError } from './policy-options.ts';
@@ -34,9 +34,7 @@ export async function importSlots(
   options: ImportOptions,
 ): Promise<number> {
   refuseTable(context, 'reboot import');
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new UsageError(`cannot read ${file}: ${error instanceof Error ? error.message : error}`);
-  });
+  const text = `${await readGivenFile(file)}`;
   const names = namesOf(options.groupMap ?? []);
   const { group, apply = false } = options;
   const given = group === undefined ? { names } : { names, group };

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import type { Change, FleetPolicy, GroupPolicy } from '@lockstep/reboot-coordinator';
 import {
   fleetRows,
@@ -17,6 +16,7 @@ import {
 } from '@lockstep/reboot-coordinator/policy';
 import { durationMs, wholeNumber } from '../shell/arguments.ts';
 import { UsageError } from '../shell/failure.ts';
+import { readGivenFile } from '../shell/given-file.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 
 /** @throws UsageError */
@@ -81,11 +81,7 @@ const readers: Readonly<Record<SettingKind, Reader>> = {
 };
 
 async function tokenHashIn(file: string, flag: string): Promise<string> {
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw new UsageError(
-      `cannot read ${flag} ${file}: ${error instanceof Error ? error.message : error}`,
-    );
-  });
+  const text = `${await readGivenFile(file, flag)}`;
   const secret = text.trim();
   if (secret === '') throw new UsageError(`${flag} ${file} is empty`);
   if (/\s/.test(secret)) throw new UsageError(`${flag} ${file} must contain a single word`);

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { type Client, LockstepError, pause } from '@lockstep/client';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { logLine } from '@lockstep/reboot-coordinator/description';
@@ -10,6 +9,7 @@ import { durationMs } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
+import { readGivenFile } from '../shell/given-file.ts';
 import { ourIdentity } from '../shell/identity.ts';
 import { print, warn } from '../shell/io.ts';
 import { onReload } from '../shell/on-reload.ts';
@@ -147,20 +147,11 @@ async function tlsOf(options: RebootServeOptions): Promise<RebootServerTls | und
     throw new UsageError('--client-cert-groups requires --client-ca');
   }
   return {
-    cert: await pem('--cert-file', cert),
-    key: await pem('--key-file', key),
-    clientCa: clientCa === undefined ? undefined : await pem('--client-ca', clientCa),
+    cert: await readGivenFile(cert, '--cert-file'),
+    key: await readGivenFile(key, '--key-file'),
+    clientCa: clientCa === undefined ? undefined : await readGivenFile(clientCa, '--client-ca'),
     clientCertGroups,
   };
-}
-
-async function pem(flag: string, file: string): Promise<Buffer> {
-  try {
-    return await readFile(file);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`cannot read ${flag} ${file}: ${reason}`);
-  }
 }
 
 function aborted(signal: AbortSignal): Promise<void> {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { Maintenance } from '@lockstep/client';
 import { schemaKeyStart } from '@lockstep/client/protocol';
 import { json, refuseTable } from '../output/format.ts';
@@ -7,6 +6,7 @@ import { folderPrefix } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
+import { readGivenFile } from '../shell/given-file.ts';
 import { print } from '../shell/io.ts';
 
 /** The cluster version from which members enforce schemas. A gateway to an etcd reports 0. */
@@ -16,7 +16,7 @@ export async function schemaSet(context: Context, given: string, file: string): 
   refuseTable(context, 'schema set');
   const prefix = prefixOf(given);
   const { schemaText } = await import('@lockstep/editing/schema');
-  const text = schemaText(readFileSync(file), prefix);
+  const text = schemaText(await readGivenFile(file), prefix);
   return withClient(
     context,
     async (client) => {

@@ -97,7 +97,7 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
     const next =
       name === 'WatchCompactedError'
         ? 'print the current values and then all changes with "lockstep get KEY --watch"'
-        : 'read without --rev, or from a newer revision';
+        : 'read without --rev, or from a newer revision; "lockstep history KEY" prints earlier values';
     const kept =
       typeof compactRevision === 'number' && compactRevision > 0
         ? `history up to revision ${compactRevision} is compacted: `
@@ -116,7 +116,7 @@ const nextSteps: Readonly<Record<string, string>> = {
     '--ignore-value and --ignore-lease need an existing key: put it without them first',
   too_many_operations: 'the limit is 128 in one transaction: split it',
   duplicate_key: 'a transaction can write each key only once: remove one of the writes',
-  schema_violation: 'nothing was written; "lockstep schema get PREFIX" prints the schema',
+  schema_violation: '"lockstep schema get PREFIX" prints the schema',
   future_revision: '"lockstep status" prints the current revision',
   lease_not_found: '"lockstep lease list" prints the existing leases',
   lease_exists: 'choose another --id, or omit it to let the cluster choose',

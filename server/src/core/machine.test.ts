@@ -146,8 +146,17 @@ test('a command is unchanged after encoding and decoding', () => {
           [2, 0],
           [5, 1_767_225_600],
         ] as const) {
-          const bytes = encodeCommand(origin, command, mark, version, authInfo, proposedAt);
-          const envelope = { origin, once: mark, authInfo, proposedAt, command };
+          const checkedRevision = proposedAt === 0 ? 0 : 2 ** 40;
+          const bytes = encodeCommand(
+            origin,
+            command,
+            mark,
+            version,
+            authInfo,
+            proposedAt,
+            checkedRevision,
+          );
+          const envelope = { origin, once: mark, authInfo, proposedAt, checkedRevision, command };
           assert.deepEqual(decodeCommand(bytes), envelope);
         }
       }
