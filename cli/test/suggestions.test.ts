@@ -22,10 +22,12 @@ const pages = files.filter((file) => file.endsWith('.md') && file !== 'docs/refe
 const noCommand = new RegExp(
   `^lockstep (is not built|needs Node|runs here|log$|member$|(reboot )?${filledIn})`,
 );
+/** Programs import the sentences of this file, so they stay as they were released. */
+const exportedSentences = 'server/src/config/etcd-flags.ts';
 const suggestions = [
   ...pages.flatMap((file) => commandsInPage(file, read(file))),
   ...[...shippedSources()].flatMap(([file, source]) => commandsInSource(file, source)),
-].filter(({ line }) => !noCommand.test(line));
+].filter(({ file, line }) => !noCommand.test(line) && file !== exportedSentences);
 
 /** Returns the error of the parser for a command line, without running the command. */
 async function parserError(line: string): Promise<CommanderError | undefined> {

@@ -180,7 +180,7 @@ export const etcdIdleFlags = {
  */
 export const etcdRefusedFlags = {
   'force-new-cluster':
-    'it would recover the member again at each start: run "lockstep member recover --data-dir DIRECTORY" once',
+    'it would recover the member again at each start: run "lockstep member recover" once',
   discovery: 'use --discovery-srv, or list the members with --initial-cluster',
   'discovery-token': 'use --discovery-srv, or list the members with --initial-cluster',
   'discovery-endpoints': 'use --discovery-srv, or list the members with --initial-cluster',

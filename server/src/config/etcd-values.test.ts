@@ -201,7 +201,7 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   [
     'force-new-cluster',
     'true',
-    'refused: --force-new-cluster is not supported: it would recover the member again at each start: run "lockstep member recover --data-dir DIRECTORY" once',
+    'refused: --force-new-cluster is not supported: it would recover the member again at each start: run "lockstep member recover" once',
   ],
   ['force-new-cluster', 'false', '{}'],
   ['enable-pprof', 'False', '{}'],
