@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
+import { schemaKeyStart } from '@lockstep/client/protocol';
 import { FleetKeys } from '@lockstep/reboot-coordinator';
 import type { Command, CommanderError } from 'commander';
 import { files, read, shippedSources } from '../../test/lint/sources.ts';
@@ -83,6 +84,7 @@ async function startStore(t: TestContext, line: string): Promise<CommandOptions>
   const client = new Client({ endpoints: apis.address });
   const auth = new Auth(client);
   await client.put('x', '1');
+  await client.put(`${schemaKeyStart}x/`, '{}');
   await auth.addUser('x');
   if (line.includes('auth enable')) await auth.addUser('root');
   if (!line.includes('role add')) await auth.addRole('x');
