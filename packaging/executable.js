@@ -62,7 +62,7 @@ await build({
 });
 
 const blob = join(parts, 'blob');
-const page = ['console.html', 'console.js', 'console.css', 'console.svg'];
+const page = ['console.html', 'console.js', 'console-documents.js', 'console.css', 'console.svg'];
 const assets = page.map((name) => [name, join(root, 'server/dist/console', name)]);
 const config = {
   main,

@@ -429,6 +429,8 @@ export interface StatusResult {
   readonly quotaBytes: number;
   readonly alarms: readonly Alarm[];
   readonly errors: readonly string[];
+  /** The members to which this member has no link. Absent if there are none, and behind a gateway to an etcd. */
+  readonly unreachable?: readonly UnreachableMember[] | undefined;
   /** Determines the format of log entries and the supported requests. Never decreases. Protocol [W-85]. */
   readonly clusterVersion: number;
   /** The range of cluster versions that this member supports, inclusive. */
@@ -438,6 +440,12 @@ export interface StatusResult {
    * common time.
    */
   readonly timeMs: number;
+}
+
+export interface UnreachableMember {
+  readonly memberId: MemberId;
+  /** For how long the link has been down; at most since the start of the member that reports it. */
+  readonly forMs: number;
 }
 
 export interface MoveLeaderParams {

@@ -14,6 +14,7 @@ import type {
   ParamsOf,
   ResultOf,
   UnaryMethodName,
+  UnreachableMember,
 } from '@lockstep/client/protocol';
 import type {
   AuthInfo,
@@ -423,6 +424,9 @@ export interface StoreStatus {
   readonly quotaBytes: number;
   readonly alarms: readonly Alarm[];
   readonly errors: readonly string[];
+  readonly unreachable?: readonly UnreachableMember[] | undefined;
+  /** Where the members serve their clients and their console. Undefined for a gateway, whose clients cannot reach them. */
+  readonly clientAddresses?: readonly string[] | undefined;
   readonly clusterVersion: number;
   /** The cluster versions that this build supports. */
   readonly clusterVersions: { readonly lowest: number; readonly highest: number };

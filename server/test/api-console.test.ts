@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { http, openApis } from '../../test/support/apis.ts';
-import type { ConsoleFile } from '../src/api/console/page.ts';
+import { type ConsoleFile, consolePage } from '../src/api/console/page.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const files: readonly ConsoleFile[] = [
@@ -9,12 +9,14 @@ const files: readonly ConsoleFile[] = [
     path: '/',
     contentType: 'text/html; charset=utf-8',
     body: bytes('<!doctype html>'),
+    gzipped: () => bytes('compressed'),
     etag: '"h"',
   },
   {
     path: '/console.js',
     contentType: 'text/javascript; charset=utf-8',
     body: bytes('1'),
+    gzipped: () => bytes('compressed'),
     etag: '"j"',
   },
 ];
@@ -34,7 +36,7 @@ test('the console page and its script have their content types, with any query',
   );
 });
 
-test('the content security policy restricts the console page to its own member', async (t) => {
+test('the content security policy restricts the console page to its own cluster', async (t) => {
   const apis = await openApis(t, { console: files });
   for (const path of ['/', '/console.js']) {
     const { headers } = await http(apis, path);
@@ -54,6 +56,27 @@ test('the content security policy restricts the console page to its own member',
     assert.doesNotMatch([...policy.values()].join(' '), /unsafe|\*|https?:/);
     assert.equal(headers['x-content-type-options'], 'nosniff');
     assert.equal(headers['referrer-policy'], 'no-referrer');
+  }
+});
+
+test('the content security policy names the members whose addresses are plain hosts', () => {
+  const members = ['b.example:2379', '', '[::1]:2379', 'x:1; script-src *', '*:2379'];
+  const policy = consolePage(files, 'wss')('/', {}, members)?.headers['content-security-policy'];
+  assert.match(policy ?? '', /; connect-src 'self' wss:\/\/b\.example:2379; base-uri/);
+});
+
+test('the console page is compressed for a browser that accepts gzip', async (t) => {
+  const apis = await openApis(t, { console: files });
+  const ask = (accepted: string) => http(apis, '/', { headers: { 'accept-encoding': accepted } });
+  for (const accepted of ['gzip, deflate, br', 'br, GZIP;q=0.5']) {
+    const { text, headers } = await ask(accepted);
+    assert.deepEqual(
+      [text, headers['content-encoding'], headers.vary],
+      ['compressed', 'gzip', 'accept-encoding'],
+    );
+  }
+  for (const accepted of ['br', 'gzip;q=0', 'gzip; q=0.0, br', 'x-gzipped']) {
+    assert.equal((await ask(accepted)).text, '<!doctype html>', accepted);
   }
 });
 

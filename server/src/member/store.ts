@@ -345,7 +345,7 @@ export class MemberStore implements Store {
   }
 
   status(): StoreStatus {
-    const { machine, raft, options, hub } = this.#member;
+    const { machine, raft, options, hub, links } = this.#member;
     const { store } = machine;
     return {
       clusterId: options.clusterId,
@@ -369,6 +369,10 @@ export class MemberStore implements Store {
       quotaBytes: options.quotaBytes,
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),
+      unreachable: links
+        .down()
+        .map(({ id, downTicks }) => ({ memberId: id, forMs: downTicks * options.tickMs })),
+      clientAddresses: machine.members.list().map(({ clientAddress }) => clientAddress),
       clusterVersion: machine.clusterVersion,
       clusterVersions: machine.build.versions,
     };

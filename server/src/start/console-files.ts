@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
+import { gzipSync } from 'node:zlib';
 import type { ConsoleFile } from '../api/console/page.ts';
 import { embeddedFile } from '../io/embedded-files.ts';
 
@@ -9,6 +10,11 @@ import { embeddedFile } from '../io/embedded-files.ts';
 const files = [
   { path: '/', name: 'console.html', contentType: 'text/html; charset=utf-8' },
   { path: '/console.js', name: 'console.js', contentType: 'text/javascript; charset=utf-8' },
+  {
+    path: '/console-documents.js',
+    name: 'console-documents.js',
+    contentType: 'text/javascript; charset=utf-8',
+  },
   { path: '/console.css', name: 'console.css', contentType: 'text/css; charset=utf-8' },
   { path: '/console.svg', name: 'console.svg', contentType: 'image/svg+xml' },
 ];
@@ -42,5 +48,10 @@ async function read(file: (typeof files)[number], folder: URL): Promise<ConsoleF
 
 function served({ path, contentType }: (typeof files)[number], body: Buffer): ConsoleFile {
   const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22);
-  return { path, contentType, body, etag: `"${digest}"` };
+  let compressed: Uint8Array | undefined;
+  const gzipped = (): Uint8Array => {
+    compressed ??= gzipSync(body);
+    return compressed;
+  };
+  return { path, contentType, body, gzipped, etag: `"${digest}"` };
 }

@@ -235,6 +235,15 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
     webSockets: webSockets.connections,
     unsentBytes: unsent.bytes,
   });
+  const guard = new OriginGuard({
+    listen: port.address,
+    advertise: options.advertise,
+    allowOrigins: options.allowOrigins ?? [],
+    hostWhitelist: options.hostWhitelist ?? [],
+    verifiesCallers: () => service.authentication.isEnabled,
+    memberAddresses: () => service.status().clientAddresses ?? [],
+  });
+  const page = consolePage(options.console, port.tls === undefined ? 'ws' : 'wss');
   const http = new HttpApi({
     ...{ api, unfinished },
     commonNameOf,
@@ -246,15 +255,8 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
         },
         options.process?.(),
       ),
-    console: consolePage(options.console),
+    console: (path, request) => page(path, request.headers, guard.membersFor(request)),
     etcd: etcdVersions,
-  });
-  const guard = new OriginGuard({
-    listen: port.address,
-    advertise: options.advertise,
-    allowOrigins: options.allowOrigins ?? [],
-    hostWhitelist: options.hostWhitelist ?? [],
-    verifiesCallers: () => service.authentication.isEnabled,
   });
   server.on('checkExpectation', ({ socket }) => port.firstRequests.received(socket));
   const apis = { http, gateway, webSockets };

@@ -10,6 +10,7 @@ interface TestRequest {
   /** The member's port that received the request. */
   readonly port: number;
   readonly tls?: boolean;
+  readonly webSocket?: boolean;
   /** Whether authentication is enabled. */
   readonly verifies?: boolean;
 }
@@ -23,11 +24,15 @@ function accepts(advertised: number, request: TestRequest): boolean {
     allowOrigins: [],
     hostWhitelist: ['https://Store.example:8443'],
     verifiesCallers: () => verifies,
+    memberAddresses: () => ['B.example:2379', '127.0.0.1:2479', ''],
   });
   const socket = { localAddress: '10.0.0.1', localPort: port, encrypted: tls };
   const headers = { host, origin, authorization };
   try {
-    guard.check({ method: 'GET', url: '/v1/kv/a', headers, socket } as unknown as IncomingMessage);
+    guard.check(
+      { method: 'GET', url: '/v1/kv/a', headers, socket } as unknown as IncomingMessage,
+      request.webSocket,
+    );
     return true;
   } catch {
     return false;
@@ -89,4 +94,23 @@ test('the own Origin of a request must have a known host name', () => {
   assert.ok(page('store.example:2379'));
   assert.ok(!page('evil.example:2379'));
   assert.ok(page('lb.example:2379', true), 'the browser has verified the name');
+});
+
+test('[W-53] the console of another member may open a WebSocket, and send nothing else', () => {
+  const own = { host: 'db.example:2379', port: 2379 };
+  for (const origin of [
+    'http://b.example:2379',
+    'http://127.0.0.1:2479',
+    'http://localhost:2479',
+  ]) {
+    assert.ok(accepts(2379, { ...own, origin, webSocket: true }), origin);
+    assert.ok(!accepts(2379, { ...own, origin }), origin);
+    assert.ok(
+      !accepts(2379, { ...own, origin, webSocket: true, tls: true }),
+      `${origin} without TLS`,
+    );
+  }
+  for (const origin of ['http://b.example', 'http://b.example:2380', 'http://', 'null']) {
+    assert.ok(!accepts(2379, { ...own, origin, webSocket: true }), origin);
+  }
 });

@@ -11,6 +11,8 @@ export interface OriginGuardOptions {
   readonly hostWhitelist: readonly string[];
   /** Whether the member verifies the Authorization header. */
   verifiesCallers(): boolean;
+  /** Returns host:port of all members. Their consoles connect to this member when their own is gone. */
+  memberAddresses(): readonly string[];
 }
 
 /** Default ports, which clients omit from Host and Origin. */
@@ -32,6 +34,7 @@ export class OriginGuard {
   readonly #allowsAnyOrigin: boolean;
   readonly #allowsAnyName: boolean;
   readonly #verifiesCallers: () => boolean;
+  readonly #memberAddresses: () => readonly string[];
 
   constructor(options: OriginGuardOptions) {
     const { listen, advertise = listen, hostWhitelist } = options;
@@ -43,6 +46,7 @@ export class OriginGuard {
     this.#allowsAnyOrigin = allowed.includes('*');
     this.#allowsAnyName = this.#allowsAnyOrigin || hostWhitelist.includes('*');
     this.#verifiesCallers = options.verifiesCallers;
+    this.#memberAddresses = options.memberAddresses;
   }
 
   /**
@@ -52,7 +56,7 @@ export class OriginGuard {
   check(request: IncomingMessage, isWebSocket = false): string | undefined {
     const { origin } = request.headers;
     const host = hostOf(request).toLowerCase();
-    if (origin !== undefined) return this.#checkOrigin(origin, host, request);
+    if (origin !== undefined) return this.#checkOrigin(origin, host, request, isWebSocket);
     if (isWebSocket || !readsKeys(request) || this.#allowsAnyName) return undefined;
     if (this.#isKnown(host, request)) return undefined;
     if (request.headers.authorization !== undefined && this.#verifiesCallers()) return undefined;
@@ -62,7 +66,23 @@ export class OriginGuard {
     );
   }
 
-  #checkOrigin(origin: string, host: string, request: IncomingMessage): string | undefined {
+  /** Returns the members that accept a WebSocket from the page that a request loads. */
+  membersFor(request: IncomingMessage): readonly string[] {
+    const hosts = withPorts(hostOf(request).toLowerCase(), portsOf(request));
+    return hosts.some((host) => this.#isMember(host)) ? this.#memberAddresses() : [];
+  }
+
+  #isMember(host: string): boolean {
+    const plain = (one: string): string => one.toLowerCase().replace(/^localhost:/, '127.0.0.1:');
+    return this.#memberAddresses().some((address) => plain(address) === plain(host));
+  }
+
+  #checkOrigin(
+    origin: string,
+    host: string,
+    request: IncomingMessage,
+    isWebSocket: boolean,
+  ): string | undefined {
     const page = origin.toLowerCase();
     const pageHost = hostOfOrigin(page);
     const isSecure = page.startsWith('https:');
@@ -71,6 +91,7 @@ export class OriginGuard {
       const [own = ''] = withPorts(pageHost, [isSecure ? httpsPort : httpPort]);
       const isSame = withPorts(host, portsOf(request)).includes(own);
       if ((isSame && this.#isKnown(host, request)) || this.#isOwn(own, request)) return undefined;
+      if (isWebSocket && this.#isMember(own)) return undefined;
     }
     if (
       this.#allowsAnyOrigin ||

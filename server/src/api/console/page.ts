@@ -5,8 +5,15 @@ export interface ConsoleFile {
   readonly path: string;
   readonly contentType: string;
   readonly body: Uint8Array;
+  /** Returns the body compressed with gzip. */
+  gzipped(): Uint8Array;
   /** Entity tag of the content, in quotes. */
   readonly etag: string;
+}
+
+export interface ConsoleRequestHeaders {
+  readonly 'if-none-match'?: string | undefined;
+  readonly 'accept-encoding'?: string | undefined;
 }
 
 export interface ConsoleAnswer {
@@ -16,55 +23,77 @@ export interface ConsoleAnswer {
 }
 
 /**
- * Allows only resources from this member, without inline scripts and styles. With Trusted Types, only the templates of
- * lit-html can be parsed as markup.
+ * Allows only resources from this member, without inline scripts and styles, and WebSockets to the members. With Trusted
+ * Types, only the templates of lit-html can be parsed as markup.
  */
-export const contentSecurityPolicy = [
-  "default-src 'none'",
-  "script-src 'self'",
-  "style-src 'self'",
-  "img-src 'self'",
-  "connect-src 'self'",
-  "base-uri 'none'",
-  "form-action 'none'",
-  "frame-ancestors 'none'",
-  "require-trusted-types-for 'script'",
-  'trusted-types lit-html',
-].join('; ');
+function contentSecurityPolicy(sockets: readonly string[]): string {
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    ["connect-src 'self'", ...sockets].join(' '),
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+    'trusted-types lit-html',
+  ].join('; ');
+}
 
-const protection = {
-  'content-security-policy': contentSecurityPolicy,
-  'x-content-type-options': 'nosniff',
-  'referrer-policy': 'no-referrer',
-  'cross-origin-opener-policy': 'same-origin',
-  'cross-origin-resource-policy': 'same-origin',
-};
+function protection(sockets: readonly string[]): Record<string, string> {
+  return {
+    'content-security-policy': contentSecurityPolicy(sockets),
+    'x-content-type-options': 'nosniff',
+    'referrer-policy': 'no-referrer',
+    'cross-origin-opener-policy': 'same-origin',
+    'cross-origin-resource-policy': 'same-origin',
+  };
+}
+
+/** What a policy can name. It has no form for IPv6 addresses. */
+const hostAndPort = /^[a-z\d.-]+:\d+$/i;
+const acceptsGzip = /(?:^|,)\s*gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*(?:,|$))[\d.]+\s*)?(?:,|$)/i;
 
 const notBuilt = 'The console page is not built: run "npm run build".\n';
 
 /**
- * Returns a handler for GET requests, which returns undefined if the path is not a file of the page.
+ * Returns a handler for GET requests, which returns undefined if the path is not a file of the page. Its `members` are the
+ * addresses at which the page may continue when this member is gone.
  * @param files undefined if the page is not built; `/` then explains how to build it.
  */
 export function consolePage(
   files: readonly ConsoleFile[] | undefined,
-): (path: string, ifNoneMatch: string | undefined) => ConsoleAnswer | undefined {
+  scheme: 'ws' | 'wss',
+): (
+  path: string,
+  request: ConsoleRequestHeaders,
+  members: readonly string[],
+) => ConsoleAnswer | undefined {
   if (files === undefined) {
-    const headers = { ...protection, 'content-type': 'text/plain; charset=utf-8' };
+    const headers = { ...protection([]), 'content-type': 'text/plain; charset=utf-8' };
     const body = new TextEncoder().encode(notBuilt);
     return (path) => (path === '/' ? { status: 503, headers, body } : undefined);
   }
   const byPath = new Map(files.map((file) => [file.path, file]));
-  return (path, ifNoneMatch) => {
+  return (path, request, members) => {
     const file = byPath.get(path);
     if (file === undefined) return undefined;
-    // With `no-cache`, browsers revalidate each time, so that an upgrade takes effect at once.
-    const headers = { ...protection, etag: file.etag, 'cache-control': 'no-cache' };
-    if (matchesTag(ifNoneMatch, file.etag)) return { status: 304, headers };
-    return {
-      status: 200,
-      headers: { ...headers, 'content-type': file.contentType },
-      body: file.body,
+    const sockets = members
+      .filter((one) => hostAndPort.test(one))
+      .map((one) => `${scheme}://${one}`);
+    const isGzip = acceptsGzip.test(request['accept-encoding'] ?? '');
+    const headers = {
+      ...protection(sockets),
+      etag: isGzip ? `W/${file.etag}` : file.etag,
+      // Browsers revalidate each time, so that an upgrade takes effect at once.
+      'cache-control': 'no-cache',
+      vary: 'accept-encoding',
     };
+    if (matchesTag(request['if-none-match'], file.etag)) return { status: 304, headers };
+    const typed = { ...headers, 'content-type': file.contentType };
+    return isGzip
+      ? { status: 200, headers: { ...typed, 'content-encoding': 'gzip' }, body: file.gzipped() }
+      : { status: 200, headers: typed, body: file.body };
   };
 }

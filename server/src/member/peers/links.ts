@@ -266,11 +266,15 @@ export class Links {
     }
   }
 
+  /** Returns the peers that were dialed and have no link. */
+  down(): Peer[] {
+    return [...this.#peers.values()].filter(({ isUp, address }) => !isUp && address !== '');
+  }
+
   /** Returns a sentence for each unreachable peer. */
   problems(): string[] {
     const problems: string[] = [];
-    for (const peer of this.#peers.values()) {
-      if (peer.isUp || peer.address === '') continue;
+    for (const peer of this.down()) {
       // A member has no name until it has started.
       const name = this.#events.members().get(peer.id)?.name ?? peer.id;
       const place = name === '' ? peer.address : `${name} at ${peer.address}`;

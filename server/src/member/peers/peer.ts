@@ -70,6 +70,10 @@ export class Peer {
     return this.#state === 'up';
   }
 
+  get downTicks(): number {
+    return this.#downTicks;
+  }
+
   tick(): void {
     this.#downTicks = this.isUp ? 0 : this.#downTicks + 1;
     if (this.#downTicks === unreachableTicks) this.#events.unreachable(this);

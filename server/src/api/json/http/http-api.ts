@@ -43,8 +43,8 @@ export interface HttpApiOptions {
   /** Returns the common name of the client's verified certificate, if any. */
   readonly commonNameOf?: ((socket: Duplex) => string | undefined) | undefined;
   metrics(): { readonly contentType: string; readonly body: string };
-  /** Returns a file of the console page, or undefined if no file has this path. @param etag from If-None-Match. */
-  console(path: string, etag: string | undefined): FixedAnswer | undefined;
+  /** Returns a file of the console page, or undefined if no file has this path. */
+  console(path: string, request: IncomingMessage): FixedAnswer | undefined;
   /** The etcd versions that `GET /version` reports. */
   readonly etcd: Readonly<Record<'etcdserver' | 'etcdcluster' | 'storage', string>>;
 }
@@ -220,7 +220,7 @@ export class HttpApi {
         });
         return;
       default: {
-        const answer = this.#console(target.path, request.headers['if-none-match']);
+        const answer = this.#console(target.path, request);
         if (answer !== undefined) {
           requireGet(request, response);
           sendFixed(response, answer);

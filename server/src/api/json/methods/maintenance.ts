@@ -69,6 +69,7 @@ function statusResult(service: Service): StatusResult {
     quotaBytes: status.quotaBytes,
     alarms: status.alarms,
     errors: status.errors,
+    unreachable: status.unreachable?.length === 0 ? undefined : status.unreachable,
     clusterVersion: status.clusterVersion,
     clusterVersions: status.clusterVersions,
     timeMs: Math.round(service.wallMs()),
