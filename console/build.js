@@ -7,21 +7,37 @@ import { build } from 'esbuild';
 const from = new URL('./src/', import.meta.url);
 const to = new URL('../server/dist/console/', import.meta.url);
 
+/** Keeps the readers and writers of files out of the first load. */
+const documentsOnDemand = {
+  name: 'documents on demand',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\.\/documents\.ts$/ }, () => ({
+      path: '/console-documents.js',
+      external: true,
+    }));
+  },
+};
+
 await mkdir(to, { recursive: true });
 await build({
-  entryPoints: { console: fileURLToPath(new URL('main.ts', from)) },
-  outfile: fileURLToPath(new URL('console.js', to)),
+  entryPoints: [
+    { in: fileURLToPath(new URL('main.ts', from)), out: 'console' },
+    { in: fileURLToPath(new URL('console.css', from)), out: 'console' },
+    { in: fileURLToPath(new URL('transfer/documents.ts', from)), out: 'console-documents' },
+  ],
+  outdir: fileURLToPath(to),
   bundle: true,
   minify: true,
   format: 'esm',
   target: 'es2022',
   platform: 'browser',
+  plugins: [documentsOnDemand],
   // Use the client's sources, so that the client need not be built first.
   conditions: ['lockstep-source'],
   // Keep license comments, as the licenses require.
   legalComments: 'eof',
   logLevel: 'warning',
 });
-for (const name of ['console.html', 'console.css', 'console.svg']) {
+for (const name of ['console.html', 'console.svg']) {
   await copyFile(new URL(name, from), new URL(name, to));
 }

@@ -1,27 +1,33 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
-import type { ByteString } from '@lockstep/client/protocol';
-import { ClusterBoard } from './cluster-board.ts';
-import { CurrentUser } from './current-user.ts';
-import { FleetBoard } from './fleet-board.ts';
-import { KeyFeed } from './key-feed.ts';
-import { LeaseBoard } from './lease-board.ts';
-import { LockBoard } from './lock-board.ts';
-import { LoginForm } from './login-form.ts';
-import { NewKey } from './new-key.ts';
-import { OpenKey } from './open-key.ts';
-import { pause } from './pause.ts';
-import { RateBoard } from './rate-board.ts';
+import { emptyBytes } from '@lockstep/client/protocol';
+import { KeyWriter } from './editor/key-writer.ts';
+import { NewKey } from './editor/new-key.ts';
+import { OpenKey } from './editor/open-key.ts';
+import { FleetBoard } from './fleet/fleet-board.ts';
+import { RecentChanges } from './history/recent-changes.ts';
+import { KeyBrowser } from './keys/key-browser.ts';
+import { KeyFeed } from './keys/key-feed.ts';
+import { LeaseBoard } from './leases/lease-board.ts';
+import { LockBoard } from './locks/lock-board.ts';
+import { CurrentUser } from './login/current-user.ts';
+import { LoginForm } from './login/login-form.ts';
+import { ClusterBoard } from './members/cluster-board.ts';
+import { RateBoard } from './members/rate-board.ts';
+import { type Address, fragmentOf, type View, viewAddress } from './page/address.ts';
+import { pause } from './page/pause.ts';
+import { Toast } from './page/toast.ts';
+import type { Export } from './transfer/export.ts';
+import type { Transfer } from './transfer/transfer.ts';
 
-export const views = ['keys', 'events', 'leases', 'locks', 'fleet', 'members'] as const;
-export type View = (typeof views)[number];
-
+/** Longer than in a program, for phones and busy browsers. */
+const connectTimeoutMs = 6_000;
 const pollMs = 2_000;
 /** Redraw interval for views that show durations. */
 const tickMs = 1_000;
 
 export interface ConsoleOptions {
-  /** The origin of the page. The console connects only to the member that served it. */
-  readonly endpoint: string;
+  /** The origin of the page comes first. The client learns the other members, and uses them when this one is gone. */
+  readonly endpoints: readonly string[];
   /** Called when the page must be redrawn. */
   readonly changed: () => void;
   /** Called after a login or a logout. The caller creates a new console for the new user. */
@@ -38,7 +44,9 @@ export interface User {
 /** The state of the page. Each user gets a new instance. */
 export class Console {
   readonly client: Client;
-  readonly feed: KeyFeed;
+  readonly keys: KeyBrowser;
+  readonly recent: RecentChanges;
+  readonly writer: KeyWriter;
   readonly leases: LeaseBoard;
   readonly locks: LockBoard;
   readonly cluster: ClusterBoard;
@@ -46,42 +54,57 @@ export class Console {
   readonly fleet: FleetBoard;
   readonly currentUser: CurrentUser;
   readonly login: LoginForm;
-  activeKey: ByteString | undefined;
-  #view: View = 'keys';
+  readonly toast: Toast;
+  readonly changed: () => void;
+  #address = viewAddress('keys');
   #open: OpenKey | undefined;
   #creating: NewKey | undefined;
+  #dialog: Transfer | Export | undefined;
   #lostAt: Date | undefined;
   #wasConnected = false;
-  readonly #changed: () => void;
   readonly #userChanged: ConsoleOptions['userChanged'];
   readonly #closing = new AbortController();
   #wake: () => void = () => {};
 
-  constructor({ endpoint, changed, userChanged, user }: ConsoleOptions) {
-    const settings = { endpoints: endpoint, learnEndpoints: false };
-    this.client = user?.client ?? new Client(settings);
-    this.#changed = changed;
+  constructor({ endpoints, changed, userChanged, user }: ConsoleOptions) {
+    const client = user?.client ?? new Client({ endpoints, connectTimeoutMs });
+    this.client = client;
+    this.changed = changed;
     this.#userChanged = userChanged;
-    this.currentUser = new CurrentUser(this.client, user?.name);
+    this.currentUser = new CurrentUser(client, user?.name);
     const connect = (name: string, password: string) =>
-      new Client({ ...settings, auth: { name, password } });
+      new Client({
+        endpoints: [this.origin, ...endpoints],
+        connectTimeoutMs,
+        auth: { name, password },
+      });
     this.login = new LoginForm(connect, changed);
     this.login.name = user?.name ?? '';
-    this.feed = new KeyFeed(this.client, changed);
-    this.leases = new LeaseBoard(this.client, changed);
-    const isVisible = () => this.#view === 'locks' && !document.hidden;
+    this.toast = new Toast(changed);
+    this.writer = new KeyWriter(client, this.toast);
+    this.recent = new RecentChanges(client, this.currentUser, changed);
+    const feed = new KeyFeed({
+      client,
+      user: this.currentUser,
+      changed,
+      wasRead: () => this.recent.read(),
+      applied: (change) => this.recent.add(change),
+    });
+    this.keys = new KeyBrowser(feed, changed);
+    this.leases = new LeaseBoard(client, changed);
+    const isVisible = () => this.view === 'locks' && !document.hidden;
     this.locks = new LockBoard({
-      client: this.client,
+      client,
       user: this.currentUser,
       isVisible,
       changed: () => {
         if (isVisible()) changed();
       },
     });
-    this.cluster = new ClusterBoard(this.client, changed);
-    this.rates = new RateBoard(this.client, changed);
-    this.fleet = new FleetBoard(this.client, this.cluster, () => {
-      if (this.#view === 'fleet') changed();
+    this.cluster = new ClusterBoard(client, changed);
+    this.rates = new RateBoard(client, changed);
+    this.fleet = new FleetBoard(client, this.cluster, () => {
+      if (this.view === 'fleet') changed();
     });
   }
 
@@ -93,15 +116,32 @@ export class Console {
     return this.connection.state === 'connected';
   }
 
+  /** The origin of the connected member. It is not that of the page after the page has moved to another member. */
+  get origin(): string {
+    const { endpoint } = this.connection;
+    if (!this.isConnected || endpoint === undefined) return location.origin;
+    return `${location.protocol}//${endpoint.replace(/^\w+:\/\//, '')}`;
+  }
+
   /** Undefined while connected and before the first connection. */
   get lostAt(): Date | undefined {
     return this.#lostAt;
   }
 
-  get view(): View {
-    return this.#view;
+  /** The time of the members, by which versions are stamped. */
+  get now(): number {
+    return this.cluster.clock.now ?? Date.now();
   }
 
+  get address(): Address {
+    return this.#address;
+  }
+
+  get view(): View {
+    return this.#address.view;
+  }
+
+  /** Stays open behind other views. */
   get open(): OpenKey | undefined {
     return this.#open;
   }
@@ -110,13 +150,21 @@ export class Console {
     return this.#creating;
   }
 
-  start(): void {
-    this.feed.follow('');
+  get dialog(): Transfer | Export | undefined {
+    return this.#dialog;
+  }
+
+  get isDirty(): boolean {
+    return (this.#creating ?? this.#open)?.isDirty === true;
+  }
+
+  start(address: Address): void {
+    this.#show(address);
     this.#followConnection().catch(() => {});
     this.#poll().catch(() => {});
     const ticks = setInterval(() => {
-      if (this.#view === 'leases' || this.#view === 'locks') this.#changed();
-      if (this.#view === 'fleet' && !document.hidden) this.fleet.refresh();
+      if (this.view === 'leases' || this.view === 'locks') this.changed();
+      if (this.view === 'fleet' && !document.hidden) this.fleet.refresh();
     }, tickMs);
     this.#closing.signal.addEventListener('abort', () => clearInterval(ticks));
   }
@@ -125,10 +173,16 @@ export class Console {
   close(): void {
     this.#closing.abort();
     this.#wake();
-    this.#open?.close();
-    this.feed.close();
-    this.fleet.close();
-    this.locks.close();
+    for (const part of [
+      this.#open,
+      this.#dialog,
+      this.keys.feed,
+      this.recent,
+      this.fleet,
+      this.locks,
+    ]) {
+      part?.close();
+    }
     this.client.close().catch(() => {});
   }
 
@@ -138,60 +192,73 @@ export class Console {
     if (client !== undefined) this.#userChanged({ name, client });
   }
 
-  /** Does nothing if there is an unsaved draft, except for a reminder. */
+  /** Does nothing if there is unsaved input, except for a reminder. */
   logOut(): void {
-    if (this.#open?.isDirty) {
-      location.hash = '#keys';
-      this.#open.remind();
-    } else this.#userChanged(undefined);
+    if (this.isDirty) this.#remind();
+    else this.#userChanged(undefined);
   }
 
-  show(view: View): void {
-    this.#view = view;
-    if (view === 'fleet') this.fleet.open();
-    if (view === 'locks') this.locks.open();
-    this.#wake();
-    this.#changed();
-  }
-
-  /** Opens a key, unless another key has an unsaved draft. */
-  openKey(key: ByteString): void {
-    location.hash = '#keys';
-    this.#view = 'keys';
-    if (this.#open?.key !== key && this.#open?.isDirty) {
-      this.#open.remind();
+  /**
+   * Shows an address, unless it would discard unsaved input.
+   * @param how `replace` keeps the step out of the browser's history.
+   */
+  go(address: Address, how: 'push' | 'replace' = 'push'): void {
+    if (address.view === 'keys' && address.key !== this.#open?.key && this.isDirty) {
+      this.#remind();
       return;
     }
-    this.activeKey = key;
-    this.#creating = undefined;
-    if (this.#open?.key !== key) {
-      this.#open?.close();
-      this.#open = new OpenKey(this.client, key, this.#changed);
-    }
-    this.#changed();
+    this.#show(address);
+    const fragment = fragmentOf(address);
+    if (fragment !== location.hash) history[`${how}State`](null, '', fragment);
   }
 
-  redraw(): void {
-    this.#changed();
+  /** Shows the address to which the browser has gone, by a link, Back or Forward. */
+  arrive(address: Address): void {
+    this.go(address, 'replace');
   }
 
-  /** Returns to the list of keys, unless there is an unsaved draft. */
+  /** Returns to the list of keys, unless the open key has an unsaved draft. Discards a new key. */
   closeKey(): void {
-    if (this.#open?.isDirty) {
-      this.#open.remind();
-      return;
-    }
-    this.#open?.close();
-    this.#open = undefined;
     this.#creating = undefined;
-    this.#changed();
+    this.go({ ...this.keys.address, key: undefined });
   }
 
   create(): void {
-    this.closeKey();
-    if (this.#open !== undefined) return;
-    this.#creating = new NewKey(this.client, this.feed.prefix, this.#changed);
-    this.#changed();
+    if (this.#creating?.isDirty) this.#remind();
+    else this.closeKey();
+    if (this.isDirty) return;
+    this.#creating = new NewKey(this.client, this.keys.address.folder, this.changed);
+  }
+
+  showDialog(dialog: Transfer | Export | undefined): void {
+    this.#dialog?.close();
+    this.#dialog = dialog;
+    this.changed();
+  }
+
+  #remind(): void {
+    this.go(this.keys.address);
+    (this.#creating ?? this.#open)?.remind();
+  }
+
+  #show(address: Address): void {
+    const { view, name, folder, key, internal } = address;
+    const isOtherView = view !== this.view;
+    this.#address = address;
+    if (view === 'keys' && key !== this.#open?.key) {
+      this.#creating = undefined;
+      this.#open?.close();
+      this.#open =
+        key === undefined ? undefined : new OpenKey(this.client, this.writer, key, this.changed);
+    }
+    if (view === 'keys') this.keys.show(address);
+    if (view === 'events') this.keys.feed.need(emptyBytes);
+    if (view === 'keys' || view === 'events') this.recent.follow(folder, internal);
+    if (view === 'fleet' && isOtherView) this.fleet.open();
+    if (view === 'fleet') this.fleet.choose(name);
+    if (view === 'locks') this.locks.open(name);
+    if (isOtherView || view === 'leases') this.#wake();
+    this.changed();
   }
 
   async #followConnection(): Promise<void> {
@@ -201,22 +268,23 @@ export class Console {
         this.#lostAt = undefined;
         this.#wake();
       } else if (this.#wasConnected) this.#lostAt ??= new Date();
-      this.#changed();
+      this.changed();
     }
   }
 
   /** Polls the status and the member list, and the leases while they are visible. */
   async #poll(): Promise<void> {
     while (!this.#closing.signal.aborted) {
-      if (!document.hidden) {
-        await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
-        this.#changed();
-        if (this.#view === 'leases') await this.leases.refresh();
-        if (this.#view === 'locks') await this.locks.refresh();
-        if (this.#view === 'members') await this.rates.refresh();
-      }
       const woken = new AbortController();
       this.#wake = () => woken.abort();
+      if (!document.hidden) {
+        await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
+        this.keys.feed.checkRights();
+        this.changed();
+        if (this.view === 'leases') await this.leases.refresh(this.#address.name);
+        if (this.view === 'locks') await this.locks.refresh();
+        if (this.view === 'members') await this.rates.refresh();
+      }
       await pause(pollMs, woken.signal);
     }
   }

@@ -1,50 +1,48 @@
 import { render } from 'lit-html';
-import { Console, type User, type View, views } from './console.ts';
-import { handleKeys } from './keyboard.ts';
-import { focusLogin } from './views/login.ts';
-import { page } from './views/page.ts';
+import { Console, type User } from './console.ts';
+import { focusLogin } from './login/login-view.ts';
+import { addressOf } from './page/address.ts';
+import { drawWith, redraw } from './page/drawing.ts';
+import { handleKeys } from './page/keyboard.ts';
+import { afterDrawing, page, titleOf } from './page/page-view.ts';
 
 const root = document.getElementById('console');
 if (root === null) throw new Error('the document has no place for the console');
 
-let isDue = false;
 let wasLoggingIn = false;
-/** Redraws the page in the next frame, once for all changes in between. */
-const changed = (): void => {
-  if (isDue) return;
-  isDue = true;
-  requestAnimationFrame(() => {
-    isDue = false;
-    render(page(console_), root);
-    const mustLogIn = console_.currentUser.mustLogIn;
-    if (mustLogIn && !wasLoggingIn) focusLogin();
-    wasLoggingIn = mustLogIn;
-    document.title = `${console_.cluster.status?.name ?? location.host} · Lockstep`;
-    document.body.classList.toggle('stale', !console_.isConnected);
-  });
-};
+drawWith(() => {
+  render(page(console_), root);
+  afterDrawing();
+  const { mustLogIn } = console_.currentUser;
+  if (mustLogIn && !wasLoggingIn) focusLogin();
+  wasLoggingIn = mustLogIn;
+  document.title = titleOf(console_);
+  document.body.classList.toggle('stale', console_.lostAt !== undefined);
+});
 
 let console_ = open(undefined);
 
 /** Each user gets a new console, so that no data of the previous user is visible. */
-function open(user: User | undefined): Console {
-  return new Console({ endpoint: location.origin, changed, userChanged, user });
+function open(user: User | undefined, endpoints: readonly string[] = []): Console {
+  const opened = new Console({
+    endpoints: [location.origin, ...endpoints],
+    changed: redraw,
+    userChanged,
+    user,
+  });
+  opened.start(addressOf(location.hash));
+  return opened;
 }
 
 function userChanged(user: User | undefined): void {
+  const { origin } = console_;
   console_.close();
-  console_ = open(user);
-  begin();
+  console_ = open(user, [origin]);
 }
 
-function begin(): void {
-  console_.start();
-  console_.show(viewOfAddress());
-}
-
-const viewOfAddress = (): View => views.find((view) => location.hash === `#${view}`) ?? 'keys';
-
-addEventListener('hashchange', () => console_.show(viewOfAddress()));
-addEventListener('resize', changed);
+addEventListener('hashchange', () => console_.arrive(addressOf(location.hash)));
+addEventListener('resize', redraw);
+addEventListener('beforeunload', (event) => {
+  if (console_.isDirty) event.preventDefault();
+});
 document.addEventListener('keydown', (event) => handleKeys(event, console_));
-begin();

@@ -1,48 +1,20 @@
 import assert from 'node:assert/strict';
-import { after, before, beforeEach, describe, type TestContext, test } from 'node:test';
-import { Client, op } from '@lockstep/client';
+import { beforeEach, describe, test } from 'node:test';
+import { type Client, op } from '@lockstep/client';
 import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator/policy';
-import type { BrowserContext, Page } from 'playwright-core';
-import { noBrowser, openBrowser, record } from '../support/browser.ts';
-import { freePortRun, Program, temporaryDirectory } from '../support/processes.ts';
+import type { Page } from 'playwright-core';
+import { noBrowser } from '../support/browser.ts';
+import { ConsoleSuite } from '../support/console-page.ts';
 
-describe('the fleet on the console page', { skip: noBrowser }, () => {
-  let origin = '';
-  let member: Program;
-  let client: Client;
-  let browser: BrowserContext;
+describe('the fleet in the console', { skip: noBrowser }, () => {
+  const suite = new ConsoleSuite();
   const keys = new FleetKeys();
+  let client: Client;
 
-  before(async () => {
-    const port = await freePortRun(2);
-    origin = `http://127.0.0.1:${port}`;
-    const args = ['--listen', `127.0.0.1:${port}`, '--peer-listen', `127.0.0.1:${port + 1}`];
-    member = new Program(['serve', ...args, '--data-dir', temporaryDirectory()]);
-    await member.serving;
-    client = new Client({ endpoints: origin });
-    browser = await openBrowser();
-    browser.setDefaultTimeout(10_000);
+  beforeEach(async () => {
+    client = suite.client;
+    await client.delete({ prefix: keys.root });
   });
-  beforeEach(() => client.delete({ prefix: keys.root }));
-  after(async () => {
-    await browser?.close();
-    await client?.close();
-    member?.kill('SIGKILL');
-    await member?.exited;
-  });
-
-  /** Opens the fleet view and fails the test if the page logs an error. */
-  async function openFleet(t: TestContext): Promise<Page> {
-    const page = await browser.newPage();
-    const { complaints } = record(page);
-    t.after(async () => {
-      await page.close();
-      assert.deepEqual(complaints, []);
-    });
-    await page.goto(`${origin}/#fleet`);
-    await page.getByText('Connected', { exact: true }).waitFor();
-    return page;
-  }
 
   const cell = (page: Page, name: string) => page.getByRole('button', { name: new RegExp(name) });
   const group = (page: Page, name: string) => page.getByRole('region', { name: `Group ${name}` });
@@ -64,7 +36,7 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
   }
 
   test('shows how to create a group if there is none, and a host once it registers', async (t) => {
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     await page.getByText('lockstep reboot groups set web --limit 1').waitFor();
     await register(hostOf('web-1'));
     await cell(page, 'web-1 idle').waitFor();
@@ -74,7 +46,7 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
   test("updates a cell when the host's record changes, and shows why the host waits", async (t) => {
     const request = { ...wish, target: '6.2' };
     await register(hostOf('web-1'), hostOf('web-2', { state: 'waiting', request }));
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     await cell(page, 'web-1 idle').waitFor();
     await cell(page, 'web-2 waiting').click();
     await details(page).getByText('it is next').waitFor();
@@ -101,7 +73,7 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
   test('shows why a group is blocked and what is wrong with a host', async (t) => {
     const loop = { cause: '6.2', boots: 3 };
     await register(hostOf('web-1'), hostOf('web-2', { state: 'waiting', request: wish, loop }));
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     await cell(page, 'web-2 waiting .*quarantined').waitFor();
     const order = JSON.stringify({ by: 'ann', reason: 'holiday', at: Date.now() });
     await client.put(keys.groupPause('web'), order);
@@ -125,7 +97,7 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
   test('works with the keyboard alone', async (t) => {
     await register(...Array.from({ length: 30 }, (_, at) => hostOf(`web-${at + 1}`)));
     await writeHost(hostOf('db-1', { group: 'db' }));
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     await cell(page, 'web-30').waitFor();
     const focused = () =>
       page.evaluate(() => (document.activeElement as HTMLElement).dataset.host ?? '');
@@ -153,9 +125,22 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
     assert.equal(await focused(), 'web-30', 'the position in the grid is kept');
   });
 
+  test('counts a host that is not connected apart from the slots, and has an address for a host', async (t) => {
+    const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
+    await register(hostOf('web-1', { state: 'verifying', request: wish, grant }), hostOf('web-2'));
+    await client.delete(keys.alive('web-2'));
+    const page = await suite.open(t, 'fleet/web-2');
+    await group(page, 'web')
+      .getByText('1 of 1 slot taken, 1 host not connected', { exact: true })
+      .waitFor();
+    await details(page).getByRole('heading', { name: 'web-2' }).waitFor();
+    await cell(page, 'web-1').click();
+    assert.equal(new URL(page.url()).hash, '#fleet/web-1');
+  });
+
   test('filters hosts by state', async (t) => {
     await register(hostOf('web-1'), hostOf('web-2', { state: 'waiting', request: wish }));
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     const only = page.getByRole('group', { name: 'Show only' });
     await only.getByRole('button', { name: /^waiting 1$/ }).click();
     await cell(page, 'web-1').waitFor({ state: 'detached' });
@@ -173,7 +158,7 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
     const others = Array.from({ length: 11 }, (_, at) => hostOf(`web-${at + 1}`));
     const odd = hostOf('x'.repeat(80), { name: markup, state: 'waiting', request });
     await register(...others, odd);
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     await page.setViewportSize({ width: 360, height: 640 });
     await page.locator('[data-host]').last().click();
     await details(page).getByText(markup).first().waitFor();
@@ -202,7 +187,7 @@ describe('the fleet on the console page', { skip: noBrowser }, () => {
         ]);
       await client.txn({ success });
     }
-    const page = await openFleet(t);
+    const page = await suite.open(t, 'fleet');
     await page.getByText('5,000 hosts', { exact: true }).waitFor({ timeout: 30_000 });
     const all = () => document.querySelectorAll('[data-host]').length === 5_000;
     await page.waitForFunction(all, undefined, { timeout: 30_000 });

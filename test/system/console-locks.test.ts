@@ -1,51 +1,24 @@
 import assert from 'node:assert/strict';
-import { after, before, describe, type TestContext, test } from 'node:test';
-import { Client, Session } from '@lockstep/client';
+import { before, describe, test } from 'node:test';
+import { type Client, Session } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { Mutex, resizeSemaphore, Semaphore } from '@lockstep/locks';
-import type { BrowserContext, Locator, Page } from 'playwright-core';
-import { noBrowser, openBrowser, record } from '../support/browser.ts';
-import { freePortRun, Program, temporaryDirectory } from '../support/processes.ts';
+import type { Locator, Page } from 'playwright-core';
+import { noBrowser } from '../support/browser.ts';
+import { button, ConsoleSuite, shows } from '../support/console-page.ts';
 
-describe('the locks on the console page', { skip: noBrowser }, () => {
-  let origin = '';
-  let member: Program;
+describe('the locks and leases in the console', { skip: noBrowser }, () => {
+  const suite = new ConsoleSuite();
   let client: Client;
   let one: Session;
   let two: Session;
-  let browser: BrowserContext;
 
   before(async () => {
-    const port = await freePortRun(2);
-    origin = `http://127.0.0.1:${port}`;
-    const args = ['--listen', `127.0.0.1:${port}`, '--peer-listen', `127.0.0.1:${port + 1}`];
-    member = new Program(['serve', ...args, '--data-dir', temporaryDirectory()]);
-    await member.serving;
-    client = new Client({ endpoints: origin });
+    await suite.started;
+    client = suite.client;
     one = await Session.open(client, { ttl: 300 });
     two = await Session.open(client, { ttl: 300 });
-    browser = await openBrowser();
-    browser.setDefaultTimeout(10_000);
   });
-  after(async () => {
-    await browser?.close();
-    await client?.close();
-    member?.kill('SIGKILL');
-    await member?.exited;
-  });
-
-  /** Opens the view and fails the test if the page logs an error. */
-  async function openLocks(t: TestContext): Promise<Page> {
-    const page = await browser.newPage();
-    const { complaints } = record(page);
-    t.after(async () => {
-      await page.close();
-      assert.deepEqual(complaints, []);
-    });
-    await page.goto(`${origin}/#locks`);
-    await page.getByRole('heading', { name: 'Locks and elections' }).waitFor();
-    return page;
-  }
 
   const card = (page: Page, name: string) =>
     page.locator('.card', { has: page.getByRole('heading', { name, exact: true }) });
@@ -53,30 +26,37 @@ describe('the locks on the console page', { skip: noBrowser }, () => {
   const waiting = (lock: Locator) => lock.getByRole('list', { name: 'Waiting' });
 
   test('shows the holder of a lock, its lease and the queue, and follows changes', async (t) => {
-    const page = await openLocks(t);
+    const page = await suite.open(t, 'locks');
     await page.getByText('No lock is held, and no election has a candidate.').waitFor();
     const held = await new Mutex(one, 'jobs/nightly', { identity: 'build-1' }).acquire();
     const lock = card(page, 'jobs/nightly');
     await holders(lock).getByText('build-1').waitFor();
     await holders(lock)
-      .getByText(/requested .*:/)
+      .getByText(/asked \d+ s ago/)
       .waitFor();
     await holders(lock)
       .getByText(/lease ends in \d min of 5 min/)
       .waitFor();
     const second = new Mutex(two, 'jobs/nightly', { identity: 'build-2' }).acquire();
     await waiting(lock).getByText('build-2').waitFor();
+    await waiting(lock)
+      .getByText(/waiting for \d+ s/)
+      .waitFor();
+    await lock.getByRole('link', { name: 'jobs/nightly' }).click();
+    await page.reload();
+    assert.equal(new URL(page.url()).hash, '#locks/jobs/nightly');
+    await page.locator('.card[data-reveal]', { hasText: 'build-1' }).waitFor();
     await held.release();
     await holders(lock).getByText('build-2').waitFor();
-    await lock.getByText('waiting, next first').waitFor({ state: 'detached' });
+    await waiting(lock).waitFor({ state: 'detached' });
     await (await second).release();
-    await lock.waitFor({ state: 'detached' });
+    await page.getByText('No client holds jobs/nightly or waits for it.').waitFor();
   });
 
   test('shows how many permits of a semaphore are in use, also after a resize', async (t) => {
     const permit = await new Semaphore(one, 'gpu', { identity: 'job-1', limit: 2 }).acquire();
     t.after(() => permit.release());
-    const page = await openLocks(t);
+    const page = await suite.open(t, 'locks');
     const semaphore = card(page, 'gpu');
     await semaphore.getByText('semaphore, 1 of 2 in use').waitFor();
     await resizeSemaphore(client, 'gpu', 5);
@@ -89,11 +69,42 @@ describe('the locks on the console page', { skip: noBrowser }, () => {
     // The key of a candidate of etcd's clients ends with the lease.
     const { id } = await client.leases.grant({ ttl: 600 });
     await client.put(`scheduler/${BigInt(id).toString(16)}`, 'node-2', { lease: id });
-    const page = await openLocks(t);
-    await card(page, 'billing').getByText('leads since').waitFor();
+    const page = await suite.open(t, 'locks');
+    await card(page, 'billing')
+      .getByText(/leading for \d+ s/)
+      .waitFor();
     await holders(card(page, 'billing')).getByText('node-1').waitFor();
     await card(page, 'scheduler').getByText('lock or election').waitFor();
-    await holders(card(page, 'scheduler')).getByText(`owner of lease ${id}`).click();
+    await holders(card(page, 'scheduler'))
+      .getByText(`unnamed client …${id.slice(-4)}`)
+      .click();
     await page.locator('#value').getByText('node-2').waitFor();
+    await client.leases.revoke(id);
+  });
+
+  test('names leases by their keys, keeps their order, and revokes one after a confirmation', async (t) => {
+    const lock = await new Mutex(one, 'build', { identity: 'worker-1' }).acquire();
+    t.after(() => lock.release());
+    const lease = async (key: string, ttl: number) => {
+      const { id } = await client.leases.grant({ ttl });
+      await client.put(key, '1', { lease: id });
+    };
+    await lease('lease/a', 500);
+    await lease('lease/b', 100);
+    const page = await suite.open(t, 'leases');
+    const names = page.locator('.lease h3', { hasNotText: /^lease …/ });
+    await shows(names, ['build · worker-1', 'lease/a', 'lease/b']);
+    await lease('added', 60);
+    await shows(names, ['build · worker-1', 'lease/a', 'lease/b', 'added']);
+    await page
+      .locator('.lease', { hasText: 'lease/a' })
+      .getByText(/left of 8 min/)
+      .waitFor();
+    await button(page, 'Revoke lease/a').click();
+    await page.getByText('Revoke the lease of lease/a? 1 key will be deleted with it.').waitFor();
+    assert.deepEqual(await suite.values('lease/'), { a: '1', b: '1' });
+    await button(page, 'Revoke').click();
+    await shows(names, ['build · worker-1', 'lease/b', 'added']);
+    assert.deepEqual(await suite.values('lease/'), { b: '1' });
   });
 });

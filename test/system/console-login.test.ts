@@ -2,26 +2,20 @@ import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { Auth, Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import type { BrowserContext, Page } from 'playwright-core';
-import { noBrowser, openBrowser, type PageRecord, record } from '../support/browser.ts';
-import { freePortRun, Program, temporaryDirectory } from '../support/processes.ts';
+import type { Page } from 'playwright-core';
+import { noBrowser } from '../support/browser.ts';
+import { button, ConsoleSuite, row, shows } from '../support/console-page.ts';
 
 const rootUser = { name: 'root', password: 'a root password' };
 
-describe('the console page of a cluster with users', { skip: noBrowser }, () => {
-  let member: Program;
+describe('the console of a cluster with users', { skip: noBrowser }, () => {
+  const suite = new ConsoleSuite();
   let root: Client;
   let auth: Auth;
-  let browser: BrowserContext;
-  let origin = '';
 
   before(async () => {
-    const port = await freePortRun(2);
-    origin = `http://127.0.0.1:${port}`;
-    const args = ['--listen', `127.0.0.1:${port}`, '--peer-listen', `127.0.0.1:${port + 1}`];
-    member = new Program(['serve', ...args, '--data-dir', temporaryDirectory()]);
-    await member.serving;
-    root = new Client({ endpoints: origin, auth: rootUser });
+    await suite.started;
+    root = new Client({ endpoints: suite.address, auth: rootUser });
     auth = new Auth(root);
     await auth.addUser('root', rootUser.password);
     await auth.grantRole('root', 'root');
@@ -34,27 +28,15 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
     await root.put('config/colour', 'blue');
     await root.put('public/size', '42');
     await root.put('motto', 'onwards');
+    await root.put('secret/key', 'hidden');
     await auth.enable();
-    browser = await openBrowser();
-    browser.setDefaultTimeout(10_000);
   });
-  after(async () => {
-    await browser?.close();
-    await root?.close();
-    member?.kill('SIGKILL');
-    await member?.exited;
-  });
+  after(() => root?.close());
 
-  async function openPage(t: TestContext): Promise<{ page: Page; seen: PageRecord }> {
-    const page = await browser.newPage();
-    const seen = record(page);
-    t.after(async () => {
-      await page.close();
-      assert.deepEqual(seen.complaints, []);
-    });
-    await page.goto(origin);
+  async function openPage(t: TestContext, fragment = 'keys'): Promise<Page> {
+    const page = await suite.open(t, fragment);
     await page.getByRole('heading', { name: 'Log in' }).waitFor();
-    return { page, seen };
+    return page;
   }
 
   async function logIn(page: Page, name: string, password: string): Promise<void> {
@@ -63,11 +45,9 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
     await page.keyboard.press('Enter');
   }
 
-  const option = (page: Page, name: string) => page.getByRole('option', { name, exact: true });
-
   test('shows nothing before the login, and refuses a wrong password', async (t) => {
-    const { page } = await openPage(t);
-    assert.equal(await page.getByLabel('Prefix').count(), 0);
+    const page = await openPage(t);
+    assert.equal(await page.getByRole('searchbox').count(), 0);
     await page.waitForFunction(() => document.activeElement?.id === 'login-name');
     await logIn(page, 'ada', 'guessed');
     await page.getByText('Wrong user or password.').waitFor();
@@ -81,10 +61,11 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
   });
 
   test("shows which actions the user's roles permit", async (t) => {
-    const { page } = await openPage(t);
+    const page = await openPage(t);
     await logIn(page, 'ada', 'a password of hers');
-    await page.getByText('You may not read all keys: none of your roles permits it.').waitFor();
-    await page.getByRole('button', { name: 'motto' }).click();
+    await page.getByText('Your roles permit you to read only these keys.').waitFor();
+    await shows(page.locator('.canvas .name'), ['config', 'public', 'motto']);
+    await row(page, 'motto').click();
     await page.locator('#value').getByText('onwards').waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.locator('#draft').fill('backwards');
@@ -93,9 +74,8 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
     assert.equal((await root.get('motto'))?.value, 'onwards');
     await page.getByRole('button', { name: 'Cancel' }).click();
 
-    await page.getByRole('button', { name: 'config/…' }).click();
-    assert.equal(await page.getByLabel('Prefix').inputValue(), 'config/');
-    await option(page, 'config/colour').click();
+    await row(page, 'config').click();
+    await row(page, 'colour').click();
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.locator('#draft').fill('green');
     await page.getByRole('button', { name: 'Save' }).click();
@@ -107,7 +87,7 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
     await root.put('secret/a', 'x', { lease: id });
     await page.getByRole('link', { name: 'Leases' }).click();
     await page.getByText('with keys that you may not read').waitFor();
-    await page.getByRole('button', { name: `Revoke lease ${id}` }).click();
+    await page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` }).click();
     await page.getByRole('button', { name: 'Revoke', exact: true }).click();
     await page.getByText(/You may not delete all keys of this lease/).waitFor();
     await page.getByRole('link', { name: 'Fleet' }).click();
@@ -115,12 +95,26 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
     await root.leases.revoke(id);
   });
 
+  test('opens a link after the login, and shows when and by whom each version was written', async (t) => {
+    await root.put('config/beta', 'false');
+    const page = await openPage(t, 'keys/config/beta');
+    await logIn(page, 'ada', 'a password of hers');
+    await page.getByRole('switch', { name: 'Value' }).click();
+    const by = (name: string) =>
+      new RegExp(`(just now|\\d min ago) by ${name} \\w{3} \\d+ \\w+, \\d\\d:\\d\\d:\\d\\d$`);
+    await shows(page.locator('#last-change'), [by('ada')]);
+    await shows(page.locator('.history .change'), [by('ada'), by('root')]);
+    await shows(page.locator('.row[aria-selected="true"] .change'), [/ by ada$/]);
+    await button(page, 'Close').click();
+    await shows(page.locator('.log li', { hasText: 'beta' }), [by('ada'), by('root')]);
+  });
+
   test('lists only the locks that the user may read', async (t) => {
     const session = await Session.open(root);
     t.after(() => session.close());
     await new Mutex(session, 'config/write', { identity: 'editor' }).acquire();
     await new Mutex(session, 'secret/write', { identity: 'agent' }).acquire();
-    const { page } = await openPage(t);
+    const page = await openPage(t);
     await logIn(page, 'ada', 'a password of hers');
     await page.getByRole('link', { name: 'Locks' }).click();
     await page.locator('.card', { hasText: 'config/write' }).getByText('editor').waitFor();
@@ -129,14 +123,14 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
   });
 
   test('discards the login at logout and on reload', async (t) => {
-    const { page } = await openPage(t);
+    const page = await openPage(t);
     await logIn(page, 'root', rootUser.password);
-    await option(page, 'motto').click();
+    await row(page, 'motto').click();
     await page.getByRole('button', { name: 'Log out' }).click();
     await page.getByRole('heading', { name: 'Log in' }).waitFor();
     assert.equal(await page.getByText('onwards').count(), 0);
     await logIn(page, 'root', rootUser.password);
-    await option(page, 'motto').waitFor();
+    await row(page, 'motto').waitFor();
     const kept = await page.evaluate(() => [
       localStorage.length,
       sessionStorage.length,
@@ -149,7 +143,7 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
 
   test('requires a new login after a password change, and no login while authentication is disabled', async (t) => {
     await auth.addUser('bob', 'the first');
-    const { page } = await openPage(t);
+    const page = await openPage(t);
     await logIn(page, 'bob', 'the first');
     await page.getByRole('button', { name: 'Log out' }).waitFor();
     await auth.changePassword('bob', 'the second');
@@ -157,7 +151,7 @@ describe('the console page of a cluster with users', { skip: noBrowser }, () => 
     await logIn(page, 'bob', 'the second');
     await page.getByRole('button', { name: 'Log out' }).waitFor();
     await auth.disable();
-    await option(page, 'motto').waitFor();
+    await row(page, 'motto').waitFor();
     await page.getByRole('button', { name: 'Log out' }).waitFor({ state: 'detached' });
     await auth.enable();
     await page.getByText('You may not read all keys: none of your roles permits it.').waitFor();

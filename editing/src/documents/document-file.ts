@@ -7,6 +7,8 @@ import { DocumentError, type DocumentFormat, shapeName } from './document.ts';
 import { joinedShape, type Values } from './document-keys.ts';
 import { readDocument } from './read-document.ts';
 
+export { decode as textOfFile } from './text.ts';
+
 /** The content of a JSON, YAML or `.env` file as keys below a prefix. */
 export class DocumentFile {
   readonly hasComments: boolean;

@@ -1,0 +1,168 @@
+import type { KeyValue } from '@lockstep/client';
+import { type ByteString, noLease, textFromBytes } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
+import { keyed } from 'lit-html/directives/keyed.js';
+import type { Console } from '../console.ts';
+import { historySection } from '../history/history-view.ts';
+import { verbOf } from '../history/key-change.ts';
+import { folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { copyLink } from '../page/copy-link.ts';
+import { focus } from '../page/drawing.ts';
+import { icon } from '../page/icons.ts';
+import { fault, tool, written } from '../page/parts.ts';
+import { bytesText, countText, keyText } from '../page/wording.ts';
+import { startTransfer } from '../transfer/dialog-view.ts';
+import { differenceBox, flagSwitch, formChoice, valueBox } from '../values/value-view.ts';
+import { draftForm } from './draft-view.ts';
+import { flagOf } from './key-writer.ts';
+import { type OpenKey, valueIn } from './open-key.ts';
+
+const comparedLinesMax = 200;
+
+/** Each key gets a new panel, which starts at its top. */
+export function keyPanel(console: Console, open: OpenKey): TemplateResult {
+  const { draft, shown, kv } = open;
+  const panel = html`
+    <section class="panel side detail" aria-label="Key">
+      ${title(console, open)}
+      ${open.fault === undefined ? nothing : html`<p class="fault">${open.fault}</p>`}
+      ${draft === undefined ? html`${standing(console, open)}${fault('key-fault', open.refusal)}` : nothing}
+      ${draft !== undefined ? draftForm(console, open, draft) : shown && value(console, open, shown)}
+      ${historySection(console, open)}
+      ${kv && details(kv)}
+    </section>`;
+  return html`${keyed(open, panel)}`;
+}
+
+export function closeButton(console: Console): TemplateResult {
+  const close = () => {
+    console.closeKey();
+    if (console.open === undefined) focus('key-rows');
+  };
+  return tool('close', 'Close', close, 'bare');
+}
+
+function title(console: Console, { key, history }: OpenKey): TemplateResult {
+  const folder = folderOf(key);
+  const { latest } = history;
+  return html`
+    <div class="title">
+      <div class="names">
+        ${folder === '' ? nothing : html`<a class="parent" href=${fragmentOf(console.keys.keyAddress(key))}>${keyText(folder)}</a>`}
+        <h2 id="key-title" tabindex="-1" aria-label=${keyText(key)}>${keyText((key.slice(folder.length) || key) as ByteString)}</h2>
+      </div>
+      ${tool('link', 'Copy link', () => copyLink(console, keyAddress(key)), 'plain')}
+      ${closeButton(console)}
+    </div>
+    <p id="last-change" class="change">${latest && html`<span class="verb">${verbOf(latest)}</span> ${written(latest.kv, console.now)}`}</p>`;
+}
+
+/** Shows what the user can do with the key in its present state. */
+function standing(console: Console, open: OpenKey): TemplateResult {
+  const { state, shown, shownVersion } = open;
+  if (open.isAskingToDelete) return deleteQuestion(open);
+  if (state === 'reading') return html`<div class="actions"></div>`;
+  const edit = () => {
+    open.edit();
+    focus('draft');
+  };
+  if (state === 'present' && shownVersion === undefined) return actions(console, open, edit);
+  if (shown === undefined) {
+    if (open.history.state === 'reading') return html`<div class="actions"></div>`;
+    return html`<div class="notice" role="status"><p><strong>This key does not exist.</strong></p>
+      <div class="actions"><button @click=${edit}>Create it</button></div></div>`;
+  }
+  const restore = () => {
+    open.restore(shown);
+    focus('key-title');
+  };
+  return html`
+    <div class="notice" role="status">
+      ${
+        shownVersion === undefined
+          ? html`<p><strong>This key does not exist.</strong> Below is its last value.</p>`
+          : html`<p><strong>An earlier version,</strong> written ${written(shown, console.now)}</p>`
+      }
+      <div class="actions">
+        ${
+          open.canRestore(shown)
+            ? html`<button class="primary" @click=${restore}>${icon('undo')}Restore</button>
+                <button @click=${edit}>Edit this version</button>`
+            : html`<span>It had a lease, so only its program can create it again.</span>`
+        }
+        ${shownVersion && html`<button @click=${() => open.showVersion(undefined)}>Back</button>`}
+      </div>
+    </div>`;
+}
+
+function actions(console: Console, open: OpenKey, edit: () => void): TemplateResult {
+  const from = textFromBytes(open.key);
+  const ask = () => {
+    open.askToDelete();
+    focus('delete-no');
+  };
+  const moves =
+    from !== undefined && open.kv?.lease === noLease
+      ? html`
+        ${tool('copy', 'Duplicate', () => startTransfer(console, { kind: 'copy', from, exact: true }))}
+        ${tool('rename', 'Rename', () => startTransfer(console, { kind: 'rename', from, exact: true }))}`
+      : nothing;
+  return html`
+    <div class="actions">
+      <button id="edit" class="primary" @click=${edit}>${icon('edit')}Edit</button>
+      ${moves}
+      ${tool('delete', 'Delete', ask, 'danger')}
+    </div>`;
+}
+
+function deleteQuestion(open: OpenKey): TemplateResult {
+  const answer = (act: () => unknown) => () => {
+    act();
+    focus('key-title');
+  };
+  return html`
+    <div class="notice" role="group" aria-label="Delete this key?">
+      <p><strong>Delete this key?</strong> Programs that follow it notice at once.</p>
+      <div class="actions">
+        <button class="danger" @click=${answer(() => open.delete())}>Delete</button>
+        <button id="delete-no" @click=${answer(() => open.cancel())}>Keep it</button>
+      </div>
+    </div>`;
+}
+
+function value({ writer }: Console, open: OpenKey, shown: KeyValue): TemplateResult {
+  const { form, kv, shownVersion } = open;
+  const isFlag = shown === kv && form === 'text' && flagOf(kv) !== undefined;
+  const content = () =>
+    isFlag
+      ? html`<div id="value" class="box flag">${flagSwitch(kv, { name: 'Value', tabIndex: 0, flip: () => writer.flip(kv) })}</div>`
+      : valueBox(valueIn(shown), form);
+  const comparison = () => html`
+    <h3>What a restore would change</h3>
+    ${differenceBox(kv && valueIn(kv), valueIn(shown), comparedLinesMax)}`;
+  return html`
+    ${shownVersion && html`<div id="comparison" class="value">${guard([shown, kv], comparison)}</div>`}
+    <div class="value">
+      <div class="bar">
+        <h3>Value</h3>
+        ${formChoice('form', form, (chosen) => open.choose(chosen))}
+      </div>
+      ${guard([shown, form, isFlag], content)}
+    </div>`;
+}
+
+function details(kv: KeyValue): unknown {
+  const lease = html`<a href=${fragmentOf(viewAddress('leases', kv.lease))}>The key ends with a lease</a>`;
+  return guard(
+    [kv],
+    () => html`
+      <p class="details">
+        <span>${bytesText(valueIn(kv).length)}</span>
+        <span>version ${countText(kv.version)}</span>
+        <span>revision ${countText(kv.modRevision)}</span>
+        <span>created at revision ${countText(kv.createRevision)}</span>
+        ${kv.lease === noLease ? nothing : lease}
+      </p>`,
+  );
+}

@@ -1,0 +1,107 @@
+import { type Client, ConflictError, compare, type KeyValue, op } from '@lockstep/client';
+import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/protocol';
+import type { Toast } from '../page/toast.ts';
+import { bytesOf, failureText, keyText } from '../page/wording.ts';
+
+const flags = [
+  ['true', 'false'],
+  ['on', 'off'],
+] as const;
+
+/** Returns undefined if the value is not a flag. */
+export function flagOf({
+  wireValue,
+}: KeyValue): { readonly isOn: boolean; readonly opposite: string } | undefined {
+  const [on, off] = flags.find((pair) => pair.some((word) => word === wireValue)) ?? [];
+  if (on === undefined || off === undefined) return undefined;
+  return { isOn: wireValue === on, opposite: wireValue === on ? off : on };
+}
+
+export interface Write {
+  readonly key: ByteString;
+  /** The version that the user has seen; undefined if the key does not exist. */
+  readonly seen: KeyValue | undefined;
+  /** Undefined deletes the key. */
+  readonly value: ByteString | undefined;
+  /** What to tell the user, after the name of the key: "is saved". */
+  readonly outcome: string;
+}
+
+/** Writes single keys if they are still as the user has seen them, and offers to undo each write. A key keeps its lease. */
+export class KeyWriter {
+  readonly #client: Client;
+  readonly #toast: Toast;
+  /** The keys with a running write, so that a double click writes once. */
+  readonly #busy = new Set<ByteString>();
+
+  constructor(client: Client, toast: Toast) {
+    this.#client = client;
+    this.#toast = toast;
+  }
+
+  /** @throws ConflictError if the key has changed, and any error of the store. */
+  async write({ key, seen, value, outcome }: Write): Promise<void> {
+    const revision = await this.#guarded(key, seen?.modRevision ?? 0, value);
+    const undo = () =>
+      this.#reporting(key, async () => {
+        await this.#guarded(
+          key,
+          value === undefined ? 0 : revision,
+          seen && bytesOf(seen.wireValue),
+        );
+        this.#toast.show({ text: `The change of ${keyText(key)} is undone.` });
+      });
+    // The key of a process would stay for ever without its lease.
+    const canUndo = value !== undefined || seen?.lease === noLease;
+    this.#toast.show({ text: `${keyText(key)} ${outcome}.`, undo: canUndo ? undo : undefined });
+  }
+
+  /** Like {@link write}, but tells the user about a failure. */
+  start(write: Write): void {
+    this.#reporting(write.key, () => this.write(write));
+  }
+
+  /** Does nothing if the value is not a flag. */
+  flip(seen: KeyValue): void {
+    const value = flagOf(seen)?.opposite as ByteString | undefined;
+    if (value !== undefined)
+      this.start({ key: bytesOf(seen.wireKey), seen, value, outcome: `is now ${value}` });
+  }
+
+  #reporting(key: ByteString, write: () => Promise<void>): void {
+    if (this.#busy.has(key)) return;
+    this.#busy.add(key);
+    write()
+      .catch((error: unknown) =>
+        this.#toast.show({ text: failureText(error, 'change this key'), isFault: true }),
+      )
+      .finally(() => this.#busy.delete(key));
+  }
+
+  /** Returns the revision of the write. */
+  async #guarded(
+    key: ByteString,
+    modRevision: number,
+    value: ByteString | undefined,
+  ): Promise<number> {
+    const bytes = arrayFromBytes(key);
+    const write =
+      value === undefined
+        ? op.delete(bytes)
+        : op.put(bytes, arrayFromBytes(value), { ignoreLease: modRevision > 0 });
+    const reply = await this.#client
+      .txn()
+      .if(compare.modRevision(bytes, '=', modRevision))
+      .do(write)
+      .else(op.get(bytes, { keysOnly: true }))
+      .commit();
+    if (reply.succeeded) return reply.results[0].revision;
+    const { kv } = reply.results[0];
+    const how =
+      kv === undefined ? 'deleted' : `changed${kv.author === undefined ? '' : ` by ${kv.author}`}`;
+    throw new ConflictError(
+      `nothing was written, because ${keyText(key)} was ${how} meanwhile`,
+      kv?.modRevision ?? 0,
+    );
+  }
+}

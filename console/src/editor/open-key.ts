@@ -1,0 +1,277 @@
+import { type Client, ConflictError, type KeyValue, type WatchEvent } from '@lockstep/client';
+import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/client/protocol';
+import { KeyVersions } from '../history/key-versions.ts';
+import { pause } from '../page/pause.ts';
+import { bytesOf, failureText } from '../page/wording.ts';
+import { asInField } from '../values/line-breaks.ts';
+import { bestForm, parse, show, type ValueForm } from '../values/value-form.ts';
+import type { KeyWriter, Write } from './key-writer.ts';
+
+const retryMs = 1_000;
+
+export const unsaved = 'This value is not saved yet: save it or cancel first.';
+
+export interface Draft {
+  readonly text: string;
+  readonly form: ValueForm;
+  /** The version that a save replaces; undefined if the key does not exist. */
+  readonly base: KeyValue | undefined;
+  /** The value from which the text was made. Its line breaks and its layout of JSON are kept. */
+  readonly model: ByteString;
+  /** The text of `base` in this form. */
+  readonly unchanged: string | undefined;
+}
+
+/** The open key: its current version, its history, and the draft of a new value. */
+export class OpenKey {
+  readonly key: ByteString;
+  readonly history: KeyVersions;
+  readonly #client: Client;
+  readonly #writer: KeyWriter;
+  readonly #changed: () => void;
+  readonly #stop = new AbortController();
+  #state: 'reading' | 'present' | 'absent' = 'reading';
+  #kv: KeyValue | undefined;
+  #fault: string | undefined;
+  #form: ValueForm | undefined;
+  #bestForm: { readonly of: KeyValue | undefined; readonly form: ValueForm } | undefined;
+  #shownVersion: KeyValue | undefined;
+  #draft: Draft | undefined;
+  /** The version that the user is asked to delete. */
+  #toDelete: KeyValue | undefined;
+  #isBusy = false;
+  #refusal: string | undefined;
+
+  constructor(client: Client, writer: KeyWriter, key: ByteString, changed: () => void) {
+    this.key = key;
+    this.#client = client;
+    this.#writer = writer;
+    this.#changed = changed;
+    this.history = new KeyVersions(client, arrayFromBytes(key), changed, this.#stop.signal);
+    this.#follow(this.#stop.signal).catch(() => {});
+  }
+
+  get state(): 'reading' | 'present' | 'absent' {
+    return this.#state;
+  }
+
+  /** The current version; undefined if the key does not exist. */
+  get kv(): KeyValue | undefined {
+    return this.#kv;
+  }
+
+  /** The version on display: the chosen one, the current one, or the last one of a deleted key. */
+  get shown(): KeyValue | undefined {
+    return this.#shownVersion ?? this.#kv ?? this.history.latest?.prevKv;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** The earlier version that is compared with the current one, if any. */
+  get shownVersion(): KeyValue | undefined {
+    return this.#shownVersion;
+  }
+
+  get draft(): Draft | undefined {
+    return this.#draft;
+  }
+
+  get isDirty(): boolean {
+    return this.#draft !== undefined && this.#draft.text !== this.#draft.unchanged;
+  }
+
+  get isAskingToDelete(): boolean {
+    return this.#toDelete !== undefined;
+  }
+
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
+  /** Why the last change failed. */
+  get refusal(): string | undefined {
+    return this.#refusal;
+  }
+
+  /** True if another client has changed the key since the edit began. */
+  get isOvertaken(): boolean {
+    return (
+      this.#draft !== undefined &&
+      !this.#isBusy &&
+      this.#kv?.modRevision !== this.#draft.base?.modRevision
+    );
+  }
+
+  get form(): ValueForm {
+    const { shown } = this;
+    if (this.#bestForm === undefined || this.#bestForm.of !== shown) {
+      this.#bestForm = { of: shown, form: bestForm(valueIn(shown)) };
+    }
+    return this.#form ?? this.#bestForm.form;
+  }
+
+  choose(form: ValueForm): void {
+    this.#form = form;
+    this.#changed();
+  }
+
+  showVersion(kv: KeyValue | undefined): void {
+    this.#shownVersion = kv;
+    this.#changed();
+  }
+
+  /** The deleted key of a process is not restored, because it would stay for ever without its lease. */
+  canRestore(version: KeyValue): boolean {
+    return this.#state === 'present' || (this.#state === 'absent' && version.lease === noLease);
+  }
+
+  restore(version: KeyValue): void {
+    this.#writer.start({
+      key: this.key,
+      seen: this.#kv,
+      value: valueIn(version),
+      outcome: 'is restored',
+    });
+    this.showVersion(undefined);
+  }
+
+  /** Starts an edit with the value on display. */
+  edit(): void {
+    const value = valueIn(this.shown);
+    this.#setDraft(
+      value,
+      'fault' in show(value, this.form) ? bestForm(value) : this.form,
+      this.#kv,
+    );
+    this.#shownVersion = undefined;
+  }
+
+  type(text: string): void {
+    if (this.#draft === undefined) return;
+    this.#draft = { ...this.#draft, text };
+    this.#refuse(undefined);
+  }
+
+  /** Converts the draft to another form, if it is valid. */
+  chooseDraft(form: ValueForm): void {
+    if (this.#draft === undefined) return;
+    const typed = parse(this.#draft.text, this.#draft.form, this.#draft.model);
+    if ('fault' in typed) this.#refuse(typed.fault);
+    else this.#setDraft(typed.bytes, form, this.#draft.base);
+  }
+
+  remind(): void {
+    this.#refuse(unsaved);
+  }
+
+  cancel(): void {
+    this.#draft = undefined;
+    this.#toDelete = undefined;
+    this.#refuse(undefined);
+  }
+
+  /** Writes the draft if the key has not changed since the edit began. Never rejects. */
+  async save(): Promise<void> {
+    const draft = this.#draft;
+    if (draft === undefined || this.isOvertaken) return;
+    const typed = parse(draft.text, draft.form, draft.model);
+    if ('fault' in typed) this.#refuse(typed.fault);
+    else if (await this.#write({ seen: draft.base, value: typed.bytes, outcome: 'is saved' }))
+      this.cancel();
+  }
+
+  /** Bases the draft on the current version, so that it can be saved after a conflict. */
+  keepDraft(): void {
+    if (this.#draft === undefined) return;
+    this.#draft = { ...this.#draft, base: this.#kv, unchanged: undefined };
+    this.#refuse(undefined);
+  }
+
+  askToDelete(): void {
+    this.#toDelete = this.#kv;
+    this.#refuse(undefined);
+  }
+
+  /** Deletes the key if it has not changed since the question. Never rejects. */
+  async delete(): Promise<void> {
+    const seen = this.#toDelete;
+    this.#toDelete = undefined;
+    if (seen !== undefined) await this.#write({ seen, value: undefined, outcome: 'is deleted' });
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  #setDraft(model: ByteString, form: ValueForm, base: KeyValue | undefined): void {
+    const [shown, old] = [show(model, form), base && show(valueIn(base), form)];
+    if ('text' in shown) {
+      const unchanged = old !== undefined && 'text' in old ? asInField(old.text) : undefined;
+      this.#draft = { text: asInField(shown.text), form, base, model, unchanged };
+    }
+    this.#refuse('fault' in shown ? shown.fault : undefined);
+  }
+
+  #refuse(why: string | undefined): void {
+    this.#refusal = why;
+    this.#changed();
+  }
+
+  /** Returns whether the key was written. */
+  async #write(write: Omit<Write, 'key'>): Promise<boolean> {
+    if (this.#isBusy) return false;
+    this.#isBusy = true;
+    this.#refuse(undefined);
+    try {
+      await this.#writer.write({ key: this.key, ...write });
+      return true;
+    } catch (error) {
+      // The editor shows a conflict with the other value, as soon as the watch reports it.
+      const isShown = error instanceof ConflictError && this.#draft !== undefined;
+      if (!isShown) this.#refusal = failureText(error, 'change this key');
+      return false;
+    } finally {
+      this.#isBusy = false;
+      this.#changed();
+    }
+  }
+
+  /** Uses a separate watch, because the key may not be in the list. */
+  async #follow(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        const watch = this.#client.watch({
+          key: arrayFromBytes(this.key),
+          initial: true,
+          onCompaction: 'relist',
+          progressNotify: true,
+          signal,
+        });
+        for await (const item of watch.items()) {
+          if (item.type === 'events') for (const event of item.events) this.#apply(event);
+          else if (item.type === 'synced' && this.#state === 'reading') this.#state = 'absent';
+          this.#fault = undefined;
+          this.#changed();
+        }
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#fault = failureText(error, 'read this key');
+        this.#changed();
+        await pause(retryMs, signal);
+      }
+    }
+  }
+
+  #apply({ type, kv }: WatchEvent): void {
+    const follows = type === 'delete' || this.#kv?.version === kv.version - 1;
+    this.history.add({ type, kv, prevKv: follows ? this.#kv : undefined });
+    this.#kv = type === 'put' ? kv : undefined;
+    this.#state = type === 'put' ? 'present' : 'absent';
+  }
+}
+
+export function valueIn(kv: KeyValue | undefined): ByteString {
+  return kv === undefined ? emptyBytes : bytesOf(kv.wireValue);
+}

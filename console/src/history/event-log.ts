@@ -1,0 +1,76 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import type { Written } from '../page/parts.ts';
+
+export interface LoggedEvent extends Written {
+  readonly verb: 'created' | 'changed' | 'deleted';
+  readonly key: ByteString;
+  /** Parts of the values; whole values would use too much memory. */
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+}
+
+/** The latest events, newest first. While the log is paused, new events are buffered and counted, but not shown. */
+export class EventLog {
+  readonly #max: number;
+  #events: LoggedEvent[] = [];
+  #missed: LoggedEvent[] = [];
+  #missedCount = 0;
+  #filledUpTo = 0;
+  /** The button pauses the log until it is pressed again; the pointer, while it is over the list. */
+  readonly #pausedBy = new Set<'button' | 'pointer'>();
+
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  get events(): readonly LoggedEvent[] {
+    return this.#events;
+  }
+
+  /** True if the button has paused the log. */
+  get isPaused(): boolean {
+    return this.#pausedBy.has('button');
+  }
+
+  get missedCount(): number {
+    return this.#missedCount;
+  }
+
+  add(event: LoggedEvent): void {
+    const isShown = this.#pausedBy.size === 0;
+    const list = isShown ? this.#events : this.#missed;
+    // The history may have had it already.
+    if (
+      event.modRevision <= this.#filledUpTo &&
+      this.#events.some((one) => idOf(one) === idOf(event))
+    )
+      return;
+    if (list.unshift(event) > this.#max) list.pop();
+    if (!isShown) this.#missedCount++;
+  }
+
+  /** Adds events from the history, newest first, except those that the log has. */
+  fill(events: readonly LoggedEvent[]): void {
+    const known = new Set([...this.#events, ...this.#missed].map(idOf));
+    this.#filledUpTo = Math.max(this.#filledUpTo, ...events.map(({ modRevision }) => modRevision));
+    this.#events = [...this.#events, ...events.filter((event) => !known.has(idOf(event)))]
+      .sort((a, b) => b.modRevision - a.modRevision)
+      .slice(0, this.#max);
+  }
+
+  pause(by: 'button' | 'pointer'): void {
+    this.#pausedBy.add(by);
+  }
+
+  resume(by: 'button' | 'pointer'): void {
+    this.#pausedBy.delete(by);
+    if (this.#pausedBy.size > 0) return;
+    this.#events = [...this.#missed, ...this.#events].slice(0, this.#max);
+    this.#missed = [];
+    this.#missedCount = 0;
+  }
+}
+
+export function idOf({ modRevision, key }: LoggedEvent): string {
+  return `${modRevision} ${key}`;
+}

@@ -1,0 +1,53 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { repeat } from 'lit-html/directives/repeat.js';
+import type { Console } from '../console.ts';
+import { fragmentOf, keyAddress } from '../page/address.ts';
+import { checkbox, withEnd, written } from '../page/parts.ts';
+import { countOf, keyText } from '../page/wording.ts';
+import { idOf, type LoggedEvent } from './event-log.ts';
+
+/** Shows the last changes of the folder, or of all keys in a view of its own. */
+export function eventsPanel(console: Console): TemplateResult {
+  const { address, recent } = console;
+  const { log } = recent;
+  const pause = (by: 'button' | 'pointer', isPaused: boolean) => () => {
+    if (isPaused) log.pause(by);
+    else log.resume(by);
+    console.changed();
+  };
+  const showInternal = (internal: boolean) => console.go({ ...address, internal });
+  const release = pause('pointer', false);
+  return html`
+    <section class="panel side events" aria-label="Recent changes">
+      <div class="bar">
+        <h2>Recent changes</h2>
+        <span class="quiet missed" role="status">${log.missedCount === 0 ? nothing : `${countOf(log.missedCount, 'change')} waiting`}</span>
+        ${address.view === 'events' ? checkbox('Show internal keys', address.internal, showInternal) : nothing}
+        <button id="pause" class="plain" @click=${pause('button', !log.isPaused)}>${log.isPaused ? 'Resume' : 'Pause'}</button>
+      </div>
+      ${recent.fault === undefined ? nothing : html`<p class="fault">${recent.fault}</p>`}
+      ${log.events.length === 0 && recent.isRead ? html`<p class="empty">No change is known yet. New ones appear here at once.</p>` : nothing}
+      <ol class="log" data-rows aria-label="Changes, newest first"
+        @pointermove=${pause('pointer', true)} @pointerleave=${release} @click=${release}>
+        ${repeat(log.events, idOf, (event, at) => row(console, event, at))}
+      </ol>
+    </section>`;
+}
+
+function row({ address, now }: Console, event: LoggedEvent, at: number): TemplateResult {
+  const { verb, key, before, after } = event;
+  const target = address.view === 'keys' ? { ...address, key } : keyAddress(key, address.internal);
+  const name = keyText((key.slice(address.folder.length) || key) as ByteString);
+  const value = (text: string) => (text === '' ? 'empty' : text);
+  return html`
+    <li class=${verb}>
+      <a class="name" href=${fragmentOf(target)} data-row tabindex=${at === 0 ? 0 : -1} title=${keyText(key)}>${withEnd(name)}</a>
+      <span class="values">
+        ${before === undefined ? nothing : html`<del class="cut">${value(before)}</del>`}
+        ${before === undefined || after === undefined ? nothing : html`<span class="quiet" aria-hidden="true">→</span>`}
+        ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
+      </span>
+      <span class="change"><span class="verb">${verb}</span> ${written(event, now)}</span>
+    </li>`;
+}

@@ -1,0 +1,67 @@
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
+import { repeat } from 'lit-html/directives/repeat.js';
+import type { Console } from '../console.ts';
+import type { OpenKey } from '../editor/open-key.ts';
+import { focus } from '../page/drawing.ts';
+import { icon } from '../page/icons.ts';
+import { written } from '../page/parts.ts';
+import { bytesOf } from '../page/wording.ts';
+import { differenceBox } from '../values/value-view.ts';
+import { type KeyChange, verbOf } from './key-change.ts';
+
+/** Shows each version of a key with its time, its author and what it has changed. */
+export function historySection(console: Console, open: OpenKey): TemplateResult | typeof nothing {
+  const { changes, state, fault } = open.history;
+  const oldest = changes.at(-1);
+  if (oldest === undefined && fault === undefined) return nothing;
+  const isCut = state === 'complete' && oldest !== undefined && verbOf(oldest) !== 'created';
+  return html`
+    <section class="history" aria-label="History">
+      <h3>History</h3>
+      <ol>
+        ${repeat(
+          changes,
+          ({ kv }) => kv.modRevision,
+          (change) => version(console, open, change),
+        )}
+      </ol>
+      ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
+      ${isCut ? html`<p class="quiet">The store no longer has older versions.</p>` : nothing}
+      ${state === 'partial' ? html`<button @click=${() => open.history.readMore()}>Older versions</button>` : nothing}
+    </section>`;
+}
+
+function version({ now }: Console, open: OpenKey, change: KeyChange): TemplateResult {
+  const { type, kv, prevKv } = change;
+  const isCurrent = open.state === 'present' && kv.modRevision === open.kv?.modRevision;
+  const hasActions = type === 'put' && !isCurrent && open.draft === undefined;
+  const show = () => {
+    open.showVersion(kv);
+    focus('key-title');
+  };
+  const restore = () => {
+    open.restore(kv);
+    focus('key-title');
+  };
+  const actions = html`
+    <button class="plain" aria-label="Compare version ${kv.version} with the current value" @click=${show}>Compare</button>
+    ${
+      open.canRestore(kv)
+        ? html`<button aria-label="Restore version ${kv.version}" @click=${restore}>${icon('undo')}Restore</button>`
+        : nothing
+    }`;
+  const difference = () =>
+    differenceBox(
+      prevKv && bytesOf(prevKv.wireValue),
+      type === 'put' ? bytesOf(kv.wireValue) : undefined,
+    );
+  return html`
+    <li class="${verbOf(change)} ${isCurrent ? 'current' : ''}">
+      <div class="bar">
+        <p class="change"><span class="verb">${verbOf(change)}</span> ${written(kv, now)}</p>
+        <div class="actions">${isCurrent ? html`<span class="tag good">current</span>` : hasActions ? actions : nothing}</div>
+      </div>
+      ${guard([change], difference)}
+    </li>`;
+}

@@ -1,0 +1,123 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import { type Address, keyAddress, pathTo, viewAddress } from '../page/address.ts';
+import type { KeyFeed } from './key-feed.ts';
+import type { KeyIndex } from './key-index.ts';
+import { contentOf, idOf, isFolder, type Listing, type Row, Search } from './listing.ts';
+
+/** For how long after the pointer has moved the rows keep their places. */
+const holdMs = 1_500;
+
+/** The state of the tree of folders and of the table of keys. */
+export class KeyBrowser {
+  readonly feed: KeyFeed;
+  /** The folders whose subfolders the tree shows. */
+  readonly expanded = new Set<ByteString>();
+  /** The position of the row that the keyboard has chosen; -1 for none. */
+  active = -1;
+  /** How far the table is scrolled, in pixels. */
+  scrollTop = 0;
+  #address = viewAddress('keys');
+  #search = new Search('');
+  /** By folder; the key `undefined` has the result of the search. */
+  readonly #listings = new Map<ByteString | undefined, Listing>();
+  #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
+
+  /** The rows in the order that the pointer has met, and the listing from which their content is. */
+  #held: { readonly shown: Listing; readonly source: Listing } | undefined;
+  #holding: ReturnType<typeof setTimeout> | undefined;
+  readonly #changed: () => void;
+
+  constructor(feed: KeyFeed, changed: () => void) {
+    this.feed = feed;
+    this.#changed = changed;
+  }
+
+  /** The last address of the view, also while another view is shown. */
+  get address(): Address {
+    return this.#address;
+  }
+
+  get search(): Search {
+    return this.#search;
+  }
+
+  /** The rows of the table. */
+  get listing(): Listing {
+    const source = this.#current;
+    if (this.#held === undefined) return source;
+    if (this.#held.source !== source) {
+      const recent = new Map(source.rows.map((row) => [idOf(row), row]));
+      const rows = this.#held.shown.rows.map((row) => recent.get(idOf(row)) ?? row);
+      this.#held = { shown: { ...source, rows }, source };
+    }
+    return this.#held.shown;
+  }
+
+  get #current(): Listing {
+    return this.#listing(this.#search.isEmpty ? this.#address.folder : undefined);
+  }
+
+  /** Keeps the rows in their places for a moment, so that a new or deleted key does not move a switch under the pointer. */
+  hold(): void {
+    if (!this.feed.isLive) return;
+    this.#held ??= { shown: this.#current, source: this.#current };
+    clearTimeout(this.#holding);
+    this.#holding = setTimeout(() => this.release(), holdMs);
+  }
+
+  release(): void {
+    this.#held = undefined;
+    this.#changed();
+  }
+
+  contentOf(folder: ByteString): Listing {
+    return this.#listing(folder);
+  }
+
+  show(address: Address): void {
+    const { folder, search, internal, prefix } = address;
+    const before = this.#address;
+    this.#address = address;
+    this.#held = undefined;
+    if (search !== before.search) {
+      this.#search = new Search(search);
+      this.#listings.delete(undefined);
+    }
+    if (internal !== before.internal) this.#listings.clear();
+    if (folder !== before.folder) for (const one of pathTo(folder)) this.expanded.add(one);
+    if (folder !== before.folder || search !== before.search) {
+      this.active = -1;
+      this.scrollTop = 0;
+    }
+    this.feed.need(prefix ?? folder);
+  }
+
+  folderAddress(folder: ByteString): Address {
+    return { ...viewAddress('keys'), folder, internal: this.#address.internal };
+  }
+
+  /** A key opens beside the rows, which stay as they are. */
+  addressOf(row: Row): Address {
+    return isFolder(row) ? this.folderAddress(row.key) : { ...this.#address, key: row.key };
+  }
+
+  keyAddress(key: ByteString): Address {
+    return keyAddress(key, this.#address.internal);
+  }
+
+  #listing(folder: ByteString | undefined): Listing {
+    const { index } = this.feed;
+    if (this.#listed?.index !== index || this.#listed.version !== index.version) {
+      this.#listings.clear();
+      this.#listed = { index, version: index.version };
+    }
+    const { internal } = this.#address;
+    const listing =
+      this.#listings.get(folder) ??
+      (folder === undefined
+        ? this.#search.find(index, internal)
+        : contentOf(index, folder, internal));
+    this.#listings.set(folder, listing);
+    return listing;
+  }
+}

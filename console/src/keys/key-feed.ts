@@ -1,0 +1,236 @@
+import {
+  type Client,
+  CompactedError,
+  DeniedError,
+  type KeyValue,
+  type WatchEvent,
+} from '@lockstep/client';
+import {
+  arrayFromBytes,
+  type ByteString,
+  emptyBytes,
+  fromKeyEnd,
+  prefixEnd,
+} from '@lockstep/client/protocol';
+import type { KeyChange } from '../history/key-change.ts';
+import type { CurrentUser } from '../login/current-user.ts';
+import { pause } from '../page/pause.ts';
+import { bytesOf, failureText, keyText } from '../page/wording.ts';
+import { type Entry, type IndexLimits, KeyIndex } from './key-index.ts';
+import { after, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
+
+const pageLimits: IndexLimits = { keys: 50_000, characters: 16_000_000 };
+/** Maximum number of requests that look for folders after the last listed key. */
+const hopsMax = 100;
+/** Of a value that the index has no room for, a row needs only the start. */
+const startBytes = 512;
+const startsMax = 1_000;
+const retryMs = 1_000;
+
+export interface KeyFeedOptions {
+  readonly client: Client;
+  readonly user: CurrentUser;
+  readonly changed: () => void;
+  /** Called each time the keys have been read; changes before that were not passed to `applied`. */
+  readonly wasRead: () => void;
+  readonly applied: (change: KeyChange) => void;
+  readonly limits?: IndexLimits;
+}
+
+/** Reads all keys that the user may read, then watches them. If they are too many, it reads only the needed prefix. */
+export class KeyFeed {
+  readonly #options: KeyFeedOptions;
+  readonly #limits: IndexLimits;
+  #index: KeyIndex;
+  #scope: ByteString | undefined;
+  #needed = emptyBytes;
+  #ranges: readonly KeyRange[] = [];
+  #state: 'reading' | 'live' | 'denied' = 'reading';
+  #fault: string | undefined;
+  #stop = new AbortController();
+  readonly #starts = new Map<KeyValue, ByteString | undefined>();
+
+  constructor(options: KeyFeedOptions) {
+    this.#options = options;
+    this.#limits = options.limits ?? pageLimits;
+    this.#index = new KeyIndex(this.#limits);
+  }
+
+  get index(): KeyIndex {
+    return this.#index;
+  }
+
+  /** The prefix of the keys in the index. */
+  get scope(): ByteString {
+    return this.#scope ?? emptyBytes;
+  }
+
+  /** True if the keys have been read and changes are being watched. */
+  get isLive(): boolean {
+    return this.#state === 'live';
+  }
+
+  /** True if a longer prefix could list keys that are missing. */
+  get isPartial(): boolean {
+    return this.#state === 'denied' || this.#index.more > 0;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** Reads the keys with a prefix, unless the index has them all. */
+  need(prefix: ByteString): void {
+    this.#needed = prefix;
+    if (this.#scope === undefined) this.#follow(emptyBytes);
+    else if (prefix !== this.#scope && (this.isPartial || !prefix.startsWith(this.#scope)))
+      this.#follow(prefix);
+  }
+
+  /** Reads the keys again if the user's permissions have changed. */
+  checkRights(): void {
+    const ranges = this.#options.user.rangesIn(this.scope);
+    if (this.isLive && JSON.stringify(ranges) !== JSON.stringify(this.#ranges))
+      this.#follow(this.scope);
+  }
+
+  /** Returns the start of a value that the index has no room for, or undefined while it is being read. */
+  startOf({ key, kv }: Entry): ByteString | undefined {
+    if (this.#starts.has(kv)) return this.#starts.get(kv);
+    if (this.#starts.size === startsMax) this.#starts.clear();
+    this.#starts.set(kv, undefined);
+    this.#options.client.get(arrayFromBytes(key)).then(
+      (found) => {
+        this.#starts.set(
+          kv,
+          found && (bytesOf(found.wireValue).slice(0, startBytes) as ByteString),
+        );
+        this.#options.changed();
+      },
+      () => this.#starts.delete(kv),
+    );
+    return undefined;
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  #follow(scope: ByteString): void {
+    this.#stop.abort();
+    this.#stop = new AbortController();
+    this.#scope = scope;
+    this.#state = 'reading';
+    this.#fault = undefined;
+    this.#index = new KeyIndex(this.#limits);
+    this.#run(this.#stop.signal).catch(() => {});
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        const revision = await this.#read(signal);
+        this.#options.wasRead();
+        this.need(this.#needed);
+        await this.#watch(revision, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        // The next revision was compacted during a disconnection, so read all keys again.
+        if (error instanceof CompactedError) continue;
+        const which = this.scope === '' ? '' : ` that begin with ${keyText(this.scope)}`;
+        this.#fault = failureText(error, `read all keys${which}`);
+        if (error instanceof DeniedError && error.code === 'permission_denied') {
+          this.#state = 'denied';
+          this.#index = new KeyIndex(this.#limits);
+          this.need(this.#needed);
+        }
+        this.#options.changed();
+        await pause(retryMs, signal);
+      }
+    }
+  }
+
+  /** Fills a new index. The first one is shown while it grows; a later one replaces the old index when it is whole. */
+  async #read(signal: AbortSignal): Promise<number> {
+    const { client, user, changed } = this.#options;
+    await user.refresh();
+    signal.throwIfAborted();
+    const ranges = user.rangesIn(this.scope);
+    const index = new KeyIndex(this.#limits);
+    if (this.#index.entries.length === 0) this.#index = index;
+    const { header } = await client.range(selectorOf(ranges[0] ?? rangeOf(this.scope)), {
+      countOnly: true,
+      signal,
+    });
+    const { revision } = header;
+    for (const range of ranges) await this.#readRange(index, range, { revision, signal });
+    signal.throwIfAborted();
+    this.#index = index;
+    this.#ranges = ranges;
+    this.#state = 'live';
+    this.#fault = undefined;
+    changed();
+    return revision;
+  }
+
+  async #readRange(index: KeyIndex, range: KeyRange, at: At): Promise<void> {
+    const { client, changed } = this.#options;
+    let from = range.from;
+    for (const keysOnly of [false, true]) {
+      const limit = index.room;
+      if (limit === 0) break;
+      const scan = client.scan(selectorOf({ from, to: range.to }), { ...at, keysOnly, limit });
+      for await (const chunk of scan.chunks()) {
+        for (const kv of chunk) index.put(kv, !keysOnly);
+        from = after(bytesOf(chunk.at(-1)?.wireKey ?? ''));
+        changed();
+        if (!keysOnly && index.withoutValue > 0) break;
+      }
+      if (index.withoutValue === 0 || from === range.to) break;
+    }
+    if (index.room === 0 && from !== range.to)
+      await this.#countRest(index, { from, to: range.to }, at);
+  }
+
+  /** Counts the keys that have no room, and jumps from folder to folder, so that the user can open each of them. */
+  async #countRest(index: KeyIndex, { from, to }: KeyRange, at: At): Promise<void> {
+    const first = (start: ByteString) =>
+      this.#options.client.range(selectorOf({ from: start, to }), {
+        ...at,
+        limit: 1,
+        keysOnly: true,
+      });
+    const folders = new Map(index.laterFolders);
+    let rest = await first(from);
+    const more = index.more + rest.count;
+    for (let hop = 0; hop < hopsMax && rest.count > 0; hop++) {
+      const key = bytesOf(rest.kvs[0]?.wireKey ?? '');
+      const folder = key.slice(0, key.indexOf('/', this.scope.length) + 1) as ByteString;
+      const start = folder === '' ? after(key) : prefixEnd(folder);
+      const isLast = to !== fromKeyEnd && start >= to;
+      const next = isLast ? { ...rest, count: 0 } : await first(start);
+      if (folder !== '') folders.set(folder, rest.count - next.count);
+      rest = next;
+    }
+    index.cut(more, folders);
+  }
+
+  async #watch(revision: number, signal: AbortSignal): Promise<void> {
+    const ranges = this.#ranges.map(selectorOf);
+    const watching = { ranges, startRevision: revision + 1, progressNotify: true, signal };
+    for await (const batch of this.#options.client.watch(watching).batches()) {
+      for (const event of batch.events) this.#apply(event);
+      this.#options.changed();
+    }
+  }
+
+  #apply({ type, kv }: WatchEvent): void {
+    const old = type === 'put' ? this.#index.put(kv) : this.#index.delete(bytesOf(kv.wireKey));
+    this.#options.applied({ type, kv, prevKv: old?.hasValue ? old.kv : undefined });
+  }
+}
+
+interface At {
+  readonly revision: number;
+  readonly signal: AbortSignal;
+}

@@ -1,0 +1,143 @@
+import { KeyValue } from '@lockstep/client';
+import { type ByteString, noLease } from '@lockstep/client/protocol';
+import { reservedStart } from '@lockstep/editing/names';
+import { bytesOf, keyText } from '../page/wording.ts';
+
+export interface Entry {
+  readonly key: ByteString;
+  /** The key as the page shows it. */
+  readonly name: string;
+  readonly kv: KeyValue;
+  /** False if the value of `kv` was left out, for lack of room. */
+  readonly hasValue: boolean;
+  readonly isInternal: boolean;
+}
+
+export interface IndexLimits {
+  readonly keys: number;
+  /** The total length of the values. */
+  readonly characters: number;
+}
+
+/** The records of the default fleet, and those beside them; see `FleetKeys`. */
+const ofReboots = /^reboot(?:\.(?:history|coordinator|notified|untold))?\//;
+const ofSemaphore = /^\{"limit":\d+,"declared":/;
+
+/** Returns true for the keys of programs: of locks, leases and reboots, schemas, and the descriptions of documents. */
+export function isInternal({ wireKey, wireValue, lease }: KeyValue): boolean {
+  if (lease !== noLease) return true;
+  if (typeof wireKey !== 'string') return false;
+  const isLimit =
+    wireKey.endsWith('/limit') && typeof wireValue === 'string' && ofSemaphore.test(wireValue);
+  return isLimit || ofReboots.test(wireKey) || `/${wireKey}`.includes(`/${reservedStart}`);
+}
+
+/** The first keys of a range in byte order, with their values as far as the limits allow. Later keys are only counted. */
+export class KeyIndex {
+  readonly #limits: IndexLimits;
+  readonly #entries: Entry[] = [];
+  #more = 0;
+  #characters = 0;
+  #withoutValue = 0;
+  #version = 0;
+  #laterFolders: ReadonlyMap<ByteString, number> = new Map();
+
+  constructor(limits: IndexLimits) {
+    this.#limits = limits;
+  }
+
+  get entries(): readonly Entry[] {
+    return this.#entries;
+  }
+
+  /** The number of keys after the last entry. */
+  get more(): number {
+    return this.#more;
+  }
+
+  /** The number of keys after the last entry in some folders, when they were read. */
+  get laterFolders(): ReadonlyMap<ByteString, number> {
+    return this.#laterFolders;
+  }
+
+  /** The number of entries without their value. */
+  get withoutValue(): number {
+    return this.#withoutValue;
+  }
+
+  /** Increases with each change. */
+  get version(): number {
+    return this.#version;
+  }
+
+  get room(): number {
+    return this.#limits.keys - this.#entries.length;
+  }
+
+  /** Called after the last key that has room was read. */
+  cut(more: number, laterFolders: ReadonlyMap<ByteString, number>): void {
+    this.#more = more;
+    this.#laterFolders = laterFolders;
+    this.#version++;
+  }
+
+  /** Returns the entry that is replaced. @param isRead false if `kv` was read without its value. */
+  put(kv: KeyValue, isRead = true): Entry | undefined {
+    this.#version++;
+    const key = bytesOf(kv.wireKey);
+    const at = this.indexFor(key);
+    const old = this.#entries[at]?.key === key ? this.#entries[at] : undefined;
+    if (at === this.#entries.length && (this.#more > 0 || this.room === 0)) {
+      if (kv.version === 1) this.#more++;
+      return undefined;
+    }
+    if (old !== undefined) this.#count(old, -1);
+    const hasValue = isRead && this.#characters + lengthOf(kv) <= this.#limits.characters;
+    const kept = hasValue ? kv : new KeyValue({ ...kv.toJSON(), value: '' });
+    const entry = { key, name: keyText(key), kv: kept, hasValue, isInternal: isInternal(kv) };
+    this.#entries.splice(at, old === undefined ? 0 : 1, entry);
+    this.#count(entry, 1);
+    if (this.room < 0) {
+      this.#remove(this.#entries.length - 1);
+      this.#more++;
+    }
+    return old;
+  }
+
+  /** Returns the entry that is removed. */
+  delete(key: ByteString): Entry | undefined {
+    this.#version++;
+    const at = this.indexFor(key);
+    if (this.#entries[at]?.key === key) return this.#remove(at);
+    this.#more = Math.max(0, this.#more - 1);
+    return undefined;
+  }
+
+  /** Returns the index of the first entry that is not lower than `key`. */
+  indexFor(key: ByteString): number {
+    let low = 0;
+    let high = this.#entries.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#entries[middle]?.key ?? key) < key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #remove(at: number): Entry | undefined {
+    const [entry] = this.#entries.splice(at, 1);
+    if (entry !== undefined) this.#count(entry, -1);
+    return entry;
+  }
+
+  #count({ kv, hasValue }: Entry, sign: 1 | -1): void {
+    this.#characters += sign * lengthOf(kv);
+    if (!hasValue) this.#withoutValue += sign;
+  }
+}
+
+/** Returns the length of the value on the wire. */
+export function lengthOf({ wireValue }: KeyValue): number {
+  return (typeof wireValue === 'string' ? wireValue : wireValue.base64).length;
+}

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type ByteString, fromKeyEnd } from '@lockstep/client/protocol';
+import fc from 'fast-check';
+import { type KeyRange, partsIn, rangeOf } from './key-range.ts';
+
+test('the parts of ranges have each key of both sides exactly once', () => {
+  const text = fc
+    .string({ unit: fc.constantFrom('a', 'b'), maxLength: 3 })
+    .map((one) => one as ByteString);
+  const range = text.map(rangeOf);
+  const property = fc.property(
+    fc.array(range),
+    range,
+    text.filter((key) => key !== ''),
+    (ranges, within, key) => {
+      const has = ({ from, to }: KeyRange) => from <= key && (to === fromKeyEnd || key < to);
+      assert.equal(
+        partsIn(ranges, within).filter(has).length,
+        Number(has(within) && ranges.some(has)),
+      );
+    },
+  );
+  fc.assert(property, { seed: 1, numRuns: 1_000 });
+});

@@ -1,0 +1,122 @@
+import {
+  type ByteString,
+  bytesFromText,
+  emptyBytes,
+  textFromBytes,
+} from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { live } from 'lit-html/directives/live.js';
+import type { Console } from '../console.ts';
+import { folderOf, fragmentOf, pathTo } from '../page/address.ts';
+import { focus, isNarrow } from '../page/drawing.ts';
+import { icon } from '../page/icons.ts';
+import { checkbox, tool, typedIn } from '../page/parts.ts';
+import { countOf, countText, keyText } from '../page/wording.ts';
+import { startExport, startTransfer } from '../transfer/dialog-view.ts';
+import { folderName } from './listing.ts';
+import { openRow, table } from './table-view.ts';
+
+/** Shows the search field, the path of the folder with its actions, and the table. */
+export function listPanel(console: Console): TemplateResult {
+  const { address, search, feed } = console.keys;
+  const folder = textFromBytes(address.folder);
+  const create = () => {
+    console.create();
+    focus('new-key');
+  };
+  return html`
+    <section class="panel list" aria-label="Keys">
+      <div class="toolbar">
+        ${searchField(console)}
+        ${folder === undefined ? nothing : tool('import', 'Import', () => startTransfer(console, { kind: 'import', from: folder }))}
+        ${folder === undefined ? nothing : tool('export', 'Export', () => startExport(console, folder))}
+        ${tool('plus', 'New key', create, 'primary')}
+      </div>
+      <div class="place">
+        ${search.isEmpty ? html`${path(console)}${folder ? folderActions(console, folder) : nothing}` : html`<h2>Found in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
+      </div>
+      ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
+      ${table(console)}
+      ${footer(console)}
+    </section>`;
+}
+
+function searchField(console: Console): TemplateResult {
+  const { keys } = console;
+  const typed = (event: Event) => {
+    const search = typedIn(event);
+    console.go({ ...keys.address, search }, keys.address.search === '' ? 'push' : 'replace');
+  };
+  const onKey = (event: KeyboardEvent) => {
+    const [first] = keys.listing.rows;
+    if (
+      (event.key !== 'ArrowDown' && event.key !== 'Enter') ||
+      event.isComposing ||
+      first === undefined
+    )
+      return;
+    event.preventDefault();
+    keys.active = 0;
+    keys.scrollTop = 0;
+    if (event.key === 'Enter') openRow(console, first);
+    else focus('key-rows');
+  };
+  return html`
+    <div class="search" role="search">
+      ${icon('search')}
+      <input id="search" type="search" placeholder=${isNarrow() ? 'Search' : 'Search keys and values'} aria-label="Search keys and values"
+        maxlength="1000" autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="key-count"
+        aria-keyshortcuts="/" .value=${live(keys.address.search)} @input=${typed} @keydown=${onKey}>
+      ${keys.address.search === '' ? html`<kbd aria-hidden="true">/</kbd>` : nothing}
+    </div>`;
+}
+
+function path({ keys }: Console): TemplateResult {
+  const { folder } = keys.address;
+  const step = (one: ByteString) => html`
+    <li><a href=${fragmentOf(keys.folderAddress(one))} aria-current=${one === folder ? 'location' : 'false'}
+      >${one === '' ? 'All keys' : folderName(one)}</a></li>`;
+  return html`<nav aria-label="Path"><ol class="path">${[emptyBytes, ...pathTo(folder)].map(step)}</ol></nav>`;
+}
+
+function folderActions(console: Console, from: string): TemplateResult {
+  return html`
+    <div class="actions" role="group" aria-label="Folder">
+      ${tool('copy', 'Copy', () => startTransfer(console, { kind: 'copy', from }), 'plain')}
+      ${tool('rename', 'Rename', () => startTransfer(console, { kind: 'rename', from }), 'plain')}
+      ${tool('delete', 'Delete', () => startTransfer(console, { kind: 'delete', from }), 'plain')}
+    </div>`;
+}
+
+function footer(console: Console): TemplateResult {
+  const { address, listing, feed } = console.keys;
+  const isReading = !feed.isLive && feed.fault === undefined;
+  const label = `Show ${countOf(listing.internal, 'internal key')}`;
+  const showInternal = (internal: boolean) => console.go({ ...address, internal });
+  return html`
+    <div class="footer">
+      <p id="key-count" role="status">${isReading ? 'Reading…' : countOf(listing.count, 'key')}</p>
+      ${gaps(console)}
+      <span title="The keys of locks, leases and reboots">
+        ${listing.internal > 0 || address.internal ? checkbox(label, address.internal, showInternal) : nothing}
+      </span>
+    </div>`;
+}
+
+/** Says what the list and the search leave out. */
+function gaps(console: Console): TemplateResult {
+  const { address, search, feed } = console.keys;
+  const { more, withoutValue } = feed.index;
+  const typed = address.search.trim().replace(/\*$/, '');
+  const prefix = bytesFromText(
+    typed.includes('/') ? typed : (textFromBytes(address.folder) ?? '') + typed,
+  );
+  const narrower = prefix && fragmentOf({ ...address, folder: folderOf(prefix), prefix });
+  return html`
+    <p class="gaps">
+      ${console.currentUser.isLimited ? 'Your roles permit you to read only these keys.' : nothing}
+      ${more === 0 ? nothing : `${countText(more)} keys have not been read: open a folder, or type the start of a key.`}
+      ${search.isEmpty || withoutValue === 0 ? nothing : `The search has left out ${countOf(withoutValue, 'value')} for lack of room.`}
+      ${feed.isPartial && !search.isEmpty && prefix ? html`<a href=${narrower}>Read the keys that begin with ${keyText(prefix)}</a>` : nothing}
+    </p>`;
+}

@@ -1,0 +1,121 @@
+/** The rows of a folder and of a search. */
+import type { KeyValue } from '@lockstep/client';
+import type { ByteString } from '@lockstep/client/protocol';
+import { parentOf } from '../page/address.ts';
+import { keyText } from '../page/wording.ts';
+import type { Entry, KeyIndex } from './key-index.ts';
+
+export interface Folder {
+  /** Ends with "/". */
+  readonly key: ByteString;
+  /** The number of keys at any depth. */
+  count: number;
+  latest: KeyValue | undefined;
+}
+
+export type Row = Folder | Entry;
+
+export interface Listing {
+  /** Folders first. */
+  readonly rows: readonly Row[];
+  /** The number of keys in the rows, at any depth. */
+  readonly count: number;
+  /** The number of internal keys, whether they are in the rows or not. */
+  readonly internal: number;
+}
+
+export function isFolder(row: Row): row is Folder {
+  return 'count' in row;
+}
+
+/** A key may end with "/", like its folder. */
+export function idOf(row: Row): string {
+  return `${isFolder(row) ? 'folder' : 'key'} ${row.key}`;
+}
+
+export function folderName(folder: ByteString): string {
+  return keyText(folder.slice(parentOf(folder).length, -1) as ByteString) || '/';
+}
+
+export function contentOf(index: KeyIndex, folder: ByteString, withInternal: boolean): Listing {
+  const folders: Folder[] = [];
+  const keys: Entry[] = [];
+  let [count, internal] = [0, 0];
+  const add = (key: ByteString, more: number, kv?: KeyValue): void => {
+    count += more;
+    const last = folders.at(-1);
+    if (last === undefined || !key.startsWith(last.key)) {
+      const inner = key.slice(0, key.indexOf('/', folder.length) + 1) as ByteString;
+      folders.push({ key: inner, count: more, latest: kv });
+      return;
+    }
+    last.count += more;
+    if ((kv?.modRevision ?? 0) > (last.latest?.modRevision ?? 0)) last.latest = kv;
+  };
+  for (let at = index.indexFor(folder); ; at++) {
+    const entry = index.entries[at];
+    if (entry === undefined || !entry.key.startsWith(folder)) break;
+    if (entry.isInternal) internal++;
+    if (entry.isInternal && !withInternal) continue;
+    if (entry.key.includes('/', folder.length)) add(entry.key, 1, entry.kv);
+    else keys.push(entry);
+  }
+  for (const [key, more] of index.laterFolders) {
+    if (key !== folder && key.startsWith(folder)) add(key, more);
+  }
+  return { rows: [...folders, ...keys], count: count + keys.length, internal };
+}
+
+/** Words that must all occur in a key or its value, in any order and case. `*` separates words, as a space does. */
+export class Search {
+  readonly #words: readonly RegExp[];
+  readonly #any: RegExp;
+
+  constructor(text: string) {
+    const words = text
+      .split(/[\s*]+/)
+      .filter((word) => word !== '')
+      .map((word) => word.replace(/[.+?^${}()|[\]\\]/g, '\\$&'));
+    this.#words = words.map((word) => new RegExp(word, 'i'));
+    const longestFirst = words.toSorted((a, b) => b.length - a.length);
+    this.#any = new RegExp(`(${longestFirst.join('|') || '[]'})`, 'i');
+  }
+
+  get isEmpty(): boolean {
+    return this.#words.length === 0;
+  }
+
+  /** Lists the keys that have all words in their name first. */
+  find(index: KeyIndex, withInternal: boolean): Listing {
+    const byName: Entry[] = [];
+    const byValue: Entry[] = [];
+    let internal = 0;
+    for (const entry of index.entries) {
+      const place = this.#placeIn(entry);
+      if (place === undefined) continue;
+      if (entry.isInternal) internal++;
+      if (withInternal || !entry.isInternal) (place === 'name' ? byName : byValue).push(entry);
+    }
+    return { rows: byName.concat(byValue), count: byName.length + byValue.length, internal };
+  }
+
+  /** Splits a text. The parts at odd positions are the words. */
+  split(text: string): string[] {
+    return text.split(this.#any);
+  }
+
+  /** Returns the position of the first word in a text, or -1. */
+  positionIn(text: string): number {
+    return text.search(this.#any);
+  }
+
+  #placeIn({ name, kv: { wireValue } }: Entry): 'name' | 'value' | undefined {
+    let place: 'name' | 'value' = 'name';
+    for (const word of this.#words) {
+      if (word.test(name)) continue;
+      if (typeof wireValue !== 'string' || !word.test(wireValue)) return undefined;
+      place = 'value';
+    }
+    return place;
+  }
+}

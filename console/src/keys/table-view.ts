@@ -1,0 +1,184 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
+import { repeat } from 'lit-html/directives/repeat.js';
+import type { Console } from '../console.ts';
+import { flagOf } from '../editor/key-writer.ts';
+import { folderOf, fragmentOf, parentOf } from '../page/address.ts';
+import { drawNow, focus, isNarrow } from '../page/drawing.ts';
+import { icon } from '../page/icons.ts';
+import { withEnd, written } from '../page/parts.ts';
+import { bytesOf, countOf, keyText, preview, textPreview } from '../page/wording.ts';
+import { flagSwitch } from '../values/value-view.ts';
+import type { Entry } from './key-index.ts';
+import { folderName, idOf, isFolder, type Row, type Search } from './listing.ts';
+
+/** Number of rows to draw above and below the visible ones. */
+const margin = 6;
+/** Characters of a value to show before the word that a search has found. */
+const lead = 12;
+
+/** In pixels. */
+function rowHeight(): number {
+  return isNarrow() ? 60 : 40;
+}
+
+/** Draws only the visible rows, so that long lists stay fast. */
+export function table(console: Console): TemplateResult {
+  const { keys } = console;
+  const { rows } = keys.listing;
+  const height = rowHeight();
+  const seen = Math.ceil(innerHeight / height);
+  const begin = Math.max(
+    0,
+    Math.min(Math.floor(keys.scrollTop / height), rows.length - seen) - margin,
+  );
+  const shown = rows.slice(begin, begin + seen + 2 * margin);
+  const isDrawn = keys.active >= begin && keys.active < begin + shown.length;
+  const scrolled = (event: Event) => {
+    keys.scrollTop = (event.currentTarget as HTMLElement).scrollTop;
+    drawNow();
+  };
+  return html`
+    <div id="key-rows" class="table ${keys.search.isEmpty ? '' : 'found'}" role="grid" tabindex="0" aria-label="Keys" aria-rowcount=${rows.length + 1}
+      aria-activedescendant=${isDrawn ? `row-${keys.active}` : nothing} data-scroll-top=${keys.scrollTop}
+      @pointermove=${() => keys.hold()} @pointerleave=${() => keys.release()} @scroll=${scrolled} @keydown=${(event: KeyboardEvent) => onKey(event, console)}>
+      <div class="row head" role="row" aria-rowindex="1">
+        <span role="columnheader">Key</span><span role="columnheader">Value</span><span role="columnheader">Last change</span>
+      </div>
+      <div class="canvas" role="rowgroup"
+        .style=${`--row:${height}px;height:${rows.length * height}px;padding-top:${begin * height}px`}>
+        ${repeat(shown, idOf, (row, at) => tableRow(console, row, begin + at))}
+      </div>
+      ${rows.length === 0 && keys.feed.isLive ? emptiness(console) : nothing}
+    </div>`;
+}
+
+function emptiness({ keys: { search, address, listing } }: Console): TemplateResult {
+  const [what, advice] = search.isEmpty
+    ? [
+        address.folder === '' ? 'There are no keys yet.' : 'This folder is empty.',
+        'Create a key, or import a JSON, YAML or .env file.',
+      ]
+    : [
+        `No key or value contains “${address.search.trim()}”.`,
+        'Each word may be anywhere in a key or its value.',
+      ];
+  const hidden = `${countOf(listing.internal, 'internal key')} of locks, leases or reboots ${listing.internal === 1 ? 'is' : 'are'} hidden.`;
+  return html`<div class="empty" role="row"><div role="gridcell">
+    ${listing.internal > 0 ? html`<p>${hidden}</p>` : html`<p><strong>${what}</strong></p><p>${advice}</p>`}
+  </div></div>`;
+}
+
+function tableRow(console: Console, row: Row, at: number): TemplateResult {
+  const { keys, open, now } = console;
+  const kv = isFolder(row) ? row.latest : row.kv;
+  const kinds = `${isFolder(row) ? 'folder' : 'key'} ${at === keys.active ? 'active' : ''}`;
+  const choose = () => {
+    keys.active = at;
+  };
+  return html`
+    <div id="row-${at}" class="row ${kinds}" role="row" aria-rowindex=${at + 2}
+      aria-selected=${!isFolder(row) && open?.key === row.key} @click=${choose}>
+      <span class="name" role="gridcell">
+        ${icon(isFolder(row) ? 'folder' : 'key')}
+        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}
+          @mousedown=${keepFocus}>${withEnd(nameOf(row, keys.search))}</a>
+      </span>
+      <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(console, row)}</span>
+      <span class="change" role="gridcell">${kv && written(kv, now)}</span>
+    </div>`;
+}
+
+/** Gives the focus to the table instead of the link, which is removed when the rows change. */
+function keepFocus(event: Event): void {
+  event.preventDefault();
+  document.getElementById('key-rows')?.focus({ preventScroll: true });
+}
+
+function nameOf(row: Row, search: Search): unknown {
+  if (isFolder(row)) return folderName(row.key);
+  const folder = folderOf(row.key);
+  const last = keyText(row.key.slice(folder.length) as ByteString);
+  if (search.isEmpty) return last || row.name;
+  const end = row.name.lastIndexOf('/') + 1;
+  let at = 0;
+  return search.split(row.name).map((part, index) => {
+    const inFolder = Math.max(0, end - at);
+    at += part.length;
+    return index % 2 === 1
+      ? html`<mark>${part}</mark>`
+      : html`<span class="quiet">${part.slice(0, inFolder)}</span>${part.slice(inFolder)}`;
+  });
+}
+
+function valueCell({ keys: { feed, search }, writer }: Console, entry: Entry): unknown {
+  const { kv, hasValue, name } = entry;
+  if (!hasValue) {
+    const start = feed.startOf(entry);
+    return html`<code class="cut">${start === undefined ? '…' : preview(start)}</code>`;
+  }
+  return guard([kv, search], () => {
+    if (flagOf(kv) !== undefined)
+      return flagSwitch(kv, { name, tabIndex: -1, flip: () => writer.flip(kv) });
+    const { wireValue } = kv;
+    if (wireValue === '') return html`<span class="quiet">empty</span>`;
+    if (typeof wireValue !== 'string')
+      return html`<code class="cut">${preview(bytesOf(wireValue))}</code>`;
+    const start = Math.max(0, search.positionIn(wireValue) - lead);
+    const text = (start > 0 ? '…' : '') + textPreview(wireValue.slice(start), 200);
+    const parts = search
+      .split(text)
+      .map((part, at) => (at % 2 === 1 ? html`<mark>${part}</mark>` : part));
+    return html`<code class="cut">${parts}</code>`;
+  });
+}
+
+export function openRow(console: Console, row: Row): void {
+  console.go(console.keys.addressOf(row));
+  focus(isFolder(row) ? 'key-rows' : 'key-title');
+}
+
+function onKey(event: KeyboardEvent, console: Console): void {
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target !== event.currentTarget)
+    return;
+  const { keys } = console;
+  const { rows } = keys.listing;
+  const row = rows[keys.active];
+  const { folder } = keys.address;
+  const box = event.currentTarget as HTMLElement;
+  const perPage = Math.max(1, Math.floor(box.clientHeight / rowHeight()) - 2);
+  const steps: Readonly<Record<string, number>> = {
+    ArrowDown: 1,
+    ArrowUp: -1,
+    PageDown: perPage,
+    PageUp: -perPage,
+    Home: -rows.length,
+    End: rows.length,
+  };
+  const step = steps[event.key];
+  if (step !== undefined) activate(console, box, keys.active + step);
+  else if (event.key === 'Enter' || event.key === 'ArrowRight') {
+    if (row !== undefined) openRow(console, row);
+  } else if (event.key === ' ') {
+    if (row !== undefined && !isFolder(row)) console.writer.flip(row.kv);
+  } else if ((event.key === 'ArrowLeft' || event.key === 'Backspace') && folder !== '') {
+    console.go(keys.folderAddress(parentOf(folder)));
+    drawNow();
+    activate(
+      console,
+      box,
+      keys.listing.rows.findIndex(({ key }) => key === folder),
+    );
+  } else return;
+  event.preventDefault();
+}
+
+/** Moves the keyboard's choice to a row, and scrolls it into view. */
+function activate({ keys }: Console, box: HTMLElement, at: number): void {
+  keys.active = Math.max(0, Math.min(keys.listing.rows.length - 1, at));
+  const top = keys.active * rowHeight();
+  const room = box.clientHeight - (box.firstElementChild?.clientHeight ?? 0) - rowHeight();
+  keys.scrollTop = Math.min(top, Math.max(keys.scrollTop, top - room));
+  drawNow();
+}

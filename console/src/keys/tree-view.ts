@@ -1,0 +1,68 @@
+import { emptyBytes } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { repeat } from 'lit-html/directives/repeat.js';
+import type { Console } from '../console.ts';
+import { fragmentOf } from '../page/address.ts';
+import { icon } from '../page/icons.ts';
+import { countText } from '../page/wording.ts';
+import { type Folder, folderName, isFolder, type Row } from './listing.ts';
+
+/** The table lists all folders; the tree draws only so many in each. */
+const foldersMax = 100;
+
+/** A shortcut for the pointer. The table reaches the same folders, so the tree is one stop of the Tab key. */
+export function treePanel(console: Console): TemplateResult {
+  const { keys } = console;
+  const { rows, count } = keys.contentOf(emptyBytes);
+  return html`
+    <nav class="panel tree" aria-label="Folders" data-rows>
+      <div class="branch ${keys.address.folder === '' ? 'current' : ''}">
+        <a href=${fragmentOf(keys.folderAddress(emptyBytes))} data-row>
+          <span class="cut">All keys</span><span class="number">${keys.feed.scope === '' ? countText(count) : nothing}</span>
+        </a>
+      </div>
+      ${branches(console, rows)}
+    </nav>`;
+}
+
+function branches(console: Console, rows: readonly Row[]): TemplateResult {
+  const folders = rows.slice(0, foldersMax + 1).filter(isFolder);
+  return html`
+    <ul>
+      ${repeat(
+        folders.slice(0, foldersMax),
+        ({ key }) => key,
+        (folder) => branch(console, folder),
+      )}
+      ${folders.length > foldersMax ? html`<li class="others quiet">more in the table</li>` : nothing}
+    </ul>`;
+}
+
+function branch(console: Console, { key, count }: Folder): TemplateResult {
+  const { keys } = console;
+  const { rows } = keys.contentOf(key);
+  const hasFolders = rows[0] !== undefined && isFolder(rows[0]);
+  const isExpanded = hasFolders && keys.expanded.has(key);
+  const isCurrent = keys.address.folder === key;
+  const name = folderName(key);
+  const toggle = () => {
+    if (!keys.expanded.delete(key)) keys.expanded.add(key);
+    console.changed();
+  };
+  return html`
+    <li>
+      <div class="branch ${isCurrent ? 'current' : ''}">
+        ${
+          hasFolders
+            ? html`<button class="twig" tabindex="-1" aria-expanded=${isExpanded} aria-label="Folders in ${name}"
+                @click=${toggle}>${icon('forward')}</button>`
+            : html`<span class="twig"></span>`
+        }
+        <a href=${fragmentOf(keys.folderAddress(key))} title=${name} tabindex="-1" data-row
+          aria-current=${isCurrent ? 'location' : 'false'}>
+          <span class="cut">${name}</span><span class="number">${countText(count)}</span>
+        </a>
+      </div>
+      ${isExpanded ? branches(console, rows) : nothing}
+    </li>`;
+}

@@ -1,0 +1,169 @@
+import { type Client, DeniedError, type LeaseInfo } from '@lockstep/client';
+import {
+  arrayFromBytes,
+  type ByteString,
+  isQueueKeyOf,
+  type LeaseId,
+} from '@lockstep/client/protocol';
+import { queueOfEntry } from '@lockstep/locks/queueing';
+import { clientText, type LockState, lockStateOf } from '../locks/lock-state.ts';
+import { bytesOf, failureText, keyText, shortId, textPreview } from '../page/wording.ts';
+
+/** Maximum number of leases to read. Other leases are only counted. */
+export const leasesShown = 100;
+
+export interface ShownLease {
+  readonly id: LeaseId;
+  /** What people know it by: its lock with the identity of the client, or its first key. */
+  readonly name: string;
+  readonly grantedSeconds: number;
+  /** Undefined if the user may not read all of the keys. */
+  readonly keys: readonly ByteString[] | undefined;
+  /** When the lease expires, as a time of `performance.now()`. */
+  readonly endsAt: number;
+}
+
+export class LeaseBoard {
+  readonly #client: Client;
+  readonly #changed: () => void;
+  #leases: readonly ShownLease[] | undefined;
+  #total = 0;
+  /** By the first key of a lease. */
+  #names: ReadonlyMap<ByteString | undefined, string> = new Map();
+  #fault: string | undefined;
+  #toRevoke: LeaseId | undefined;
+  #revokeFault: string | undefined;
+
+  constructor(client: Client, changed: () => void) {
+    this.#client = client;
+    this.#changed = changed;
+  }
+
+  /** Sorted by name at first. Later leases are added at the end, so that no row moves. Undefined before the first refresh. */
+  get leases(): readonly ShownLease[] | undefined {
+    return this.#leases;
+  }
+
+  get total(): number {
+    return this.#total;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** The lease whose revocation the user must confirm. */
+  get toRevoke(): LeaseId | undefined {
+    return this.#toRevoke;
+  }
+
+  get revokeFault(): string | undefined {
+    return this.#revokeFault;
+  }
+
+  askToRevoke(id: LeaseId | undefined): void {
+    this.#toRevoke = id;
+    this.#revokeFault = undefined;
+    this.#changed();
+  }
+
+  /** Never rejects. @param chosen a lease that is read even if there are too many. */
+  async refresh(chosen?: LeaseId): Promise<void> {
+    try {
+      const ids = await this.#client.leases.list();
+      const places = new Map(this.#leases?.map(({ id }, at) => [id, at]));
+      const placeOf = (id: LeaseId): number => places.get(id) ?? places.size;
+      const first = ids
+        .toSorted((a, b) => placeOf(a) - placeOf(b))
+        .filter((id, at) => at < leasesShown || id === chosen);
+      const found = await this.#named(await Promise.all(first.map((id) => this.#read(id))));
+      this.#total = ids.length;
+      this.#leases = found.sort((a, b) => placeOf(a.id) - placeOf(b.id) || byName(a, b));
+      this.#fault = undefined;
+    } catch (error) {
+      this.#fault = failureText(error, 'see the leases');
+    }
+    this.#changed();
+  }
+
+  /** Names the leases of locks by their clients. Reads each lock at most once, and only for a new key. */
+  async #named(leases: readonly (ShownLease | undefined)[]): Promise<ShownLease[]> {
+    const locks = new Map<string, Promise<LockState>>();
+    const clientName = async ({ id, name, keys: [key] = [] }: ShownLease): Promise<string> => {
+      if (key === undefined || name === keyText(key)) return name;
+      const kv = await this.#client.get(arrayFromBytes(key));
+      const queue = kv && queueOfEntry(kv);
+      if (queue === undefined) return name;
+      const state = locks.get(queue.name) ?? lockStateOf(this.#client, queue);
+      locks.set(queue.name, state);
+      const { holders, waiting } = await state;
+      const identity = [...holders, ...waiting].find(({ lease }) => lease === id)?.identity;
+      return textPreview(`${queue.name} · ${clientText(identity ?? '', id)}`, 300);
+    };
+    const named = await Promise.all(
+      leases
+        .filter((lease) => lease !== undefined)
+        .map(async (lease) => {
+          const name =
+            this.#names.get(lease.keys?.[0]) ?? (await clientName(lease).catch(() => lease.name));
+          return { ...lease, name };
+        }),
+    );
+    this.#names = new Map(
+      named.flatMap(({ keys, name }) => (keys?.[0] === undefined ? [] : [[keys[0], name]])),
+    );
+    return named;
+  }
+
+  /** Includes the keys if the user may read all of them. */
+  async #read(id: LeaseId): Promise<ShownLease | undefined> {
+    const { leases } = this.#client;
+    try {
+      const lease = await leases.timeToLive(id, { keys: true });
+      return lease && shown(lease, true);
+    } catch (error) {
+      if (!(error instanceof DeniedError)) throw error;
+      const lease = await leases.timeToLive(id);
+      return lease && shown(lease, false);
+    }
+  }
+
+  /** Revokes the confirmed lease and deletes its keys. Never rejects. */
+  async revoke(): Promise<void> {
+    const id = this.#toRevoke;
+    if (id === undefined) return;
+    try {
+      await this.#client.leases.revoke(id);
+      this.#toRevoke = undefined;
+    } catch (error) {
+      this.#revokeFault = failureText(error, 'delete all keys of this lease');
+    }
+    await this.refresh();
+  }
+}
+
+function shown({ id, ttl, grantedTtl, keys }: LeaseInfo, areKnown: boolean): ShownLease {
+  const endsAt = performance.now() + ttl * 1000;
+  const sorted = areKnown ? keys.map(bytesOf).sort() : undefined;
+  const [first] = sorted ?? [];
+  const name = first === undefined ? `lease ${shortId(id)}` : nameOfKey(first, id);
+  return { id, name, grantedSeconds: grantedTtl, keys: sorted, endsAt };
+}
+
+/** Returns a key of a lease as text. The key of a lock ends with the id of the lease, which is left out. */
+export function nameOfKey(key: ByteString, lease: LeaseId): string {
+  const end = key.lastIndexOf('/');
+  return keyText(
+    end > 0 && isQueueKeyOf(lease, key.slice(end + 1)) ? (key.slice(0, end) as ByteString) : key,
+  );
+}
+
+/** Leases without keys come last. */
+function byName(a: ShownLease, b: ShownLease): number {
+  const isEmpty = ({ keys }: ShownLease): number => Number(keys?.length === 0);
+  return (
+    isEmpty(a) - isEmpty(b) ||
+    a.name.localeCompare(b.name, 'en', { numeric: true }) ||
+    (a.id < b.id ? -1 : 1)
+  );
+}

@@ -1,0 +1,77 @@
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { repeat } from 'lit-html/directives/repeat.js';
+import type { Console } from '../console.ts';
+import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { focus } from '../page/drawing.ts';
+import { fault, withEnd } from '../page/parts.ts';
+import { countOf, countText, keyText, secondsText, shortId } from '../page/wording.ts';
+import { leasesShown, nameOfKey, type ShownLease } from './lease-board.ts';
+
+const keysShown = 8;
+
+export function leasesPanel(console: Console): TemplateResult {
+  const { leases, total, fault: failure } = console.leases;
+  const { name: chosen } = console.address;
+  const more = total > leasesShown ? `, ${countText(total - leasesShown)} more than listed` : '';
+  const isGone = chosen !== undefined && leases?.every(({ id }) => id !== chosen) === true;
+  return html`
+    <section class="panel wide" aria-label="Leases">
+      <div class="bar"><h2>Leases <span class="quiet">${leases === undefined ? 'Reading…' : `${countText(total)} in use${more}`}</span></h2></div>
+      ${failure === undefined ? nothing : html`<p class="fault">${failure}</p>`}
+      ${isGone ? html`<p class="notice">The lease ${shortId(chosen)} has ended.</p>` : nothing}
+      ${leases?.length === 0 ? html`<p class="empty">No leases. A session or <code>lockstep lease grant</code> makes one.</p>` : nothing}
+      <ul class="leases" data-rows>
+        ${repeat(
+          leases ?? [],
+          ({ id }) => id,
+          (lease, at) => row(console, lease, at),
+        )}
+      </ul>
+    </section>`;
+}
+
+function row(console: Console, lease: ShownLease, at: number): TemplateResult {
+  const { id, name, grantedSeconds, endsAt } = lease;
+  const left = Math.max(0, (endsAt - performance.now()) / 1000);
+  const isChosen = console.address.name === id;
+  const ask = () => {
+    console.leases.askToRevoke(id);
+    focus('revoke-no');
+  };
+  return html`
+    <li class="lease" ?data-reveal=${isChosen}>
+      <h3><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}">${withEnd(name)}</a></h3>
+      <p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p>
+      <div class="time-left">
+        <p>${secondsText(left)} <span class="quiet">left of ${secondsText(grantedSeconds)}</span></p>
+        <meter min="0" max=${grantedSeconds} .value=${Math.min(left, grantedSeconds)} aria-label="Time left"></meter>
+      </div>
+      <button class="plain" data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" @click=${ask}>Revoke…</button>
+      ${console.leases.toRevoke === id ? question(console, lease) : nothing}
+    </li>`;
+}
+
+function keysOf({ id, keys }: ShownLease): unknown {
+  if (keys === undefined) return html`<span class="quiet">with keys that you may not read</span>`;
+  if (keys.length === 0) return html`<span class="quiet">no keys</span>`;
+  const links = keys
+    .slice(0, keysShown)
+    .map(
+      (key) =>
+        html`<a href=${fragmentOf(keyAddress(key, true))} title=${keyText(key)}>${nameOfKey(key, id)}</a>`,
+    );
+  return html`${links}${keys.length > keysShown ? html`<span class="quiet">${countText(keys.length - keysShown)} more</span>` : nothing}`;
+}
+
+function question({ leases }: Console, { name, keys }: ShownLease): TemplateResult {
+  return html`
+    <div class="notice" role="group" aria-label="Revoke ${name}?">
+      <p><strong>Revoke ${keys?.length ? 'the lease of' : nothing} ${name}?</strong>
+        ${keys?.length === 0 ? 'It has no keys.' : `${keys === undefined ? 'Its keys' : countOf(keys.length, 'key')} will be deleted with it.`}</p>
+      <div class="actions">
+        <button class="danger" @click=${() => leases.revoke()}>Revoke</button>
+        <button id="revoke-no" @click=${() => leases.askToRevoke(undefined)}>Keep it</button>
+      </div>
+      ${fault('revoke-fault', leases.revokeFault)}
+    </div>`;
+}

@@ -1,0 +1,208 @@
+import { type Client, CompactedError, type LeaseInfo } from '@lockstep/client';
+import { emptyBytes, type LeaseId } from '@lockstep/client/protocol';
+import type { QueueId } from '@lockstep/locks/queueing';
+import { selectorOf } from '../keys/key-range.ts';
+import type { CurrentUser } from '../login/current-user.ts';
+import { pause } from '../page/pause.ts';
+import { failureText } from '../page/wording.ts';
+import { LockQueues } from './lock-queues.ts';
+import { type LockState, lockStateOf } from './lock-state.ts';
+
+/** Maximum number of locks to read. Other locks are only counted. */
+export const locksShown = 100;
+const retryMs = 1_000;
+/** Minimum pause between two reads, so that a busy lock does not keep the page busy. */
+const pauseMs = 200;
+
+export interface ShownLock extends QueueId {
+  /** Undefined before the first read and after a failed one. */
+  readonly state: LockState | undefined;
+  readonly fault: string | undefined;
+}
+
+export interface LeaseEnd {
+  readonly grantedSeconds: number;
+  /** When the lease expires, as a time of `performance.now()`. */
+  readonly endsAt: number;
+}
+
+export interface LockBoardOptions {
+  readonly client: Client;
+  readonly user: CurrentUser;
+  readonly changed: () => void;
+  /** While false, locks that change are not read again. */
+  readonly isVisible: () => boolean;
+}
+
+/** The locks, semaphores and elections. The first time the view is opened, it starts to watch the keys of their clients. */
+export class LockBoard {
+  readonly #client: Client;
+  readonly #user: CurrentUser;
+  readonly #changed: () => void;
+  readonly #isVisible: () => boolean;
+  readonly #closing = new AbortController();
+  #isFollowing = false;
+  #chosen: string | undefined;
+  #queues: LockQueues | undefined;
+  #locks = new Map<string, ShownLock>();
+  #leases: ReadonlyMap<LeaseId, LeaseEnd> = new Map();
+  #fault: string | undefined;
+  /** The names of the locks that have changed since they were read. */
+  readonly #stale = new Set<string>();
+  #isDue = false;
+  #isReading = false;
+
+  constructor({ client, user, changed, isVisible }: LockBoardOptions) {
+    this.#client = client;
+    this.#user = user;
+    this.#changed = changed;
+    this.#isVisible = isVisible;
+  }
+
+  /** Sorted by name; undefined before all keys have been read. */
+  get locks(): readonly ShownLock[] | undefined {
+    return this.#queues && [...this.#locks.values()];
+  }
+
+  get total(): number {
+    return this.#queues?.count ?? 0;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  leaseOf(id: LeaseId): LeaseEnd | undefined {
+    return this.#leases.get(id);
+  }
+
+  /** Starts the watch when called for the first time. @param chosen a lock that is read even if there are too many. */
+  open(chosen: string | undefined): void {
+    this.#isDue ||= chosen !== this.#chosen;
+    this.#chosen = chosen;
+    if (this.#isFollowing) return;
+    this.#isFollowing = true;
+    this.#run(this.#closing.signal).catch(() => {});
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /** Reads the remaining times of the holders' leases, and repeats failed reads of locks. Never rejects. */
+  async refresh(): Promise<void> {
+    this.#markStale(({ fault }) => fault !== undefined);
+    if (this.#isDue) this.#read();
+    await this.#readLeases();
+  }
+
+  #markStale(isStale: (lock: ShownLock) => boolean): void {
+    for (const lock of this.#locks.values()) {
+      if (!isStale(lock)) continue;
+      this.#stale.add(lock.name);
+      this.#isDue = true;
+    }
+  }
+
+  async #readLeases(): Promise<void> {
+    const ids = [...this.#holdersLeases].slice(0, locksShown);
+    const found = await Promise.allSettled(ids.map((id) => this.#client.leases.timeToLive(id)));
+    this.#leases = new Map(
+      found.flatMap((one) =>
+        one.status === 'fulfilled' && one.value !== undefined ? [endOf(one.value)] : [],
+      ),
+    );
+    this.#changed();
+  }
+
+  get #holdersLeases(): ReadonlySet<LeaseId> {
+    const holders = [...this.#locks.values()].flatMap(({ state }) => state?.holders ?? []);
+    return new Set(holders.map(({ lease }) => lease));
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await this.#follow(signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        // The next revision was compacted during a disconnection, so read all keys again.
+        if (error instanceof CompactedError) continue;
+        this.#fault = failureText(error, 'read the keys of locks');
+        this.#changed();
+        await pause(retryMs, signal);
+      }
+    }
+  }
+
+  /** Reads the keys that the user may read, then watches them. */
+  async #follow(signal: AbortSignal): Promise<void> {
+    await this.#user.refresh();
+    const ranges = this.#user.rangesIn(emptyBytes).map(selectorOf);
+    const queues = new LockQueues();
+    let revision = 0;
+    for (const range of ranges) {
+      const scan = this.#client.scan(range, { keysOnly: true, revision, signal });
+      for await (const chunk of scan.chunks()) for (const kv of chunk) queues.add(kv);
+      revision = scan.revision ?? revision;
+    }
+    this.#queues = queues;
+    this.#fault = undefined;
+    this.#markStale(() => true);
+    this.#isDue = true;
+    this.#read();
+    const startRevision = revision + 1;
+    const watching = { ranges, startRevision, keysOnly: true, progressNotify: true, signal };
+    for await (const { events } of this.#client.watch(watching).batches()) {
+      for (const event of events) {
+        const name = queues.apply(event);
+        if (name === undefined) continue;
+        this.#stale.add(name);
+        this.#isDue = true;
+      }
+      if (this.#isDue) this.#read();
+    }
+  }
+
+  #read(): void {
+    if (this.#isReading || !this.#isVisible()) return;
+    this.#isReading = true;
+    this.#readChanged()
+      .catch(() => {})
+      .finally(() => {
+        this.#isReading = false;
+        if (this.#isDue) this.#read();
+      });
+  }
+
+  /** Reads the new and the changed locks. */
+  async #readChanged(): Promise<void> {
+    const stale = new Set(this.#stale);
+    this.#stale.clear();
+    this.#isDue = false;
+    const locks = await Promise.all(
+      (this.#queues?.list(locksShown, this.#chosen) ?? []).map(async (queue) => {
+        const id = JSON.stringify([queue.name, queue.kind]);
+        const known = this.#locks.get(id);
+        const isKnown = known !== undefined && !stale.has(queue.name);
+        return [id, isKnown ? known : await this.#lock(queue)] as const;
+      }),
+    );
+    this.#locks = new Map(locks);
+    this.#changed();
+    if ([...this.#holdersLeases].some((id) => !this.#leases.has(id))) await this.#readLeases();
+    await pause(pauseMs, this.#closing.signal);
+  }
+
+  async #lock(queue: QueueId): Promise<ShownLock> {
+    try {
+      return { ...queue, state: await lockStateOf(this.#client, queue), fault: undefined };
+    } catch (error) {
+      return { ...queue, state: undefined, fault: failureText(error, 'read all of its keys') };
+    }
+  }
+}
+
+function endOf({ id, ttl, grantedTtl }: LeaseInfo): readonly [LeaseId, LeaseEnd] {
+  return [id, { grantedSeconds: grantedTtl, endsAt: performance.now() + ttl * 1000 }];
+}

@@ -1,0 +1,48 @@
+import type { Client } from '@lockstep/client';
+import { type ElectionCandidate, inspectElection } from '@lockstep/election';
+import {
+  inspectMutex,
+  inspectRwLock,
+  inspectSemaphore,
+  type LockHolder,
+  type PermitHolder,
+  type RwLockHolder,
+} from '@lockstep/locks';
+import type { QueueId } from '@lockstep/locks/queueing';
+import { shortId } from '../page/wording.ts';
+
+/** A client that holds or waits. */
+export type LockClient = LockHolder | PermitHolder | RwLockHolder | ElectionCandidate;
+
+export interface LockState {
+  /** What it is, and how much of it is in use. */
+  readonly title: string;
+  readonly holders: readonly LockClient[];
+  /** In the order of the queue. */
+  readonly waiting: readonly LockClient[];
+}
+
+export function clientText(identity: string, lease: string): string {
+  return identity || `unnamed client ${shortId(lease)}`;
+}
+
+/** @throws any error of a read. */
+export async function lockStateOf(client: Client, { name, kind }: QueueId): Promise<LockState> {
+  if (kind === 'semaphore') {
+    const { inUse, limit, holders, waiting } = await inspectSemaphore(client, name);
+    return { title: `semaphore, ${inUse} of ${limit} in use`, holders, waiting };
+  }
+  if (kind === 'rwlock') {
+    const { holders, waiting } = await inspectRwLock(client, name);
+    const mode = holders[0]?.mode === 'write' ? 'writing' : 'reading';
+    return { title: `lock for ${mode}`, holders, waiting };
+  }
+  if (kind === 'election' || kind === 'job') {
+    const { leader, waiting } = await inspectElection(client, name);
+    const holders = leader === undefined ? [] : [leader];
+    return { title: kind === 'job' ? 'periodic job' : 'election', holders, waiting };
+  }
+  const { holder, waiting } = await inspectMutex(client, name);
+  const title = kind === undefined ? 'lock or election' : 'lock';
+  return { title, holders: holder === undefined ? [] : [holder], waiting };
+}

@@ -1,0 +1,168 @@
+import type { MemberInfo, RequestRate, RequestSample, StatusResult } from '@lockstep/client';
+import { html, nothing, svg, type TemplateResult } from 'lit-html';
+import type { Console } from '../console.ts';
+import { fragmentOf, viewAddress } from '../page/address.ts';
+import {
+  agoText,
+  bytesText,
+  countText,
+  failureText,
+  millisecondsText,
+  momentText,
+} from '../page/wording.ts';
+import { type ChartPoint, chartPath } from './chart-path.ts';
+import { originOf } from './notices-view.ts';
+import { consequenceOf, type DownMember } from './outage.ts';
+import type { RateBoard } from './rate-board.ts';
+
+export function membersPanel(console: Console): TemplateResult {
+  const { cluster, rates } = console;
+  const { status, members, down, fault } = cluster;
+  return html`
+    <section class="panel wide" aria-label="Members">
+      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 ? nothing : consequenceOf(members, down)}</span></h2></div>
+      ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
+      <ul class="cards" data-rows>${members.map((member) => card(console, member))}</ul>
+      <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches in the last ten minutes</span></h2></div>
+      ${rates.fault === undefined ? nothing : html`<p class="fault">${rates.fault}</p>`}
+      <div class="card large">${rateCharts(rates.samples, (sample) => sample.cluster)}</div>
+      ${status === undefined ? html`<p class="quiet">Reading…</p>` : own(status)}
+    </section>`;
+}
+
+function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateResult {
+  const { status, leader, members } = cluster;
+  const down = cluster.down.find((one) => one.member === member);
+  const isOwn = member.memberId === status?.header.memberId;
+  const isLeader = member.memberId === leader?.memberId;
+  const role = down ? 'down' : isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';
+  const alarms = status?.alarms.filter(({ memberId }) => memberId === member.memberId) ?? [];
+  const origin = isOwn || down ? undefined : originOf(member);
+  const address = member.clientAddress || '–';
+  return html`
+    <li class="card ${down ? 'down' : ''}">
+      <div class="bar">
+        <h3 title="Id ${member.memberId}">${member.name || 'not started yet'}${isOwn ? html` <span class="quiet">this member</span>` : nothing}</h3>
+        <span class="tag ${down ? 'bad' : isLeader ? 'good' : ''}">${role}</span>
+      </div>
+      <dl class="pairs">
+        <dt>Clients</dt>
+        <dd>${origin === undefined ? address : html`<a data-row href="${origin}/${fragmentOf(viewAddress('members'))}" rel="noreferrer">${address}</a>`}</dd>
+        <dt>Peers</dt><dd>${member.peerAddress}</dd>
+        ${alarms.length === 0 ? nothing : html`<dt>Alarms</dt><dd>${alarms.map(({ alarm }) => alarm).join(', ')}</dd>`}
+      </dl>
+      ${down ? outage(down, status?.name ?? '', now) : members.length > 1 ? chartsOf(member, rates) : nothing}
+    </li>`;
+}
+
+function outage({ since, reason }: DownMember, seenFrom: string, now: number): TemplateResult {
+  // The time is calculated at each poll, so its seconds would jump.
+  const when =
+    since === undefined
+      ? nothing
+      : html` since ${momentText(since, now).slice(0, -3)} (${agoText(now - since)})`;
+  return html`
+    <p class="fault"><strong>Not reachable${since === undefined ? nothing : ` from ${seenFrom}`}</strong>${when}</p>
+    ${reason === undefined ? nothing : html`<p class="quiet">${failureText(reason)}</p>`}`;
+}
+
+function chartsOf({ memberId }: MemberInfo, { samples }: RateBoard): TemplateResult {
+  const rateOf = ({ members }: RequestSample) => members.find((one) => one.memberId === memberId);
+  return samples.some((sample) => rateOf(sample) !== undefined)
+    ? rateCharts(samples, rateOf)
+    : html`<p class="quiet">Its requests are unknown, because it has just started or has an older version.</p>`;
+}
+
+function own(status: StatusResult): TemplateResult {
+  const row = (name: string, text: string | TemplateResult) =>
+    html`<dt>${name}</dt><dd>${text}</dd>`;
+  const { stateBytes, quotaBytes, liveBytes } = status;
+  return html`
+    <div class="bar"><h2>${status.name} <span class="quiet">in detail, every two seconds</span></h2></div>
+    <div class="card">
+      <dl class="pairs columns">
+        ${row('Id', status.header.memberId)}
+        ${row('Version', status.version)}
+        ${row('Cluster version', String(status.clusterVersion ?? 1))}
+        ${row('Role', status.isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower')}
+        ${row('Term', countText(status.raftTerm))}
+        ${row('Revision', countText(status.header.revision))}
+        ${row('Compacted', status.compactRevision <= 0 ? 'nothing yet' : `below ${countText(status.compactRevision)}`)}
+        ${row('Log index', countText(status.raftIndex))}
+        ${row('Committed', countText(status.committedIndex))}
+        ${row('Applied', countText(status.appliedIndex))}
+        ${row('Keys', countText(status.keys))}
+        ${row('Leases', countText(status.leases))}
+        ${row('Watches', countText(status.watchers))}
+        ${row('Newest versions', bytesText(liveBytes))}
+        ${row('History', bytesText(Math.max(0, stateBytes - liveBytes)))}
+        ${row('State', `${bytesText(stateBytes)} of ${bytesText(quotaBytes)}`)}
+      </dl>
+      <meter min="0" max=${quotaBytes} high=${quotaBytes * 0.8} .value=${stateBytes} aria-label="State of the quota"></meter>
+    </div>`;
+}
+
+const shownMs = 600_000;
+/** Two missing samples. */
+const gapMs = 12_000;
+const [width, height] = [300, 40];
+
+interface Line {
+  readonly kind: 'rate' | 'median' | 'p99';
+  readonly points: readonly ChartPoint[];
+}
+
+/**
+ * Shows the rate and the durations of requests as charts. The texts contain the current values, also for screen readers.
+ * @param rateOf returns the rate of the cluster or of a member; undefined if it is unknown.
+ */
+function rateCharts(
+  samples: readonly RequestSample[],
+  rateOf: (sample: RequestSample) => RequestRate | undefined,
+): TemplateResult {
+  const last = samples.at(-1);
+  const now = last && rateOf(last);
+  const line = (kind: Line['kind'], read: (rate: RequestRate) => number | undefined): Line => {
+    const points = samples.map((sample) => {
+      const rate = rateOf(sample);
+      return { timeMs: sample.timeMs, value: rate && read(rate) };
+    });
+    return { kind, points };
+  };
+  const rates = line('rate', ({ perSecond }) => perSecond);
+  const medians = line('median', ({ medianMs }) => medianMs);
+  const p99s = line('p99', ({ p99Ms }) => p99Ms);
+  const ms = (value: number | undefined) =>
+    html`<strong>${value === undefined ? '–' : millisecondsText(value)}</strong>`;
+  return html`
+    <div class="charts">
+      <figure>
+        <figcaption>
+          <span><strong>${now === undefined ? '–' : countText(now.perSecond)}</strong> requests per second</span>
+          <span class="quiet">highest ${countText(highest([rates]))}</span>
+        </figcaption>
+        ${chart([rates], last)}
+      </figure>
+      <figure>
+        <figcaption>
+          <span class="median">median ${ms(now?.medianMs)}</span>
+          <span class="p99">99 % below ${ms(now?.p99Ms)}</span>
+          <span class="quiet">highest ${millisecondsText(highest([p99s]))}</span>
+        </figcaption>
+        ${chart([p99s, medians], last)}
+      </figure>
+    </div>`;
+}
+
+function chart(lines: readonly Line[], last: RequestSample | undefined): TemplateResult {
+  const toMs = last?.timeMs ?? 0;
+  const area = { fromMs: toMs - shownMs, toMs, valueMax: highest(lines), width, height };
+  return html`
+    <svg viewBox="0 -2 ${width} ${height + 4}" preserveAspectRatio="none" aria-hidden="true">
+      ${lines.map(({ kind, points }) => svg`<path class=${kind} d=${chartPath(points, area, gapMs)}></path>`)}
+    </svg>`;
+}
+
+function highest(lines: readonly Line[]): number {
+  return Math.max(0, ...lines.flatMap(({ points }) => points.map(({ value = 0 }) => value)));
+}

@@ -1,0 +1,78 @@
+import type { MemberInfo } from '@lockstep/client';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import type { Console } from '../console.ts';
+import { fragmentOf } from '../page/address.ts';
+import { clockText, failureText } from '../page/wording.ts';
+import { consequenceOf } from './outage.ts';
+
+const alarmMeanings = {
+  nospace: 'The database has exceeded its quota: only reads, deletes and compactions are possible.',
+  corrupt: 'Its data differs from the other members, so it rejects requests for keys.',
+};
+
+/** Shows the problems of the connection and of the cluster, above every view. */
+export function notices(console: Console): TemplateResult {
+  const lines = console.isConnected ? clusterNotices(console) : connectionNotice(console);
+  return html`<div class="notices" role="status">${lines}</div>`;
+}
+
+function connectionNotice(console: Console): TemplateResult | typeof nothing {
+  const { lostAt, connection, cluster } = console;
+  if (lostAt === undefined && connection.reason === undefined) return nothing;
+  const others = cluster.members.filter(
+    (member) =>
+      member.memberId !== cluster.status?.header.memberId && originOf(member) !== undefined,
+  );
+  const link = (member: MemberInfo) =>
+    html` <a href="${originOf(member)}/${fragmentOf(console.address)}" target="_blank" rel="noreferrer">${member.name}</a>`;
+  return html`
+    <p class="notice" title=${connection.reason ?? nothing}>
+      ${
+        lostAt === undefined
+          ? html`<strong>The member does not respond.</strong>`
+          : html`<strong>Disconnected since ${clockText(lostAt)}.</strong> The data on this page may be outdated.`
+      }
+      The page retries automatically.
+      ${others.length === 0 ? nothing : html`Or open it at another member:${others.map(link)}`}
+    </p>`;
+}
+
+function clusterNotices(console: Console): readonly TemplateResult[] {
+  const { status, members, down } = console.cluster;
+  if (status === undefined) return [];
+  const lines: TemplateResult[] = [];
+  if (down.length > 0) {
+    const names = down.map(({ member }) => member.name || member.peerAddress).join(', ');
+    lines.push(html`
+      <p class="notice bad"><strong>${down.length === 1 ? `Member ${names} is` : `Members ${names} are`} down.</strong>
+        ${consequenceOf(members, down)} ${moved(console)}</p>`);
+  }
+  if (status.leaderId === null) {
+    lines.push(
+      html`<p class="notice"><strong>This member has no leader.</strong> Writes fail until a leader is elected.</p>`,
+    );
+  }
+  for (const error of status.errors) {
+    const isSaid = error === 'no leader is known' || down.some(({ reason }) => reason === error);
+    if (!isSaid) lines.push(html`<p class="notice">${failureText(error)}</p>`);
+  }
+  for (const { memberId, alarm } of status.alarms) {
+    const { name = memberId } = members.find((member) => member.memberId === memberId) ?? {};
+    lines.push(
+      html`<p class="notice"><strong>Alarm of member ${name}: ${alarm}.</strong> ${alarmMeanings[alarm]}</p>`,
+    );
+  }
+  return lines;
+}
+
+/** Offers the address of the connected member, because a reload would ask the member that is gone. */
+function moved({ origin, cluster, address }: Console): TemplateResult | typeof nothing {
+  if (origin === location.origin) return nothing;
+  return html`This page has moved to <a href="${origin}/${fragmentOf(address)}" rel="noreferrer">${cluster.status?.name}</a>.`;
+}
+
+/** Returns the origin of a member's console, or undefined for an invalid address, which must not become a link. */
+export function originOf({ clientAddress }: MemberInfo): string | undefined {
+  const isAddress = /^(\[[0-9a-f:.]+\]|[\w.-]+):\d+$/i.test(clientAddress);
+  return isAddress ? `${location.protocol}//${clientAddress}` : undefined;
+}

@@ -1,0 +1,38 @@
+import type { MemberInfo, StatusResult } from '@lockstep/client';
+import { countOf } from '../page/wording.ts';
+
+export interface DownMember {
+  readonly member: MemberInfo;
+  /** Milliseconds since the Unix epoch; undefined behind a gateway to an etcd. */
+  readonly since: number | undefined;
+  readonly reason: string | undefined;
+}
+
+/** Returns the members that the connected member or gateway cannot reach. */
+export function downMembers(status: StatusResult, members: readonly MemberInfo[]): DownMember[] {
+  return members.flatMap((member): DownMember[] => {
+    const link = status.unreachable?.find(({ memberId }) => memberId === member.memberId);
+    if (link === undefined) {
+      const reason = member.health?.fault;
+      return reason === undefined ? [] : [{ member, since: undefined, reason }];
+    }
+    const reason = status.errors.find((error) => error.includes(` ${member.peerAddress}: `));
+    return [{ member, since: status.timeMs - link.forMs, reason }];
+  });
+}
+
+/** Says how many more members the cluster can lose. */
+export function consequenceOf(members: readonly MemberInfo[], down: readonly DownMember[]): string {
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  const left = voters - down.filter(({ member }) => !member.isLearner).length;
+  const spare = left - (Math.floor(voters / 2) + 1);
+  const kind = voters === members.length ? 'member' : 'voting member';
+  const count =
+    left === voters
+      ? `${countOf(voters, kind)} ${voters === 1 ? 'is' : 'are'} up`
+      : `${left} of ${voters} ${kind}s ${left === 1 ? 'is' : 'are'} left`;
+  if (spare < 0)
+    return `${count}: writes are stopped until ${-spare} more ${spare === -1 ? 'is' : 'are'} back.`;
+  if (spare > 0) return `${count}: writes go on if ${spare} ${spare === 1 ? 'fails' : 'fail'}.`;
+  return `${count}: ${left === voters ? 'a' : 'one more'} loss stops writes.`;
+}

@@ -1,0 +1,41 @@
+import { type Client, Maintenance, type RequestSample } from '@lockstep/client';
+import { failureText } from '../page/wording.ts';
+
+/** The member adds a sample every five seconds. */
+const intervalMs = 5_000;
+
+/** The request rates of all members during the last ten minutes, which each member records. */
+export class RateBoard {
+  readonly #maintenance: Maintenance;
+  readonly #changed: () => void;
+  #samples: readonly RequestSample[] = [];
+  #fault: string | undefined;
+  #nextAt = 0;
+
+  constructor(client: Client, changed: () => void) {
+    this.#maintenance = new Maintenance(client);
+    this.#changed = changed;
+  }
+
+  /** Oldest first. */
+  get samples(): readonly RequestSample[] {
+    return this.#samples;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** Does nothing if there can be no new sample. Never rejects. */
+  async refresh(): Promise<void> {
+    if (performance.now() < this.#nextAt) return;
+    try {
+      this.#samples = (await this.#maintenance.requestRates()).samples;
+      this.#fault = undefined;
+      this.#nextAt = performance.now() + intervalMs;
+    } catch (error) {
+      this.#fault = failureText(error, 'see the request rates');
+    }
+    this.#changed();
+  }
+}

@@ -1,0 +1,105 @@
+import {
+  type ByteString,
+  bytesFromText,
+  emptyBytes,
+  textFromBytes,
+} from '@lockstep/client/protocol';
+
+export const views = ['keys', 'events', 'leases', 'locks', 'fleet', 'members'] as const;
+export type View = (typeof views)[number];
+
+/** What the page shows. It is the fragment of the URL, so that links, Back and a reload work. */
+export interface Address {
+  readonly view: View;
+  /** The chosen lease, lock or host. */
+  readonly name: string | undefined;
+  /** Empty, or ends with "/". */
+  readonly folder: ByteString;
+  readonly key: ByteString | undefined;
+  readonly search: string;
+  /** The start of the keys to read, in a store with more keys than the page lists. */
+  readonly prefix: ByteString | undefined;
+  /** Whether the keys of locks, leases and reboots are shown. */
+  readonly internal: boolean;
+}
+
+export function viewAddress(view: View, name?: string): Address {
+  return {
+    view,
+    name,
+    folder: emptyBytes,
+    key: undefined,
+    search: '',
+    prefix: undefined,
+    internal: false,
+  };
+}
+
+/** Returns the address of a key in its folder. */
+export function keyAddress(key: ByteString, internal = false): Address {
+  return { ...viewAddress('keys'), folder: folderOf(key), key, internal };
+}
+
+/** Returns a key up to its last "/". */
+export function folderOf(key: ByteString): ByteString {
+  return key.slice(0, key.lastIndexOf('/') + 1) as ByteString;
+}
+
+export function parentOf(folder: ByteString): ByteString {
+  return folderOf(folder.slice(0, -1) as ByteString);
+}
+
+/** Returns `a/` and `a/b/` for `a/b/`. */
+export function pathTo(folder: ByteString): ByteString[] {
+  return [...folder.matchAll(/\//g)].map(({ index }) => folder.slice(0, index + 1) as ByteString);
+}
+
+export function fragmentOf({ view, name, folder, key, search, prefix, internal }: Address): string {
+  const isInFolder = key !== undefined && key !== folder && folderOf(key) === folder;
+  const path = name === undefined ? encoded(isInFolder ? key : folder) : encodedText(name);
+  const query = [
+    search === '' ? '' : `search=${encodedText(search)}`,
+    key === undefined || isInFolder ? '' : `key=${encoded(key)}`,
+    prefix === undefined ? '' : `prefix=${encoded(prefix)}`,
+    internal ? 'internal' : '',
+  ].filter((part) => part !== '');
+  return `#${view}${path === '' ? '' : `/${path}`}${query.length === 0 ? '' : `?${query.join('&')}`}`;
+}
+
+/** Returns the list of keys for an unknown fragment. */
+export function addressOf(fragment: string): Address {
+  const [, first, path = '', query = ''] =
+    /^#(\w+)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(fragment) ?? [];
+  const view = views.find((one) => one === first);
+  if (view === undefined) return viewAddress('keys');
+  const fields = new Map(
+    query.split('&').map((part) => {
+      const [name, ...value] = part.split('=');
+      return [name, decoded(value.join('='))];
+    }),
+  );
+  const internal = fields.has('internal');
+  const place = decoded(path);
+  if (view !== 'keys') return { ...viewAddress(view, textFromBytes(place) || undefined), internal };
+  const folder = folderOf(place);
+  const key = fields.get('key') || (place === folder ? undefined : place);
+  const search = textFromBytes(fields.get('search') ?? emptyBytes) ?? '';
+  return { view, name: undefined, folder, key, search, prefix: fields.get('prefix'), internal };
+}
+
+function encoded(bytes: ByteString): string {
+  const percent = (byte: string): string =>
+    `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
+  // Chat programs take a full stop or a colon at the end for punctuation.
+  return bytes.replace(/[^\w./:@~-]|[.:]$/g, percent);
+}
+
+function encodedText(text: string): string {
+  return encoded(bytesFromText(text) ?? emptyBytes);
+}
+
+function decoded(text: string): ByteString {
+  const byte = (_: string, digits: string): string =>
+    String.fromCharCode(Number.parseInt(digits, 16));
+  return (bytesFromText(text) ?? '').replace(/%([\da-f]{2})/gi, byte) as ByteString;
+}

@@ -1,0 +1,28 @@
+let draw = (): void => {};
+let frame: number | undefined;
+
+export function drawWith(drawPage: () => void): void {
+  draw = drawPage;
+}
+
+/** Draws the page in the next frame, once for all changes in between. */
+export function redraw(): void {
+  frame ??= requestAnimationFrame(drawNow);
+}
+
+export function drawNow(): void {
+  if (frame !== undefined) cancelAnimationFrame(frame);
+  frame = undefined;
+  draw();
+}
+
+/** Draws the page and focuses an element before the next keystroke arrives. */
+export function focus(id: string): void {
+  drawNow();
+  document.getElementById(id)?.focus();
+}
+
+/** Must match the style sheets. */
+export function isNarrow(): boolean {
+  return matchMedia('(max-width: 799px)').matches;
+}

@@ -1,0 +1,60 @@
+import type { Console } from '../console.ts';
+import { viewAddress } from './address.ts';
+import { focus, isNarrow } from './drawing.ts';
+
+/** Handles keyboard shortcuts of the page. The grids and lists handle other keys themselves. */
+export function handleKeys(event: KeyboardEvent, console: Console): void {
+  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (console.dialog !== undefined) return;
+  const at = event.target instanceof HTMLElement ? event.target : undefined;
+  if (event.key === '/' && !isTyping(at)) {
+    event.preventDefault();
+    focusSearch(console);
+  } else if (event.key === 'Escape') closeInnermost(at, console);
+  else if (event.key === 'ArrowDown' || event.key === 'ArrowUp') {
+    if (moveInRows(at, event.key === 'ArrowDown' ? 1 : -1)) event.preventDefault();
+  }
+}
+
+function isTyping(at: HTMLElement | undefined): boolean {
+  return at?.matches('textarea, input:not([type="radio"], [type="checkbox"])') === true;
+}
+
+function focusSearch(console: Console): void {
+  // On narrow screens, an open key hides the list.
+  if (isNarrow()) console.closeKey();
+  else console.go(console.keys.address);
+  focus('search');
+  if (document.activeElement instanceof HTMLInputElement) document.activeElement.select();
+}
+
+/** Closes the innermost open element, but keeps unsaved input. */
+function closeInnermost(at: HTMLElement | undefined, console: Console): void {
+  const { open, creating, leases, address } = console;
+  if (leases.toRevoke !== undefined) leases.askToRevoke(undefined);
+  else if (address.view !== 'keys') {
+    if (address.name !== undefined) console.go(viewAddress(address.view));
+  } else if (at?.id === 'search') {
+    if (address.search === '') at.blur();
+    else console.go({ ...address, search: '' });
+  } else if (open?.isAskingToDelete || (open?.draft !== undefined && !open.isDirty)) {
+    open.cancel();
+    focus('key-title');
+  } else if (open?.draft !== undefined) open.remind();
+  else if (open?.shownVersion !== undefined) open.showVersion(undefined);
+  else if (open !== undefined || creating?.isDirty === false) {
+    console.closeKey();
+    focus('key-rows');
+  }
+}
+
+/** Moves the focus to the previous or next row of the enclosing `data-rows` element. */
+function moveInRows(at: HTMLElement | undefined, by: number): boolean {
+  const rows = at?.closest('[data-rows]')?.querySelectorAll<HTMLElement>('[data-row]');
+  if (at === undefined || rows === undefined) return false;
+  const all = [...rows];
+  const index = all.indexOf(at);
+  if (index < 0) return false;
+  all[Math.max(0, Math.min(all.length - 1, index + by))]?.focus();
+  return true;
+}

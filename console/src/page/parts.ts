@@ -1,0 +1,70 @@
+/** Small templates that several views use. */
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { live } from 'lit-html/directives/live.js';
+import { type Icon, icon } from './icons.ts';
+import { agoText, momentText } from './wording.ts';
+
+export function choice<Value extends string>(
+  { name, legend }: { readonly name: string; readonly legend: string },
+  labels: Readonly<Record<Value, string>>,
+  chosen: Value,
+  choose: (value: Value) => void,
+): TemplateResult {
+  const option = (value: Value) => html`
+    <label><input type="radio" name=${name} value=${value} .checked=${live(value === chosen)}
+      @change=${() => choose(value)}><span>${labels[value]}</span></label>`;
+  return html`
+    <fieldset class="choice">
+      <legend class="hidden">${legend}</legend>
+      ${(Object.keys(labels) as Value[]).map(option)}
+    </fieldset>`;
+}
+
+export function checkbox(
+  label: string,
+  isChecked: boolean,
+  set: (isChecked: boolean) => void,
+): TemplateResult {
+  return html`
+    <label class="check"><input type="checkbox" .checked=${live(isChecked)}
+      @change=${(event: Event) => set((event.target as HTMLInputElement).checked)}>${label}</label>`;
+}
+
+/** A button whose label is only for screen readers where there is no room for it. */
+export function tool(name: Icon, label: string, click: () => void, kind = ''): TemplateResult {
+  return html`
+    <button type="button" class="tool ${kind}" title=${label} @click=${click}
+      >${icon(name)}<span class="label">${label}</span></button>`;
+}
+
+/** Shows an error next to its field. Screen readers announce it. */
+export function fault(id: string, text: string | undefined): TemplateResult {
+  return html`<div id=${id} role="alert">${text === undefined ? '' : html`<p class="fault">${text}</p>`}</div>`;
+}
+
+/** Cuts the start of a text that does not fit, because keys differ at their end. */
+export function withEnd(text: unknown): TemplateResult {
+  return html`<span class="with-end"><bdi dir="ltr">${text}</bdi></span>`;
+}
+
+export interface Written {
+  readonly writtenAt: Date | undefined;
+  readonly author: string | undefined;
+  readonly modRevision: number;
+}
+
+/** Shows when and by whom a version was written. An etcd knows only the revision. */
+export function written({ writtenAt, author, modRevision }: Written, now: number): TemplateResult {
+  if (writtenAt === undefined) return html`<span class="when">at revision ${modRevision}</span>`;
+  const exact = momentText(writtenAt.getTime(), now);
+  return html`
+    <span class="when" title=${exact}>${agoText(now - writtenAt.getTime())}${
+      author === undefined ? nothing : html` by <span class="author">${author}</span>`
+    }</span>
+    <time class="exact" datetime=${writtenAt.toISOString()}>${exact}</time>`;
+}
+
+/** Returns the text of the field that sent an event. */
+export function typedIn({ target }: Event): string {
+  return (target as HTMLInputElement | HTMLTextAreaElement).value;
+}

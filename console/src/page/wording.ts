@@ -1,0 +1,134 @@
+import { DeniedError } from '@lockstep/client';
+import {
+  type ByteString,
+  bytesFromWire,
+  emptyBytes,
+  textFromBytes,
+  type WireBytes,
+} from '@lockstep/client/protocol';
+
+/** Converts a field from the client, which is always valid. */
+export function bytesOf(wire: WireBytes): ByteString {
+  return bytesFromWire(wire) ?? emptyBytes;
+}
+
+/**
+ * Returns the key as a single line of text with invisible characters escaped, or in hexadecimal if it is not valid
+ * UTF-8.
+ */
+export function keyText(key: ByteString): string {
+  const text = textFromBytes(key);
+  return text === undefined ? `0x${hex(key)}` : visible(text);
+}
+
+export function preview(value: ByteString, charactersMax = 120): string {
+  // The cut may be inside a character, so keep more bytes than are needed.
+  const isCut = value.length > charactersMax * 4;
+  const begin = (isCut ? value.slice(0, charactersMax * 4) : value) as ByteString;
+  const text = textFromBytes(begin) ?? (isCut ? textOfBegin(begin) : undefined);
+  if (text === undefined) return `0x${hex(begin.slice(0, charactersMax / 2))}`;
+  return textPreview(isCut ? `${text}…` : text, charactersMax);
+}
+
+/** Returns the start of a text as one line. */
+export function textPreview(text: string, charactersMax = 120): string {
+  const line = visible(text.slice(0, charactersMax).replace(/\s+/g, ' '));
+  return text.length > charactersMax ? `${line}…` : line;
+}
+
+function textOfBegin(begin: ByteString): string | undefined {
+  for (let cut = 1; cut <= 3; cut++) {
+    const text = textFromBytes(begin.slice(0, -cut) as ByteString);
+    if (text !== undefined) return text;
+  }
+  return undefined;
+}
+
+// Control characters, and characters that change the text direction.
+const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+function visible(text: string): string {
+  return text.replace(unseen, (one) => `\\u{${one.codePointAt(0)?.toString(16) ?? ''}}`);
+}
+
+function hex(bytes: string): string {
+  return Array.from(bytes, (one) => one.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+}
+
+const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+export function bytesText(count: number): string {
+  const power = Math.min(units.length - 1, Math.max(0, Math.floor(Math.log2(count || 1) / 10)));
+  const amount = count / 1024 ** power;
+  return `${power === 0 || amount >= 100 ? Math.round(amount) : amount.toFixed(1)} ${units[power]}`;
+}
+
+const numbers = new Intl.NumberFormat('en');
+
+export function countText(count: number): string {
+  return numbers.format(count);
+}
+
+export function countOf(count: number, one: string, many = `${one}s`): string {
+  return `${countText(count)} ${count === 1 ? one : many}`;
+}
+
+export function secondsText(seconds: number): string {
+  if (seconds < 120) return `${Math.max(0, Math.round(seconds))} s`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  if (seconds < 172_800) return `${Math.round(seconds / 3600)} h`;
+  return `${Math.round(seconds / 86_400)} d`;
+}
+
+export function millisecondsText(ms: number): string {
+  return ms < 1000 ? `${countText(ms)} ms` : `${countText(Number((ms / 1000).toPrecision(3)))} s`;
+}
+
+export function clockText(time: Date): string {
+  return time.toLocaleTimeString('en-GB');
+}
+
+/** Rounds down, as people do when they say how long ago something was. */
+export function agoText(ms: number): string {
+  const minutes = Math.floor(ms / 60_000);
+  if (minutes < 1) return 'just now';
+  if (minutes < 60) return `${minutes} min ago`;
+  return minutes < 48 * 60
+    ? `${Math.floor(minutes / 60)} h ago`
+    : `${countText(Math.floor(minutes / 1440))} days ago`;
+}
+
+const moment = {
+  day: 'numeric',
+  month: 'short',
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+} as const;
+const inThisYear = new Intl.DateTimeFormat('en-GB', { weekday: 'short', ...moment });
+const inOtherYear = new Intl.DateTimeFormat('en-GB', { year: 'numeric', ...moment });
+
+/** Uses the time zone of the browser. @param time milliseconds since the Unix epoch. */
+export function momentText(time: number, now = Date.now()): string {
+  const isThisYear = new Date(time).getFullYear() === new Date(now).getFullYear();
+  return (isThisYear ? inThisYear : inOtherYear).format(time);
+}
+
+/** Returns the end of an id of 19 digits, which is enough to tell ids apart. */
+export function shortId(id: string): string {
+  return id.length > 6 ? `…${id.slice(-4)}` : id;
+}
+
+/**
+ * Converts an error to a sentence.
+ * @param deed the attempted action, for the message "You may not ..." if the permission is missing.
+ */
+export function failureText(error: unknown, deed?: string): string {
+  if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
+    return `You may not ${deed}: none of your roles permits it.`;
+  }
+  const text = error instanceof Error ? error.message : String(error);
+  // A key at the start keeps its case.
+  const sentence = text.replace(/^[a-z](?=[a-z]*(?:[ ,]|$))/, (first) => first.toUpperCase());
+  return /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
+}

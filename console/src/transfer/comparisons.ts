@@ -1,0 +1,103 @@
+/** What each kind of work on many keys compares. The command `lockstep` compares the same. */
+import type { Client } from '@lockstep/client';
+import { bytesFromArray, noLease } from '@lockstep/client/protocol';
+import {
+  bytesOfText,
+  type Change,
+  type Comparison,
+  copyComparison,
+  overlap,
+  StoredKeys,
+} from '@lockstep/editing';
+import type { DocumentFormat } from '@lockstep/editing/names';
+import { keyText } from '../page/wording.ts';
+import { loadDocuments } from './load-documents.ts';
+
+export type Job =
+  | {
+      readonly kind: 'copy' | 'rename' | 'import' | 'delete';
+      /** A folder, or a key if `exact` is set. For an import, the folder that is proposed. */
+      readonly from: string;
+      readonly exact?: boolean;
+    }
+  | { readonly kind: 'undo'; readonly comparison: Comparison };
+
+/** What the user has entered. */
+export interface Choices {
+  readonly to: string;
+  /** Whether keys that the source does not have are deleted. */
+  readonly deletes: boolean;
+  readonly text: string;
+  readonly format: DocumentFormat;
+}
+
+/** Returns the folder or key that a job writes to. */
+export function targetOf(job: Job, { to }: Choices): string {
+  const isKey = job.kind !== 'undo' && job.exact === true;
+  return isKey || to === '' || to.endsWith('/') ? to : `${to}/`;
+}
+
+/**
+ * Returns undefined while the user has not entered enough.
+ * @param note called with each remark about what is not written.
+ * @throws Error for invalid choices.
+ */
+export async function comparisonOf(
+  client: Client,
+  job: Job,
+  choices: Choices,
+  note: (text: string) => void,
+): Promise<Comparison | undefined> {
+  if (job.kind === 'undo') return job.comparison;
+  const { kind, from, exact = false } = job;
+  const { deletes, text, format } = choices;
+  const to = targetOf(job, choices);
+  const leftOut = (key: Uint8Array): void =>
+    note(`${keyText(bytesFromArray(key))} is left out, because it belongs to a running program.`);
+  if (kind === 'delete') return deletion(from, leftOut);
+  if (kind === 'import') {
+    if (text.trim() === '') return undefined;
+    const file = await (await loadDocuments()).DocumentFile.read(bytesOfText(text), format, to);
+    if (file.isEmpty) throw new Error('the file has no values');
+    if (file.hasComments) note('Comments are not stored.');
+    return file.comparison(client, deletes);
+  }
+  if (to === from || (exact && to === '')) return undefined;
+  if (overlap(from, to, exact))
+    throw new Error('one of these folders is inside the other; choose another name');
+  return copyComparison(client, { from, to, exact, renames: kind === 'rename', deletes, leftOut });
+}
+
+function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {
+  return {
+    selectors: [{ prefix }],
+    target: { async *pairs() {}, values: async () => [] },
+    includes: ({ current }) => {
+      if (current !== undefined && current.lease !== noLease) leftOut(current.keyBytes);
+      return current?.lease === noLease;
+    },
+  };
+}
+
+/** Compares the keys that were written with what they were at an earlier revision. Other keys stay as they are. */
+export function undoing(
+  client: Client,
+  { selectors }: Comparison,
+  written: readonly Change[],
+  revision: number,
+): Comparison {
+  const keys = new Set(written.map(({ key }) => bytesFromArray(key)));
+  const parts = selectors.map((selector) => new StoredKeys(client, { selector, revision }));
+  return {
+    selectors,
+    target: {
+      async *pairs() {
+        for (const part of parts) yield* part.pairs();
+      },
+      // Each part reads any key at the revision.
+      values: async (wanted) => (await parts[0]?.values(wanted)) ?? [],
+    },
+    includes: ({ current, target }) =>
+      keys.has(bytesFromArray(current?.keyBytes ?? target?.key ?? Uint8Array.of())),
+  };
+}

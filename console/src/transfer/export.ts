@@ -1,0 +1,83 @@
+import type { Client } from '@lockstep/client';
+import { type NamedValue, namedValue } from '@lockstep/editing';
+import type { DocumentFormat } from '@lockstep/editing/names';
+import { queueOfEntry } from '@lockstep/locks/queueing';
+import { bytesText, failureText } from '../page/wording.ts';
+import { fileBytesMax, loadDocuments } from './load-documents.ts';
+
+export interface ExportedFile {
+  readonly name: string;
+  readonly text: string;
+  /** A sentence for each key that the format cannot hold. */
+  readonly problems: readonly string[];
+}
+
+/** The keys of a folder as a file, as `lockstep files --format` writes it with `--nested`. */
+export class Export {
+  readonly folder: string;
+  format: DocumentFormat = 'json';
+  /** For `.env`: write the name db/host as DB_HOST. */
+  upcase = true;
+  readonly #changed: () => void;
+  readonly #stop = new AbortController();
+  readonly #values: Promise<NamedValue[]>;
+  #file: ExportedFile | undefined;
+  #fault: string | undefined;
+
+  constructor(client: Client, folder: string, changed: () => void) {
+    this.folder = folder;
+    this.#changed = changed;
+    this.#values = valuesIn(client, folder, this.#stop.signal);
+    this.update();
+  }
+
+  get file(): ExportedFile | undefined {
+    return this.#file;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** Writes the file again, after a change of the options. */
+  update(): void {
+    this.#render()
+      .catch((error: unknown) => {
+        this.#fault = failureText(error, 'read all keys of this folder');
+      })
+      .finally(this.#changed);
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  async #render(): Promise<void> {
+    const [values, { renderedFile }] = await Promise.all([this.#values, loadDocuments()]);
+    const { format, upcase } = this;
+    const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
+    const { files, problems } = renderedFile(name, values, { format, upcase, nested: true });
+    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems };
+  }
+}
+
+async function valuesIn(
+  client: Client,
+  prefix: string,
+  signal: AbortSignal,
+): Promise<NamedValue[]> {
+  const values: NamedValue[] = [];
+  let bytes = 0;
+  for await (const kv of client.scan({ prefix }, { signal })) {
+    if (queueOfEntry(kv) !== undefined) continue;
+    const named = namedValue(kv, prefix);
+    values.push(named);
+    bytes += named.key.length + named.value.length;
+    if (bytes > fileBytesMax) {
+      throw new Error(
+        `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep files"`,
+      );
+    }
+  }
+  return values;
+}

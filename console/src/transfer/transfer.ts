@@ -1,0 +1,170 @@
+import type { Client } from '@lockstep/client';
+import {
+  type Change,
+  type Comparison,
+  changeOf,
+  type Difference,
+  differencesOf,
+  transactionsOf,
+  writeGuarded,
+} from '@lockstep/editing';
+import { formatOf } from '@lockstep/editing/names';
+import { pause } from '../page/pause.ts';
+import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
+import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
+import { fileBytesMax, loadDocuments } from './load-documents.ts';
+
+/** Of further differences, the values are not kept in memory. */
+const shownMax = 200;
+const typingMs = 250;
+
+export interface Plan {
+  readonly comparison: Comparison;
+  readonly changes: readonly Change[];
+  readonly shown: readonly Difference[];
+  readonly notes: readonly string[];
+}
+
+export interface Outcome {
+  readonly count: number;
+  readonly undo: Comparison;
+}
+
+/** A copy, rename, import, deletion or undo of many keys. It shows the differences first, and writes only those. */
+export class Transfer {
+  readonly job: Job;
+  readonly #client: Client;
+  readonly #changed: () => void;
+  #choices: Choices;
+  #plan: Plan | undefined;
+  #state: 'idle' | 'comparing' | 'writing' = 'idle';
+  #fault: string | undefined;
+  #stop = new AbortController();
+
+  constructor(client: Client, job: Job, changed: () => void) {
+    this.job = job;
+    this.#client = client;
+    this.#changed = changed;
+    const isDuplicate = job.kind === 'copy' && job.exact === true;
+    const to = job.kind === 'undo' ? '' : isDuplicate ? `${job.from}-copy` : job.from;
+    this.#choices = { to, deletes: false, text: '', format: 'json' };
+    this.compare();
+  }
+
+  get choices(): Choices {
+    return this.#choices;
+  }
+
+  get target(): string {
+    return targetOf(this.job, this.#choices);
+  }
+
+  /** While the state is `comparing`, this is the plan of earlier choices. */
+  get plan(): Plan | undefined {
+    return this.#plan;
+  }
+
+  get state(): 'idle' | 'comparing' | 'writing' {
+    return this.#state;
+  }
+
+  get canWrite(): boolean {
+    return this.#state === 'idle' && (this.#plan?.changes.length ?? 0) > 0;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  choose(choices: Partial<Choices>): void {
+    if (this.#state === 'writing') return;
+    this.#choices = { ...this.#choices, ...choices };
+    this.compare(typingMs);
+  }
+
+  /** Takes the text and the format from a file. Never rejects. */
+  async open(file: File): Promise<void> {
+    try {
+      if (file.size > fileBytesMax) {
+        throw new Error(
+          `it has more than ${bytesText(fileBytesMax)}; import it with "lockstep import"`,
+        );
+      }
+      const text = (await loadDocuments()).textOfFile(new Uint8Array(await file.arrayBuffer()));
+      this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
+    } catch (error) {
+      this.#stop.abort();
+      this.#end(undefined, `${file.name} cannot be read. ${failureText(error)}`);
+    }
+  }
+
+  /** Compares again. @param fault an error that stays on display. */
+  compare(afterMs = 0, fault?: string): void {
+    this.#stop.abort();
+    this.#stop = new AbortController();
+    const { signal } = this.#stop;
+    this.#state = 'comparing';
+    this.#fault = fault;
+    this.#changed();
+    pause(afterMs, signal)
+      .then(() => this.#newPlan(signal))
+      .then(
+        (plan) => signal.aborted || this.#end(plan, fault),
+        (error: unknown) =>
+          signal.aborted || this.#end(undefined, fault ?? failureText(error, 'read these keys')),
+      );
+  }
+
+  /** Writes the plan. After a failure, it returns undefined and shows what is left. Never rejects. */
+  async write(): Promise<Outcome | undefined> {
+    if (this.#plan === undefined || !this.canWrite) return undefined;
+    const { changes, comparison } = this.#plan;
+    this.#state = 'writing';
+    this.#changed();
+    let count = 0;
+    let first: number | undefined;
+    try {
+      for (const transaction of transactionsOf(changes)) {
+        const revision = await writeGuarded(this.#client, transaction, comparison.target);
+        first ??= revision;
+        count += transaction.length;
+      }
+      return { count, undo: undoing(this.#client, comparison, changes, (first ?? 1) - 1) };
+    } catch (error) {
+      const done =
+        count === 0
+          ? ''
+          : ` ${countText(count)} of ${countOf(changes.length, 'key')} were written before.`;
+      this.compare(0, failureText(error, 'change these keys') + done);
+      return undefined;
+    }
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  #end(plan: Plan | undefined, fault: string | undefined): void {
+    this.#plan = plan;
+    this.#fault = fault;
+    this.#state = 'idle';
+    this.#changed();
+  }
+
+  async #newPlan(signal: AbortSignal): Promise<Plan | undefined> {
+    signal.throwIfAborted();
+    const notes: string[] = [];
+    const comparison = await comparisonOf(this.#client, this.job, this.#choices, (note) =>
+      notes.push(note),
+    );
+    if (comparison === undefined) return undefined;
+    const changes: Change[] = [];
+    const shown: Difference[] = [];
+    for await (const difference of differencesOf(this.#client, comparison)) {
+      signal.throwIfAborted();
+      changes.push(changeOf(difference));
+      if (shown.length < shownMax) shown.push(difference);
+    }
+    return { comparison, changes, shown, notes };
+  }
+}

@@ -1,0 +1,47 @@
+import { diffArrays } from 'diff';
+
+export const lineBreak = /\r\n|\r|\n/g;
+
+/** Bounds the time of a comparison. If more lines differ, all get the most frequent line break. */
+const editsMax = 2_000;
+
+/** Returns a text as a text field returns it: with "\n" for every line break. */
+export function asInField(text: string): string {
+  return text.replace(lineBreak, '\n');
+}
+
+/**
+ * Puts back the line breaks that a text field has replaced. A line of the old text keeps its own, also when it was edited;
+ * a new line gets the most frequent one.
+ */
+export function withLineBreaks(typed: string, old: string): string {
+  if (!old.includes('\r')) return typed;
+  const breaks = old.match(lineBreak) ?? [];
+  const count = (kind: string): number => breaks.filter((one) => one === kind).length;
+  const [usual = '\n'] = ['\r\n', '\n', '\r'].sort((a, b) => count(b) - count(a));
+  const lines = typed.split(lineBreak);
+  const runs = diffArrays(old.split(lineBreak), lines, { maxEditLength: editsMax }) ?? [];
+  const kept: (string | undefined)[] = [];
+  let [at, replaced] = [0, 0];
+  for (const { count: length, added, removed } of runs) {
+    for (let line = 0; line < length && !removed; line++) {
+      kept.push(
+        added ? (line < replaced ? breaks[at - replaced + line] : undefined) : breaks[at + line],
+      );
+    }
+    replaced = removed ? length : 0;
+    if (!added) at += length;
+  }
+  const last = lines.length - 1;
+  const endOf = (line: number): string => {
+    const end = kept[line] ?? usual;
+    // "\r", an empty line and "\n" would be read as one line break.
+    const joins =
+      end === '\r' &&
+      lines[line + 1] === '' &&
+      line + 1 < last &&
+      (kept[line + 1] ?? usual) === '\n';
+    return joins ? '\n' : end;
+  };
+  return lines.map((text, line) => (line === last ? text : text + endOf(line))).join('');
+}

@@ -1,0 +1,95 @@
+import {
+  arrayFromBytes,
+  type ByteString,
+  bytesFromArray,
+  bytesFromText,
+  bytesFromWire,
+  textFromBytes,
+} from '@lockstep/client/protocol';
+import { indentJson, isJson, jsonFault, oneLineLike } from './json-layout.ts';
+import { withLineBreaks } from './line-breaks.ts';
+
+export type ValueForm = 'text' | 'json' | 'base64' | 'hex';
+
+export const formLabels: Readonly<Record<ValueForm, string>> = {
+  text: 'Text',
+  json: 'JSON',
+  base64: 'Base64',
+  hex: 'Hex',
+};
+
+/** The value as text, or an error message if it cannot be displayed in this format. */
+export type Shown = { readonly text: string } | { readonly fault: string };
+
+/** The parsed bytes, or an error message for invalid input. */
+export type Typed = { readonly bytes: ByteString } | { readonly fault: string };
+
+export function bestForm(bytes: ByteString): ValueForm {
+  const text = textFromBytes(bytes);
+  if (text === undefined) return 'hex';
+  return /^\s*[[{]/.test(text) && isJson(text) ? 'json' : 'text';
+}
+
+export function show(bytes: ByteString, form: ValueForm): Shown {
+  if (form === 'hex') return { text: hexOf(bytes) };
+  if (form === 'base64') return { text: btoa(bytes) };
+  const text = textFromBytes(bytes);
+  if (text === undefined) {
+    return { fault: 'These bytes are not text (not valid UTF-8); see them as Hex or Base64.' };
+  }
+  if (form === 'text') return { text };
+  if (!isJson(text)) return { fault: 'This value is not JSON.' };
+  return { text: isOneLine(text) ? indentJson(text) : text };
+}
+
+/** @param model the value from which the text was made. The result has its line breaks, and JSON of one line stays so. */
+export function parse(typed: string, form: ValueForm, model: ByteString | undefined): Typed {
+  if (form === 'hex') return parseHex(typed);
+  if (form === 'base64') return parseBase64(typed);
+  const old = (model && textFromBytes(model)) ?? '';
+  if (form === 'json') {
+    const fault = jsonFault(typed);
+    if (fault !== undefined) return { fault };
+    if (isOneLine(old) && isJson(old)) return parseText(oneLineLike(typed, old));
+  }
+  return parseText(withLineBreaks(typed, old));
+}
+
+function isOneLine(text: string): boolean {
+  return !/[\r\n]/.test(text.trim());
+}
+
+function parseText(typed: string): Typed {
+  const bytes = bytesFromText(typed);
+  return bytes === undefined ? { fault: 'This text contains an incomplete character.' } : { bytes };
+}
+
+function parseHex(typed: string): Typed {
+  const digits = typed.replace(/\s+/g, '');
+  const wrong = /[^0-9a-f]/i.exec(digits);
+  if (wrong !== null) return { fault: `"${wrong[0]}" is not a hexadecimal digit.` };
+  if (digits.length % 2 === 1) {
+    return { fault: 'A byte is two hexadecimal digits, and the number of digits here is odd.' };
+  }
+  const pairs = digits.match(/../g) ?? [];
+  return { bytes: bytesFromArray(Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16))) };
+}
+
+function parseBase64(typed: string): Typed {
+  const base64 = typed.replace(/\s+/g, '');
+  const bytes = bytesFromWire({ base64 });
+  const fault = 'This is not base64 (A to Z, a to z, 0 to 9, + and /, filled with = to fours).';
+  return bytes === undefined ? { fault } : { bytes };
+}
+
+function hexOf(bytes: ByteString): string {
+  const lines: string[] = [];
+  const array = arrayFromBytes(bytes);
+  for (let at = 0; at < array.length; at += 16) {
+    const pairs = [...array.subarray(at, at + 16)].map((byte) =>
+      byte.toString(16).padStart(2, '0'),
+    );
+    lines.push([pairs.slice(0, 8).join(' '), pairs.slice(8).join(' ')].join('  ').trimEnd());
+  }
+  return lines.join('\n');
+}

@@ -1,0 +1,87 @@
+import type { KeyValue } from '@lockstep/client';
+import type { ByteString } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { flagOf } from '../editor/key-writer.ts';
+import { choice } from '../page/parts.ts';
+import { countOf, countText } from '../page/wording.ts';
+import { changedLines, type Line } from './difference.ts';
+import { formLabels, show, type ValueForm } from './value-form.ts';
+
+/** Longer text would make the page slow. */
+const shownCharactersMax = 200_000;
+const colouredCharactersMax = 20_000;
+
+export function formChoice(
+  name: string,
+  chosen: ValueForm,
+  choose: (form: ValueForm) => void,
+): TemplateResult {
+  return choice({ name, legend: 'Shown as' }, formLabels, chosen, choose);
+}
+
+export function valueBox(bytes: ByteString, form: ValueForm): TemplateResult {
+  const shown = show(bytes, form);
+  if ('fault' in shown) return html`<p class="quiet box">${shown.fault}</p>`;
+  if (bytes.length === 0) return html`<p class="quiet box">The value is empty.</p>`;
+  const { text } = shown;
+  const isColoured = form === 'json' && text.length <= colouredCharactersMax;
+  return html`
+    <pre id="value" class="box" tabindex="0" role="group" aria-label="Value">${isColoured ? coloured(text) : text.slice(0, shownCharactersMax)}</pre>
+    ${
+      text.length > shownCharactersMax
+        ? html`<p class="quiet">The first ${countText(shownCharactersMax)} of ${countText(text.length)} characters.</p>`
+        : nothing
+    }`;
+}
+
+function coloured(json: string): unknown[] {
+  const parts = json.split(/("(?:[^"\\]|\\.)*"|[\w.+-]+)/);
+  return parts.map((part, at) => {
+    const isName = /^\s*:/.test(parts[at + 1] ?? '');
+    if (at % 2 === 0 || isName) return part;
+    return html`<span class=${part.startsWith('"') ? 'json-text' : 'json-literal'}>${part}</span>`;
+  });
+}
+
+interface Switch {
+  readonly name: string;
+  readonly tabIndex: number;
+  flip(): void;
+}
+
+export function flagSwitch(kv: KeyValue, { name, tabIndex, flip }: Switch): TemplateResult {
+  return html`
+    <button class="switch" role="switch" aria-checked=${flagOf(kv)?.isOn === true} aria-label=${name} tabindex=${tabIndex}
+      @click=${flip}><span class="track"></span></button><code class="flag-text">${kv.value}</code>`;
+}
+
+/** Shows the lines in which two values differ. A missing value is undefined. */
+export function differenceBox(
+  before: ByteString | undefined,
+  after: ByteString | undefined,
+  linesMax = 14,
+): TemplateResult {
+  const lines = changedLines(before, after);
+  if (lines.length === 0) {
+    return html`<p class="quiet">${before === after ? 'The value is the same.' : 'Only the layout or the line breaks differ.'}</p>`;
+  }
+  // A long block of removed lines must not hide the added ones.
+  const [removed, added] = ['removed', 'added'].map((kind) =>
+    lines.filter((line) => line.kind === kind),
+  );
+  const isBlock =
+    lines.length > linesMax && !lines.slice(0, linesMax).some(({ kind }) => kind === 'added');
+  const half = added?.length === 0 ? linesMax : linesMax / 2;
+  const shown = isBlock
+    ? [...(removed ?? []).slice(0, half), ...(added ?? []).slice(0, half)]
+    : lines.slice(0, linesMax);
+  const rest = lines.length - shown.length;
+  return html`
+    <div class="difference">${shown.map(lineOf)}${rest > 0 ? html`<div class="gap">${countOf(rest, 'more line')}</div>` : nothing}</div>`;
+}
+
+function lineOf({ kind, parts: [lead, changed, rest] }: Line): TemplateResult {
+  const text = html`${lead}${changed === '' ? nothing : html`<mark>${changed}</mark>`}${rest}`;
+  if (kind === 'added') return html`<ins>${text}</ins>`;
+  return kind === 'removed' ? html`<del>${text}</del>` : html`<div class=${kind}>${text}</div>`;
+}

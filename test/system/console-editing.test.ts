@@ -1,0 +1,266 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { noBrowser } from '../support/browser.ts';
+import { button, ConsoleSuite, keyPanel, row, shows } from '../support/console-page.ts';
+import { lockstep, temporaryDirectory } from '../support/processes.ts';
+
+describe('changing keys in the console', { skip: noBrowser }, () => {
+  const suite = new ConsoleSuite();
+  const dialog = (page: Page) => page.getByRole('dialog');
+  const plan = (page: Page) => page.locator('.plan li');
+
+  async function type(page: Page, text: string): Promise<void> {
+    await button(page, 'Edit').click();
+    await page.locator('#draft').fill(text);
+  }
+
+  async function save(page: Page): Promise<void> {
+    await button(page, 'Save').click();
+    await page.locator('#draft').waitFor({ state: 'detached' });
+  }
+
+  async function confirm(page: Page, verb: string): Promise<void> {
+    await button(dialog(page), verb).click();
+    await dialog(page).waitFor({ state: 'detached' });
+  }
+
+  test('keeps the lease, the long numbers and the layout of JSON, and refuses invalid JSON', async (t) => {
+    const { id } = await suite.client.leases.grant({ ttl: 600 });
+    await suite.client.put('edit/a', '{"n":12345678901234567890}', { lease: id });
+    const page = await suite.open(t, 'keys/edit/a');
+    await button(page, 'Edit').click();
+    const draft = page.locator('#draft');
+    assert.equal(await draft.inputValue(), '{\n  "n": 12345678901234567890\n}');
+    await draft.fill('{"n": 1');
+    await button(page, 'Save').click();
+    await page.getByText(/This is not JSON/).waitFor();
+    assert.equal((await suite.client.get('edit/a'))?.version, 1);
+    await draft.fill('{"n": 12345678901234567891}');
+    await save(page);
+    const kv = await suite.client.get('edit/a');
+    assert.deepEqual([kv?.value, kv?.lease], ['{"n":12345678901234567891}', id]);
+  });
+
+  test('keeps the line breaks of a value', async (t) => {
+    await suite.client.put('lines/crlf', 'first=1\r\nsecond=2\r\n');
+    const page = await suite.open(t, 'keys/lines/crlf');
+    await button(page, 'Edit').click();
+    await page.keyboard.press('Control+End');
+    await page.keyboard.type('third=3\n');
+    await save(page);
+    assert.deepEqual(await suite.values('lines/'), { crlf: 'first=1\r\nsecond=2\r\nthird=3\r\n' });
+  });
+
+  test('keeps unsaved text at a click on another key, at Back and behind another view', async (t) => {
+    await suite.put({ 'unsaved/a': 'old', 'unsaved/b': 'other' });
+    const page = await suite.open(t, 'keys/unsaved/');
+    await row(page, 'a').click();
+    await type(page, 'mine');
+    await page.goBack();
+    await page.getByText('This value is not saved yet').waitFor();
+    await page.locator('#draft').pressSequentially('!');
+    await page.getByText('This value is not saved yet').waitFor({ state: 'detached' });
+    await row(page, 'b').click();
+    await page.getByText('This value is not saved yet').waitFor();
+    assert.equal(await page.evaluate(() => location.hash), '#keys/unsaved/a');
+    await page.getByRole('link', { name: 'Members' }).click();
+    await page.locator('.columns').waitFor();
+    await page.getByRole('link', { name: 'Keys', exact: true }).click();
+    assert.equal(await page.locator('#draft').inputValue(), 'mine!');
+  });
+
+  test('shows a conflict and overwrites the other value only after a confirmation', async (t) => {
+    await suite.client.put('conflict/a', 'old');
+    const page = await suite.open(t, 'keys/conflict/a');
+    await type(page, 'mine');
+    await suite.client.put('conflict/a', 'theirs');
+    await page.locator('#conflict').getByText('theirs', { exact: true }).waitFor();
+    assert.equal(await button(page, 'Save').isDisabled(), true);
+    await page.locator('#draft').press('Control+Enter');
+    assert.deepEqual(await suite.values('conflict/'), { a: 'theirs' });
+    await page.getByRole('button', { name: /Keep my text/ }).click();
+    await suite.client.delete('conflict/a');
+    await page.getByRole('button', { name: /creates the key again/ }).click();
+    await save(page);
+    assert.deepEqual(await suite.values('conflict/'), { a: 'mine' });
+  });
+
+  test('does not overwrite a change that its watch has not reported yet', async (t) => {
+    await suite.client.put('race/a', 'old');
+    const page = await suite.open(t, 'keys/race/a');
+    await type(page, 'mine');
+    // Both writes happen in one turn of the page's event loop, before the page can receive the event of the first write.
+    const status = await button(page, 'Save').evaluate((saveButton: HTMLElement) => {
+      const request = new XMLHttpRequest();
+      request.open('PUT', '/v1/kv/race/a', false);
+      request.send('theirs');
+      saveButton.click();
+      return request.status;
+    });
+    assert.equal(status, 200);
+    await page.locator('#conflict').getByText('theirs', { exact: true }).waitFor();
+    assert.deepEqual(await suite.values('race/'), { a: 'theirs' });
+  });
+
+  test('creates a key, refuses an existing key or invalid input, and deletes after a confirmation', async (t) => {
+    await suite.client.put('new/taken', 'old');
+    const page = await suite.open(t, 'keys/new/');
+    await button(page, 'New key').click();
+    const key = page.getByRole('textbox', { name: 'Key' });
+    assert.equal(await key.inputValue(), 'new/');
+    for (const [name, fault] of [
+      ['', /at least one character/],
+      ['new/taken', /exists already/],
+    ] as const) {
+      await key.fill(name);
+      await button(page, 'Create').click();
+      await page.getByText(fault).waitFor();
+    }
+    await key.fill('new/bytes');
+    await page.getByText('Hex', { exact: true }).click();
+    await page.locator('#new-value').fill('ff 0');
+    await button(page, 'Create').click();
+    await page.getByText(/the number of digits here is odd/).waitFor();
+    await page.locator('#new-value').fill('ff 00');
+    await button(page, 'Create').click();
+    await page.locator('#value').getByText('ff 00').waitFor();
+    await button(keyPanel(page), 'Delete').click();
+    await page.getByText('Delete this key?').waitFor();
+    assert.deepEqual((await suite.client.get('new/bytes'))?.valueBytes, Uint8Array.of(255, 0));
+    await button(keyPanel(page), 'Delete').click();
+    await page.getByText('This key does not exist.').waitFor();
+    assert.deepEqual(await suite.values('new/'), { taken: 'old' });
+  });
+
+  test('shows what each version has changed, and restores a version in one click', async (t) => {
+    for (const pool of [5, 6, 7]) await suite.client.put('past/a', `{"host":"db","pool":${pool}}`);
+    const page = await suite.open(t, 'keys/past/a');
+    await shows(page.locator('.history del'), ['"pool": 6', '"pool": 5']);
+    await page.getByRole('button', { name: 'Compare version 1' }).click();
+    await shows(page.locator('#comparison :is(del, ins)'), ['"pool": 7', '"pool": 5']);
+    await button(page, 'Restore version 2').click();
+    await shows(page.locator('.history del'), ['"pool": 7', '"pool": 6', '"pool": 5']);
+    assert.deepEqual(await suite.values('past/'), { a: '{"host":"db","pool":6}' });
+    await suite.client.compact((await suite.client.put('other', '')).header.revision);
+    await page.reload();
+    await page.getByText('The store no longer has older versions.').waitFor();
+    await shows(page.locator('.history .change'), [/^Changed/]);
+  });
+
+  test('restores a key that was deleted before the page was opened', async (t) => {
+    await suite.client.put('gone/a', 'last\r\n');
+    await suite.client.delete('gone/a');
+    const page = await suite.open(t, 'keys/gone/');
+    await page.locator('.log .deleted').getByRole('link', { name: 'a' }).click();
+    await button(page, 'Restore').click();
+    await row(page, 'a').waitFor();
+    assert.deepEqual(await suite.values('gone/'), { a: 'last\r\n' });
+  });
+
+  test('duplicates and renames a key, each with its difference first', async (t) => {
+    await suite.client.put('one/a', 'value');
+    const page = await suite.open(t, 'keys/one/a');
+    await button(page, 'Duplicate').click();
+    await shows(plan(page), ['add one/a-copy value']);
+    await confirm(page, 'Duplicate');
+    await page.getByRole('heading', { name: 'one/a-copy' }).waitFor();
+    await button(keyPanel(page), 'Rename').click();
+    await page.getByLabel('New name').fill('one/b');
+    await shows(plan(page), ['delete one/a-copy value', 'add one/b value']);
+    assert.deepEqual(await suite.values('one/'), { a: 'value', 'a-copy': 'value' });
+    await confirm(page, 'Rename');
+    assert.deepEqual(await suite.values('one/'), { a: 'value', b: 'value' });
+  });
+
+  test('copies a folder only as it was shown, and undoes the copy', async (t) => {
+    await suite.put({ 'test/a': '1', 'test/b': '2', 'live/a': '0', 'live/c': '3' });
+    const page = await suite.open(t, 'keys/test/');
+    await button(page, 'Copy').click();
+    await page.getByLabel('To the folder').fill('test/inner');
+    await page.getByText('One of these folders is inside the other').waitFor();
+    await page.getByLabel('To the folder').fill('live');
+    await page.getByLabel('Delete keys that').check();
+    await shows(plan(page), ['change live/a 0 1', 'add live/b 2', 'delete live/c 3']);
+    await suite.client.put('live/a', 'theirs');
+    await button(dialog(page), 'Copy').click();
+    await page.getByText(/The store has changed since the difference was shown/).waitFor();
+    await shows(plan(page), ['change live/a theirs 1', 'add live/b 2', 'delete live/c 3']);
+    assert.deepEqual(await suite.values('live/'), { a: 'theirs', c: '3' });
+    await confirm(page, 'Copy');
+    assert.deepEqual(await suite.values('live/'), { a: '1', b: '2' });
+    await suite.client.put('live/later', 'stays');
+    await button(page, 'Undo').click();
+    await confirm(page, 'Undo');
+    assert.deepEqual(await suite.values('live/'), { a: 'theirs', c: '3', later: 'stays' });
+  });
+
+  test('renames and deletes a folder, but not the keys of running programs', async (t) => {
+    const { id } = await suite.client.leases.grant({ ttl: 600 });
+    await suite.client.put('move/old/alive', 'x', { lease: id });
+    await suite.client.put('move/old/a', '1');
+    const page = await suite.open(t, 'keys/move/old/');
+    await button(page, 'Rename').click();
+    await page.getByLabel('New name').fill('move/new');
+    await page.getByText('move/new/alive is left out').waitFor();
+    await confirm(page, 'Rename');
+    assert.deepEqual(await suite.values('move/'), { 'new/a': '1', 'old/alive': 'x' });
+    await page
+      .getByRole('navigation', { name: 'Path' })
+      .getByRole('link', { name: 'move' })
+      .click();
+    await row(page, 'new').waitFor();
+    await button(page, 'Delete').click();
+    await shows(plan(page), ['delete move/new/a 1']);
+    await confirm(page, 'Delete');
+    assert.deepEqual(await suite.values('move/'), { 'old/alive': 'x' });
+  });
+
+  test('shows why a schema refuses a save or an import, and keeps the text', async (t) => {
+    await suite.put({ 'typed/port': '5432' });
+    await suite.put({ '.lockstep-schema/typed/': '{"properties":{"port":{"type":"integer"}}}' });
+    const refusal = /^The schema of typed\/ is violated: typed\/port .*integer/;
+    const page = await suite.open(t, 'keys/typed/port');
+    await type(page, '54x');
+    await button(page, 'Save').click();
+    await shows(page.locator('#draft-fault'), [refusal]);
+    assert.equal(await page.locator('#draft').inputValue(), '54x');
+    await button(page, 'Cancel').click();
+    await button(page, 'Import').click();
+    await page.getByLabel('Text of the file').fill('{"port": "many"}');
+    await button(dialog(page), 'Import').click();
+    await shows(page.locator('#dialog-fault'), [refusal]);
+    assert.equal(await page.getByLabel('Text of the file').inputValue(), '{"port": "many"}');
+    assert.deepEqual(await suite.values('typed/'), { port: '5432' });
+  });
+
+  test('imports the same keys as the command, and exports the file again', async (t) => {
+    const path = join(temporaryDirectory(), 'app.yaml');
+    const yaml = 'db:\n  port: 5432\n  version: "1.10"\nhosts:\n  - a\n  - b\n';
+    await writeFile(path, yaml);
+    const [page] = await Promise.all([
+      suite.open(t, 'keys/page/'),
+      lockstep(['import', path, 'command/', '--yes', '--endpoints', suite.address]),
+    ]);
+    await button(page, 'Import').click();
+    await page.getByLabel('Text of the file').fill('{\n"a": }');
+    await page.getByText(/Line 2: this is not JSON/).waitFor();
+    await page.getByLabel('Choose a file').setInputFiles(path);
+    await shows(page.locator('#summary'), ['4 keys to add']);
+    assert.deepEqual(await suite.values('page/'), {});
+    await confirm(page, 'Import');
+    assert.deepEqual(await suite.values('page/'), await suite.values('command/'));
+    await button(page, 'Export').click();
+    await page.getByText('.env', { exact: true }).click();
+    await shows(page.locator('.plan'), [`DB_PORT='5432' DB_VERSION='1.10' HOSTS='["a","b"]'`]);
+    await page.getByText('YAML', { exact: true }).click();
+    await shows(page.locator('#summary'), ['page.yaml']);
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      button(page, 'Download').click(),
+    ]);
+    assert.equal(await readFile(await download.path(), 'utf8'), yaml);
+  });
+});
