@@ -84,7 +84,10 @@ export interface Clock {
 /** A framed, ordered, bidirectional connection to another member. Frames arrive complete or not at all. */
 export interface PeerLink {
   readonly address: string;
-  /** Queues a frame. The caller must check {@link queuedBytes} to limit the queue. */
+  /**
+   * Passes a frame to the operating system before it returns, so that the caller may then block. If that is not possible,
+   * queues the frame. The caller must check {@link queuedBytes} to limit the queue.
+   */
   send(frame: Uint8Array): void;
   /** Returns the number of bytes that are not yet passed to the operating system. */
   queuedBytes(): number;
@@ -96,7 +99,7 @@ export interface PeerLinkHandler {
   /** Called once when an outgoing link is connected; never for an incoming link. */
   opened(): void;
   frame(frame: Uint8Array): void;
-  /** Called when `queuedBytes()` has dropped to 0. */
+  /** Called when `queuedBytes()` has dropped to 0 from 64 KiB or more. */
   drained(): void;
   /** Called once when the link is refused, reset, closed by the other member, or closed after an invalid frame. */
   closed(reason: string): void;

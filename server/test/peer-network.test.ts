@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
 import { closeOf } from '../../test/support/socket-close.ts';
+import { turn } from '../../test/support/turn.ts';
 import { crc32c } from '../src/core/base/crc32c.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../src/io/tcp-peer-network.ts';
 import type { PeerLink, PeerLinkHandler } from '../src/ports.ts';
@@ -77,10 +78,12 @@ async function withPair(
 }
 
 async function connected(pair: Pair) {
+  const known = pair.accepted.length;
   const handler = new Recorder();
   const link = pair.client.dial(`127.0.0.1:${pair.port}`, handler);
   link.send(Uint8Array.of(1));
-  await handler.untilEvent(/drained/);
+  await handler.untilEvent(/opened/);
+  while (pair.accepted.length === known) await turn();
   const other = pair.accepted.at(-1);
   assert.ok(other);
   await other.handler.until(() => other.handler.frames.length > 0);
@@ -118,27 +121,14 @@ test('frames arrive complete, in order and in both directions', () =>
     assert.ok(!other.handler.events.includes('opened'));
   }));
 
-test('frames of one turn of the event loop are sent in one write', () =>
-  withPair(async ({ client }) => {
-    const sizes: number[] = [];
-    const server = net.createServer((socket) => {
-      socket.on('data', (chunk) => sizes.push(chunk.length));
-    });
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const bound = server.address();
-    assert.ok(bound !== null && typeof bound === 'object');
-    const handler = new Recorder();
-    const link = client.dial(`127.0.0.1:${bound.port}`, handler);
-    const incoming = once(server, 'connection');
-    await handler.untilEvent(/opened/);
-    const [socket] = await incoming;
-    for (let count = 0; count < 50; count++) link.send(new Uint8Array(10));
-    await handler.untilEvent(/drained/);
+test('a frame has left when send returns, so that a blocking write to the disk does not delay it', () =>
+  withPair(async (pair) => {
+    const { link, other } = await connected(pair);
+    link.send(Uint8Array.of(7));
+    assert.equal(link.queuedBytes(), 0);
     link.close();
-    await closeOf(socket);
-    server.close();
-    assert.deepEqual(sizes, [50 * 18]);
+    await other.handler.untilEvent(/closed/);
+    assert.deepEqual(other.handler.frames, [Uint8Array.of(7)]);
   }));
 
 test('other work runs while many frames arrive', () =>
@@ -214,8 +204,9 @@ test('queuedBytes counts frames until they are sent, then drained is called', ()
     const { link, handler } = await connected(pair);
     assert.equal(link.queuedBytes(), 0);
     const before = handler.events.filter((event) => event === 'drained').length;
-    for (let count = 0; count < 5; count++) link.send(new Uint8Array(2_000_000));
-    assert.equal(link.queuedBytes(), 5 * 2_000_008);
+    for (let count = 0; count < 20; count++) link.send(new Uint8Array(2_000_000));
+    // The operating system takes the first megabytes at once.
+    assert.ok(link.queuedBytes() >= 10 * 2_000_008, `${link.queuedBytes()} bytes are queued`);
     await handler.until(
       () => handler.events.filter((event) => event === 'drained').length > before,
     );

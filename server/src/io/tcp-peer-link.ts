@@ -1,5 +1,6 @@
 import type net from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { Reader } from '../core/base/codec.ts';
 import { crc32c } from '../core/base/crc32c.ts';
 import type { PeerLink, PeerLinkHandler } from '../ports.ts';
 import { handshakeFailure, looksLikeTls } from '../tls/handshake-failure.ts';
@@ -28,16 +29,13 @@ export class TcpPeerLink implements PeerLink {
   readonly #socket: net.Socket;
   readonly #options: TcpPeerLinkOptions;
   #handler: PeerLinkHandler | undefined;
-  #queuedBytes = 0;
-  /** Frames that were sent in the current turn of the event loop, and are not yet written to the socket. */
-  #frames: Uint8Array[] = [];
   #ended = false;
   #wasAnswered = false;
   #timeout: NodeJS.Timeout | undefined;
   /** Received bytes of an incomplete frame. `#needed` is the number of bytes for the next step. */
   #chunks: Uint8Array[] = [];
   #chunkBytes = 0;
-  #receivedInTurn = 0;
+  #receivedSincePause = 0;
   #needed = prefixBytes;
   #prefix: { length: number; crc: number } | undefined;
   #frameBytesMax: number;
@@ -64,6 +62,7 @@ export class TcpPeerLink implements PeerLink {
       handler.opened();
     });
     socket.on('data', (chunk: Uint8Array) => this.#receive(chunk));
+    socket.on('drain', () => handler.drained());
     socket.on('error', (error) => this.fail(connectionFailure(error)));
     socket.on('end', () => this.fail(this.#wasAnswered ? closedByOther : closedUnanswered));
     socket.on('close', () => this.fail('closed'));
@@ -81,31 +80,15 @@ export class TcpPeerLink implements PeerLink {
         `a frame of ${frame.length} bytes exceeds the limit of ${this.#options.frameBytesMax}`,
       );
     }
-    if (this.#frames.length === 0) process.nextTick(() => this.#flush());
-    this.#frames.push(frame);
-    this.#queuedBytes += prefixBytes + frame.length;
-  }
-
-  /** Writes all collected frames with one system call. */
-  #flush(): void {
-    if (this.#ended) return;
-    const frames = this.#frames;
-    this.#frames = [];
-    const bytes = frames.reduce((sum, frame) => sum + prefixBytes + frame.length, 0);
-    const joined = new Uint8Array(bytes);
-    const view = new DataView(joined.buffer);
-    let at = 0;
-    for (const frame of frames) {
-      view.setUint32(at, frame.length, true);
-      view.setUint32(at + 4, crc32c(frame), true);
-      joined.set(frame, at + prefixBytes);
-      at += prefixBytes + frame.length;
-    }
-    this.#socket.write(joined, (error) => this.#sent(bytes, error ?? undefined));
+    const bytes = Buffer.allocUnsafe(prefixBytes + frame.length);
+    bytes.writeUInt32LE(frame.length, 0);
+    bytes.writeUInt32LE(crc32c(frame), 4);
+    bytes.set(frame, prefixBytes);
+    this.#socket.write(bytes);
   }
 
   queuedBytes(): number {
-    return this.#queuedBytes;
+    return this.#ended ? 0 : this.#socket.writableLength;
   }
 
   close(): void {
@@ -125,21 +108,12 @@ export class TcpPeerLink implements PeerLink {
     this.#ended = true;
     clearTimeout(this.#timeout);
     this.#chunks = [];
-    this.#frames = [];
-    this.#queuedBytes = 0;
     this.#socket.destroy();
   }
 
-  #sent(bytes: number, error: Error | undefined): void {
-    if (this.#ended || error !== undefined) return;
-    this.#queuedBytes -= bytes;
-    if (this.#queuedBytes === 0) this.#handler?.drained();
-  }
-
   #receive(chunk: Uint8Array): void {
-    if (this.#receivedInTurn === 0) setImmediate(() => this.#nextTurn());
-    this.#receivedInTurn += chunk.length;
-    if (this.#receivedInTurn >= receivedBytesPerTurn) this.#socket.pause();
+    this.#receivedSincePause += chunk.length;
+    if (this.#receivedSincePause >= receivedBytesPerTurn) this.#pauseForTurn();
     this.#chunks.push(chunk);
     this.#chunkBytes += chunk.length;
     while (!this.#ended && this.#chunkBytes >= this.#needed) {
@@ -153,16 +127,17 @@ export class TcpPeerLink implements PeerLink {
     }
   }
 
-  #nextTurn(): void {
-    this.#receivedInTurn = 0;
-    if (this.#socket.isPaused()) this.#socket.resume();
+  #pauseForTurn(): void {
+    this.#receivedSincePause = 0;
+    this.#socket.pause();
+    setImmediate(() => this.#socket.resume());
   }
 
   #readPrefix(bytes: Uint8Array): void {
-    const view = new DataView(bytes.buffer);
-    const length = view.getUint32(0, true);
+    const reader = new Reader(bytes);
+    const length = reader.u32();
     const max = this.#frameBytesMax;
-    if (looksLikeTls(bytes) && length > max) {
+    if (length > max && looksLikeTls(bytes)) {
       this.fail(
         'the other member uses TLS for peer connections, and this member does not: use the same setting on all members',
       );
@@ -172,7 +147,7 @@ export class TcpPeerLink implements PeerLink {
       this.fail(`a frame of ${length} bytes exceeds the limit of ${max}`);
       return;
     }
-    this.#prefix = { length, crc: view.getUint32(4, true) };
+    this.#prefix = { length, crc: reader.u32() };
     this.#needed = length;
   }
 

@@ -72,8 +72,18 @@ export class Writer {
 
   /** One varint per UTF-16 code unit; for names and addresses. */
   text(value: string): this {
-    this.number(value.length);
-    for (let index = 0; index < value.length; index++) this.number(value.charCodeAt(index));
+    const { length } = value;
+    this.number(length);
+    this.#reserve(length);
+    const bytes = this.#bytes;
+    let index = 0;
+    // The varint of an ASCII character is its byte.
+    for (; index < length; index++) {
+      const unit = value.charCodeAt(index);
+      if (unit >= 0x80) break;
+      bytes[this.#length++] = unit;
+    }
+    for (; index < length; index++) this.number(value.charCodeAt(index));
     return this;
   }
 

@@ -38,6 +38,8 @@ export class Leader implements Role {
   readonly #state: RaftState;
   readonly #transitions: Transitions;
   readonly #progress = new Map<MemberId, Progress>();
+  /** The progress of all members except this one. */
+  #others: readonly Progress[] = [];
   readonly #reads = new ReadIndexRounds();
   /** The highest commit index that followers may know. */
   #announced = 0;
@@ -100,7 +102,7 @@ export class Leader implements Role {
 
   #heartbeat(): void {
     this.#heartbeatElapsed = 0;
-    for (const progress of this.#others()) {
+    for (const progress of this.#others) {
       this.#state.send(progress.member, {
         type: 'heartbeat',
         // Entries of the follower after the match index may conflict.
@@ -347,7 +349,7 @@ export class Leader implements Role {
       this.#heartbeat();
       this.#confirmReads();
     }
-    for (const progress of this.#others()) {
+    for (const progress of this.#others) {
       while (this.#sendAppend(progress, false)) {
         // Repeat until the window is full or all entries are sent.
       }
@@ -441,11 +443,6 @@ export class Leader implements Role {
       }
       this.#progress.set(member, progress);
     }
-  }
-
-  *#others(): Iterable<Progress> {
-    for (const progress of this.#progress.values()) {
-      if (progress.member !== this.#state.id) yield progress;
-    }
+    this.#others = [...this.#progress.values()].filter(({ member }) => member !== this.#state.id);
   }
 }
