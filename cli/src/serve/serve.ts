@@ -6,6 +6,7 @@ import { type Io, print, warn } from '../shell/io.ts';
 import { onReload } from '../shell/on-reload.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';
+import { optimiseEarly } from './early-optimisation.ts';
 import { gatewayGreeting, greeting } from './greeting.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
@@ -80,6 +81,7 @@ async function runUntilStopped<Server extends Running>(
     const server = await Promise.race([start(), stopped]);
     // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
     if (server === 'stop') process.exit(exitCodes.ok);
+    optimiseEarly();
     reload = () => void server.reloadCertificates();
     const { clientAddress, peerAddress } = server;
     // `dev` waits for this message.
