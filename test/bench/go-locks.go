@@ -1,8 +1,10 @@
 // Measures the locks of etcd's Go client.
 //
-//	go-locks cycles ENDPOINT WORKERS      acquires and releases locks until standard input is closed
+//	go-locks cycles ENDPOINT WORKERS RATE acquires and releases locks until standard input is closed
 //	go-locks hand-over ENDPOINT,... COUNT  passes a lock back and forth between two clients
 //	go-locks hold ENDPOINT TTL NAME       prints "held" and later "lost", until standard input is closed
+//
+// RATE is the number of locks per second and worker, or 0 for as many as possible.
 //
 // The first two print a line for each sample: its end in milliseconds since 1970, and its duration in milliseconds.
 package main
@@ -13,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/rand"
 	"os"
 	"strconv"
 	"strings"
@@ -37,13 +40,15 @@ type sample struct {
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) < 4 {
-		log.Fatal("usage: go-locks cycles|hand-over ENDPOINT,... COUNT, or go-locks hold ENDPOINT TTL NAME")
+		log.Fatal("usage: go-locks cycles ENDPOINT WORKERS RATE | hand-over ENDPOINT,... COUNT | hold ENDPOINT TTL NAME")
 	}
 	endpoints := strings.Split(os.Args[2], ",")
 	count, err := strconv.Atoi(os.Args[3])
 	check(err)
 	if os.Args[1] == "cycles" {
-		print(cycles(endpoints[0], count))
+		rate, err := strconv.Atoi(os.Args[4])
+		check(err)
+		print(cycles(endpoints[0], count, rate))
 	} else if os.Args[1] == "hold" {
 		hold(endpoints[0], count, os.Args[4])
 	} else {
@@ -51,7 +56,7 @@ func main() {
 	}
 }
 
-func cycles(endpoint string, workers int) []sample {
+func cycles(endpoint string, workers int, rate int) []sample {
 	session := open(endpoint, ttlSeconds)
 	var stopping int32
 	var done sync.WaitGroup
@@ -66,6 +71,10 @@ func cycles(endpoint string, workers int) []sample {
 				check(mutex.Lock(context.Background()))
 				check(mutex.Unlock(context.Background()))
 				all[worker] = append(all[worker], sample{since, time.Since(since)})
+				if rate > 0 {
+					// The same pauses as in drivers/lock-cycles.ts.
+					time.Sleep(time.Duration(rand.Int63n(2*int64(time.Second)/int64(rate))) - time.Since(since))
+				}
 			}
 		}(worker)
 	}

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Driver } from './driver-process.ts';
+import type { LockJob } from './drivers/job.ts';
 import type { Endpoint } from './model.ts';
 import { adopt, finished, scratchDirectory } from './processes.ts';
 import { Samples } from './statistics.ts';
@@ -34,8 +35,11 @@ function build(): string | undefined {
 }
 
 /** Starts workers that acquire and release their locks repeatedly. */
-export function startGoLocks(program: string, endpoint: Endpoint, workers: number): Driver {
-  const child = spawn(program, ['cycles', addressOf(endpoint), String(workers)]);
+export function startGoLocks(
+  program: string,
+  { endpoint, workers, rate }: Omit<LockJob, 'kind' | 'style'>,
+): Driver {
+  const child = spawn(program, ['cycles', addressOf(endpoint), String(workers), String(rate)]);
   adopt(child);
   const end = finished(child);
   return {

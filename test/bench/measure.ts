@@ -12,7 +12,7 @@ import {
   type Scenario,
 } from './model.ts';
 import type { Options } from './options.ts';
-import { cpuSeconds, machineCpuSeconds, residentMebibytes } from './processes.ts';
+import { cpuSeconds, machineCpuSeconds, ownCpuSeconds, residentMebibytes } from './processes.ts';
 import { driverProfile, profileInto } from './profile.ts';
 import { connectionTargets } from './scenarios.ts';
 import { keyOf, textOf } from './workload.ts';
@@ -38,9 +38,10 @@ export async function measure(
   }
   const revisionBefore = await cluster.revision();
   const driver = await begin(cluster, scenario, style, options, scratch);
-  await sleep(options.warmUpSeconds * 1000);
+  const isPaced = scenario.rate > 0;
+  if (!isPaced) await sleep(options.warmUpSeconds * 1000);
   const before = sample(cluster, driver);
-  await sleep(options.seconds * 1000);
+  await sleep((isPaced ? options.fewLocksSeconds : options.seconds) * 1000);
   const after = sample(cluster, driver);
   const serverMebibytes = residentMebibytes(cluster.pids);
   const report = await driver.stop({ fromMs: before.atMs, toMs: after.atMs });
@@ -49,8 +50,7 @@ export async function measure(
   const seconds = (after.atMs - before.atMs) / 1000;
   const serverSeconds = after.serverSeconds - before.serverSeconds;
   const driverSeconds = after.driverSeconds - before.driverSeconds;
-  const machineSeconds = after.machineSeconds - before.machineSeconds;
-  const otherCores = Math.max(0, machineSeconds - serverSeconds - driverSeconds) / seconds;
+  const otherCores = Math.max(0, after.otherSeconds - before.otherSeconds) / seconds;
   const { operations, answeredPuts, otherWritesMax, ...latencies } = report;
   return {
     ...latencies,
@@ -72,20 +72,17 @@ async function begin(
   options: Options,
   scratch: string,
 ): Promise<Driver> {
-  const { operation, perConnection, valueBytes } = scenario;
+  const { operation, perConnection, valueBytes, rate } = scenario;
   const endpoints = connectionTargets(scenario, cluster.endpoints);
   if (operation === 'lock') {
-    const [endpoint] = cluster.endpoints;
+    const locks = { endpoint: cluster.endpoints[0], workers: perConnection, rate };
     const program = style.driver === 'go client' ? goLocks() : undefined;
-    if (program !== undefined) return startGoLocks(program, endpoint, perConnection);
+    if (program !== undefined) return startGoLocks(program, locks);
     const driver = lockStyles.find((each) => each === style.driver);
     if (driver === undefined) throw new Error(`${style.driver} does not support locks`);
     const profiling =
       options.profile && driver === 'mutex' ? profileInto(driverProfile(scratch)) : [];
-    return startDriver(
-      { kind: 'lock', style: driver, endpoint, workers: perConnection },
-      profiling,
-    );
+    return startDriver({ kind: 'lock', style: driver, ...locks }, profiling);
   }
   const system = style.driver === 'grpc' ? 'etcd' : protocolOf(cluster.system);
   if (operation === 'watch') {
@@ -114,7 +111,7 @@ interface Sample {
   readonly atMs: number;
   readonly serverSeconds: number;
   readonly driverSeconds: number;
-  readonly machineSeconds: number;
+  readonly otherSeconds: number;
 }
 
 function sample(cluster: Cluster, driver: Driver): Sample {
@@ -122,7 +119,7 @@ function sample(cluster: Cluster, driver: Driver): Sample {
     atMs: Date.now(),
     serverSeconds: cpuSeconds(cluster.pids),
     driverSeconds: cpuSeconds(driver.pids),
-    machineSeconds: machineCpuSeconds(),
+    otherSeconds: machineCpuSeconds() - ownCpuSeconds(),
   };
 }
 

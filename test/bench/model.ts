@@ -30,6 +30,8 @@ export interface Scenario {
   readonly valueBytes: number;
   /** Whether clients connect with TLS. */
   readonly tls: boolean;
+  /** Operations per second of each worker; 0 for as many as possible. Only for `lock`. */
+  readonly rate: number;
 }
 
 export interface Cluster {

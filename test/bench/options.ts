@@ -11,9 +11,11 @@ export const usage = `npm run bench -- [options]
                            tls            puts and gets over TLS, by 100 clients
                            watch          one writer and 1,000 watches
                            locks          acquire and release uncontended locks
-                           lock-details   hand-over to a waiter, and a holder that loses its connection
-  --clients N            number of clients (default: 1, 100 and 500), or of workers for locks
-                         (default: 1 and 50)
+                           few-locks      20 locks a second for a minute, from the start of a cluster
+                           hand-over      from the release of a lock until the waiter has it
+                           lock-loss      a holder that loses its connection
+  --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
+                         (default: 1,50); large and tls use the last one
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
@@ -21,8 +23,8 @@ export const usage = `npm run bench -- [options]
   --released             also measure the released version of Lockstep, with its own client for locks
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
-  --seconds S            measure each run for S seconds (default: 5)
-  --warm-up S            apply the load for S seconds before measuring (default: 2)
+  --seconds S            measure each run for S seconds (default: 5; for few-locks 60)
+  --warm-up S            apply the load for S seconds before measuring (default: 4)
   --runs N               runs per row, of which the table shows the median (default: 3)
   --quick                same as --runs 1 --seconds 2 --warm-up 1
   --profile              print CPU profiles of the Lockstep members or the gateway, and of the
@@ -31,7 +33,17 @@ export const usage = `npm run bench -- [options]
   --json FILE            write all results to this file
 `;
 
-const parts = ['put', 'get', 'large', 'tls', 'watch', 'locks', 'lock-details'] as const;
+const parts = [
+  'put',
+  'get',
+  'large',
+  'tls',
+  'watch',
+  'locks',
+  'few-locks',
+  'hand-over',
+  'lock-loss',
+] as const;
 export type Part = (typeof parts)[number];
 
 const defaultSystems = ['etcd', 'lockstep'] as const;
@@ -40,13 +52,14 @@ export interface Options {
   readonly members: readonly number[];
   readonly parts: readonly Part[];
   readonly quick: boolean;
-  readonly clients: number | undefined;
+  readonly clients: readonly number[] | undefined;
   readonly systems: readonly SystemName[];
   readonly etcd: string;
   readonly released: boolean;
   readonly keys: number;
   readonly putsUnderWay: readonly number[];
   readonly seconds: number;
+  readonly fewLocksSeconds: number;
   readonly warmUpSeconds: number;
   readonly runs: number;
   readonly profile: boolean;
@@ -80,12 +93,13 @@ export function parseOptions(args: readonly string[]): Options {
   });
   const only = (values.only?.split(',') ?? parts).flatMap((part) => oneOf('--only', part, parts));
   const quick = values.quick;
-  const clients = values.clients;
+  const secondsOr = (usual: string): number =>
+    whole('--seconds', values.seconds ?? (quick ? '2' : usual), 1, 600);
   const underWay = values['puts-under-way'];
   return {
     members: oneOf('--members', values.members, ['1', '3']).map(Number),
     parts: parts.filter((part) => only.includes(part)),
-    clients: clients === undefined ? undefined : whole('--clients', clients, 1, 10_000),
+    clients: values.clients?.split(',').map((count) => whole('--clients', count, 1, 10_000)),
     systems: (values.system?.split(',') ?? defaultSystems).flatMap((system) =>
       oneOf('--system', system, [...defaultSystems, 'gateway'] as const),
     ),
@@ -94,8 +108,9 @@ export function parseOptions(args: readonly string[]): Options {
     released: values.released,
     keys: whole('--keys', values.keys, 1, 100_000),
     putsUnderWay: underWay === undefined ? [1, 10] : [whole('--puts-under-way', underWay, 1, 10)],
-    seconds: whole('--seconds', values.seconds ?? (quick ? '2' : '5'), 1, 600),
-    warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '2'), 0, 60),
+    seconds: secondsOr('5'),
+    fewLocksSeconds: secondsOr('60'),
+    warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '4'), 0, 60),
     runs: whole('--runs', values.runs ?? (quick ? '1' : '3'), 1, 100),
     profile: values.profile,
     dataRoot: values['data-root'],

@@ -15,6 +15,7 @@ import type { Cluster, DriverName, MeasuredSystem, Row, Run, Scenario } from './
 import { isMeasured, type Options, parseOptions, usage } from './options.ts';
 import { cleanUp, isMemoryFileSystem, removeDirectory, scratchDirectory } from './processes.ts';
 import { driverProfile, formatProfiles, profileInto } from './profile.ts';
+import { formatRatios } from './ratios.ts';
 import { describe, planScenarios } from './scenarios.ts';
 import { formatTable, summarize } from './table.ts';
 
@@ -102,22 +103,26 @@ async function runOnce(row: Row, options: Options): Promise<Run> {
   return run;
 }
 
-/** Runs a scenario with all systems, interleaved. */
+async function addRun(row: Row, turn: number, options: Options): Promise<void> {
+  const { scenario, system, load } = row;
+  const title = `${scenario.members} member(s), ${describe(scenario)}, ${system} (${load.driver}), run ${turn}`;
+  try {
+    const run = await runOnce(row, options);
+    row.runs.push(run);
+    const note = (run.isVoid ? ' VOID' : '') + (run.isNoisy ? ' NOISY' : '');
+    console.error(`${title}: ${Math.round(run.operationsPerSecond)} ops/s${note}`);
+  } catch (error) {
+    row.failures.push(String(error));
+    console.error(`${title}: FAILED: ${String(error)}`);
+  }
+}
+
+/** Runs a scenario with all systems: in turn, or at the same time if its load leaves the machine nearly idle. */
 async function runScenario(scenario: Scenario, options: Options): Promise<Row[]> {
   const rows = planRows(scenario, options);
   for (let turn = 1; turn <= options.runs; turn++) {
-    for (const row of rows) {
-      const title = `${scenario.members} member(s), ${describe(scenario)}, ${row.system} (${row.load.driver}), run ${turn}`;
-      try {
-        const run = await runOnce(row, options);
-        row.runs.push(run);
-        const note = (run.isVoid ? ' VOID' : '') + (run.isNoisy ? ' NOISY' : '');
-        console.error(`${title}: ${Math.round(run.operationsPerSecond)} ops/s${note}`);
-      } catch (error) {
-        row.failures.push(String(error));
-        console.error(`${title}: FAILED: ${String(error)}`);
-      }
-    }
+    if (scenario.rate > 0) await Promise.all(rows.map((row) => addRun(row, turn, options)));
+    else for (const row of rows) await addRun(row, turn, options);
   }
   return rows;
 }
@@ -137,8 +142,7 @@ async function main(): Promise<void> {
   const rows: Row[] = [];
   for (const scenario of planScenarios(options))
     rows.push(...(await runScenario(scenario, options)));
-  const withLocks = options.parts.includes('lock-details') && !options.profile;
-  const locks = withLocks ? await benchLocks(options) : { text: '', failures: [], isNoisy: false };
+  const locks = await benchLocks(options);
   const summaries = summarize(rows);
   console.log(machine);
   const { keys, runs, seconds, warmUpSeconds } = options;
@@ -146,7 +150,10 @@ async function main(): Promise<void> {
     `${keys} keys of 16 bytes, values of 256 bytes; median of ${runs} run(s) of ${seconds} s after ` +
       `${warmUpSeconds} s of warm-up; 1st: from the first request to a new cluster`,
   );
-  console.log(formatTable(summaries));
+  if (rows.length > 0) console.log(formatTable(summaries));
+  if (summaries.some(({ ratio }) => ratio !== undefined)) {
+    console.log(`\nspeed divided by etcd's\n${formatRatios(summaries)}`);
+  }
   if (locks.text !== '') console.log(`\n${locks.text}`);
   for (const failure of locks.failures) console.error(`FAILED: ${failure}`);
   if (locks.isNoisy || rows.some((row) => row.runs.some((run) => run.isNoisy))) {

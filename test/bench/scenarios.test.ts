@@ -14,6 +14,11 @@ test('each part has its scenarios', () => {
     'get 10 clients, TLS',
   ]);
   assert.deepEqual(plan('--only', 'locks'), ['lock 1 worker', 'lock 50 workers']);
+  assert.deepEqual(plan('--only', 'get,few-locks', '--clients', '1,10'), [
+    'get 1 client',
+    'get 10 clients',
+    'lock 20 times a second',
+  ]);
 });
 
 test('a gateway is measured only if --system names it', () => {

@@ -11,8 +11,9 @@ const watchShapes = [
 ];
 const clientsForVariants = 100;
 const largeValueBytes = 16 * 1024;
+const fewLocksPerSecond = 20;
 
-type PartScenario = Omit<Scenario, 'members' | 'valueBytes' | 'tls'> & Partial<Scenario>;
+type PartScenario = Omit<Scenario, 'members' | 'valueBytes' | 'tls' | 'rate'> & Partial<Scenario>;
 
 export function planScenarios({ members, parts, clients }: Options): Scenario[] {
   return members.flatMap((count) =>
@@ -21,17 +22,18 @@ export function planScenarios({ members, parts, clients }: Options): Scenario[] 
         members: count,
         valueBytes: usualValueBytes,
         tls: false,
+        rate: 0,
         ...scenario,
       })),
     ),
   );
 }
 
-function partScenarios(part: Part, clients: number | undefined): PartScenario[] {
+function partScenarios(part: Part, clients: Options['clients']): PartScenario[] {
   switch (part) {
     case 'put':
     case 'get':
-      return (clients === undefined ? defaultClients : [clients]).map((count) => ({
+      return (clients ?? defaultClients).map((count) => ({
         operation: part,
         ...shape(count),
       }));
@@ -39,19 +41,22 @@ function partScenarios(part: Part, clients: number | undefined): PartScenario[] 
     case 'tls':
       return (['put', 'get'] as const).map((operation) => ({
         operation,
-        ...shape(clients ?? clientsForVariants),
+        ...shape(clients?.at(-1) ?? clientsForVariants),
         tls: part === 'tls',
         valueBytes: part === 'large' ? largeValueBytes : usualValueBytes,
       }));
     case 'watch':
       return watchShapes.map((watches) => ({ operation: 'watch', ...watches }));
     case 'locks':
-      return (clients === undefined ? defaultWorkers : [clients]).map((workers) => ({
+      return (clients ?? defaultWorkers).map((workers) => ({
         operation: 'lock',
         connections: 1,
         perConnection: workers,
       }));
-    case 'lock-details':
+    case 'few-locks':
+      return [{ operation: 'lock', connections: 1, perConnection: 1, rate: fewLocksPerSecond }];
+    case 'hand-over':
+    case 'lock-loss':
       return [];
   }
 }
@@ -83,8 +88,9 @@ export function connectionTargets(
 }
 
 export function describe(scenario: Scenario): string {
-  const { operation, connections, perConnection, valueBytes, tls } = scenario;
+  const { operation, connections, perConnection, valueBytes, tls, rate } = scenario;
   if (operation === 'watch') return `watch ${connections} x ${perConnection}`;
+  if (rate > 0) return `lock ${rate} times a second`;
   const clients = connections * perConnection;
   if (operation === 'lock') return `lock ${clients} worker${clients === 1 ? '' : 's'}`;
   const variant = (valueBytes > usualValueBytes ? ', 16 KiB' : '') + (tls ? ', TLS' : '');

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { DriverName, Row, Run, Scenario, SystemName } from './model.ts';
+import { formatRatios } from './ratios.ts';
 import { formatTable, summarize } from './table.ts';
 
 const scenario: Scenario = {
@@ -10,6 +11,7 @@ const scenario: Scenario = {
   perConnection: 10,
   valueBytes: 256,
   tls: false,
+  rate: 0,
 };
 
 function run(operationsPerSecond: number, isVoid = false, isNoisy = false): Run {
@@ -64,4 +66,26 @@ test('a noisy run is included in the median and marked in the table', () => {
 test('a gateway is compared with etcd', () => {
   const rows = [row('etcd', [run(100)]), row('gateway', [run(70)], 'numbered')];
   assert.equal(summarize(rows)[1]?.ratio, 0.7);
+});
+
+test('at a given rate, the ratio compares the median latencies', () => {
+  const paced = { ...scenario, rate: 20 };
+  const rows = [row('etcd', [run(20)]), row('lockstep', [{ ...run(20), p50Ms: 4 }])];
+  assert.equal(summarize(rows.map((each) => ({ ...each, scenario: paced })))[1]?.ratio, 0.25);
+});
+
+test('the table of ratios has a line for each load and a column for each version', () => {
+  const rows = [
+    row('etcd', [run(100)]),
+    row('lockstep', [{ ...run(200), firstSecondOperations: 8 }]),
+    { ...row('lockstep', [run(150)]), system: 'released' as const },
+    row('gateway', [run(40)], 'numbered'),
+  ];
+  assert.deepEqual(formatRatios(summarize(rows)).split('\n'), [
+    '|  | 1 member | 1 member, released |',
+    '| --- | --- | --- |',
+    '| put 100 clients | 2.00 | 1.50 |',
+    '| put 100 clients, through a gateway, exactly once | 0.40 |  |',
+    '| put 100 clients, first second | 0.80 | 1.50 |',
+  ]);
 });

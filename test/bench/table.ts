@@ -32,7 +32,7 @@ export interface Summary {
   readonly medians: Medians | undefined;
   /** The number of runs in which the driver used more CPU than the members. They are excluded from the medians. */
   readonly voidRuns: number;
-  /** The operations per second relative to the best row of etcd for the same scenario; not for etcd. */
+  /** The speed relative to the best row of etcd for the same scenario; not for etcd. */
   readonly ratio: number | undefined;
   /** The same for the operations in the first second. */
   readonly firstSecondRatio: number | undefined;
@@ -59,7 +59,8 @@ export function summarize(rows: readonly Row[]): Summary[] {
       row,
       medians: mine,
       voidRuns: row.runs.filter((run) => run.isVoid).length,
-      ratio: ratio((each) => each.operationsPerSecond),
+      // At a given rate, the speed shows only in the latency.
+      ratio: ratio((each) => (row.scenario.rate > 0 ? 1 / each.p50Ms : each.operationsPerSecond)),
       firstSecondRatio: ratio((each) => each.firstSecondOperations),
     };
   });
@@ -142,8 +143,8 @@ function mediansOf(runs: readonly Run[]): Medians | undefined {
 }
 
 /** Returns whether the first requests show a cold start: before gets, other requests write their keys. */
-function startsCold({ operation }: Scenario): boolean {
-  return operation === 'put' || operation === 'lock';
+export function startsCold({ operation, rate }: Scenario): boolean {
+  return rate === 0 && (operation === 'put' || operation === 'lock');
 }
 
 function whole(value: number): string {

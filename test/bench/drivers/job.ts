@@ -37,6 +37,8 @@ export interface LockJob {
   readonly endpoint: Endpoint;
   /** Each worker has a separate lock. */
   readonly workers: number;
+  /** Locks per second of each worker; 0 for as many as possible. */
+  readonly rate: number;
 }
 
 export type ToDriver =

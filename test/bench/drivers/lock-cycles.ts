@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverReport, Window } from '../model.ts';
 import { Samples } from '../statistics.ts';
 import { nowMs } from './clock.ts';
@@ -44,6 +45,7 @@ export class LockCycles implements Task {
   }
 
   async #work(client: LockClient, name: string): Promise<void> {
+    const { rate } = this.#job;
     while (!this.#stopping) {
       const since = nowMs();
       const lock = await client.acquire(name);
@@ -51,6 +53,8 @@ export class LockCycles implements Task {
       const end = nowMs();
       this.#samples.add(end, end - since);
       this.#cycles++;
+      // Random, so that workers with the same rate do not always meet.
+      if (rate > 0) await sleep(Math.max(0, (Math.random() * 2_000) / rate - (end - since)));
     }
   }
 }

@@ -7,8 +7,8 @@ import { otherCoresMax } from '../measure.ts';
 import type { Cluster, LockStyle, MeasuredSystem } from '../model.ts';
 import { isMeasured, type Options } from '../options.ts';
 import { machineCpuSeconds, ownCpuSeconds } from '../processes.ts';
+import { markdownTable } from '../ratios.ts';
 import { median } from '../statistics.ts';
-import { formatColumns } from '../table.ts';
 import { handOver } from './hand-over.ts';
 import { type Overlap, otherOverlaps } from './other-overlaps.ts';
 import { cutOffHolder, noticeMsMax } from './overlap.ts';
@@ -44,13 +44,17 @@ export async function benchLocks(options: Options): Promise<LocksReport> {
   const bench = new LocksBench(options, failures);
   const sections: string[] = [];
   const since = { ms: performance.now(), machine: machineCpuSeconds(), own: ownCpuSeconds() };
-  for (const members of options.members) sections.push(await bench.handOver(members));
+  const parts = options.profile ? [] : options.parts;
+  if (parts.includes('hand-over')) {
+    for (const members of options.members) sections.push(await bench.handOver(members));
+  }
   const hasOurs = ours.some(({ system }) => isMeasured(system, options));
-  if (options.members.includes(1) && hasOurs) sections.push(await bench.overlap());
+  if (parts.includes('lock-loss') && hasOurs) sections.push(await bench.overlap());
   const seconds = (performance.now() - since.ms) / 1000;
   const own = ownCpuSeconds() - since.own;
   const otherCores = (machineCpuSeconds() - since.machine - own) / seconds;
-  return { text: sections.join('\n\n'), failures, isNoisy: otherCores > otherCoresMax };
+  const isNoisy = sections.length > 0 && otherCores > otherCoresMax;
+  return { text: sections.join('\n\n'), failures, isNoisy };
 }
 
 class LocksBench {
@@ -66,7 +70,7 @@ class LocksBench {
     const { quick, runs, systems } = this.#options;
     const count = quick ? quickHandOvers : handOvers;
     const program = systems.includes('etcd') ? goLocks() : undefined;
-    const all = program === undefined ? candidates : [goClient, ...candidates];
+    const all = program === undefined ? candidates : [goClient, ...ours];
     const rows = await this.#each(all, members, runs, (cluster, style) =>
       style === 'go client'
         ? goHandOver(program ?? '', cluster.endpoints, count)
@@ -166,7 +170,7 @@ function section(
   header: readonly string[],
   rows: readonly (readonly string[])[],
 ): string {
-  return `${title}\n${formatColumns([header, ...rows], 1)}`;
+  return `${title}\n${markdownTable(header, rows)}`;
 }
 
 function after(ms: number): string {
