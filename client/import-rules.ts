@@ -9,6 +9,7 @@ export const modules: readonly ModuleRule[] = [
     files: [
       'client/src/connection/debug-log-node.ts',
       'client/src/connection/error-copies-node.ts',
+      'client/src/connection/frames-node.ts',
       'client/src/connection/http-get-node.ts',
       'client/src/connection/platform-node.ts',
       'client/src/connection/proxy-node.ts',
@@ -23,6 +24,8 @@ export const modules: readonly ModuleRule[] = [
     modules: ['protocol', 'client'],
     libraries: ['ws'],
     node: [
+      'buffer',
+      'crypto',
       'diagnostics_channel',
       'dns',
       'dns/promises',

@@ -15,7 +15,11 @@ const timerMsMax = 2 ** 31 - 1;
 const { setTimeout, clearTimeout } = globalThis;
 const now = performance.now.bind(performance);
 const wall = Date.now;
-export const { queueMicrotask: afterThisTask } = globalThis;
+
+/** Like `queueMicrotask`, which is slower in Node and which fake timers replace. */
+export function afterThisTask(run: () => void): void {
+  void Promise.resolve().then(run);
+}
 
 export const systemClock: Clock = {
   now,

@@ -19,10 +19,10 @@ export interface Receiver {
  * Parses a frame, which may be a JSON-RPC batch, and passes each message to the receiver.
  * @returns a phrase that describes the error if the frame is invalid.
  */
-export function dispatch(text: string, receiver: Receiver): string | undefined {
-  let message: unknown;
+export function dispatch(text: string, receiver: Receiver, parsed?: unknown): string | undefined {
+  let message = parsed;
   try {
-    message = JSON.parse(text);
+    message ??= JSON.parse(text);
   } catch {
     return 'it sent a frame that is not JSON';
   }

@@ -20,7 +20,7 @@ export interface LinkHandler {
   /** Called before each reconnect, with the reason for it. */
   connecting(reason: string): void;
   up(): void;
-  frame(text: string): void;
+  frame(text: string, message?: unknown): void;
   /** The connection was lost. The outcome of requests without a response is unknown. */
   down(end: TransportEnd): void;
 }
@@ -151,9 +151,9 @@ export class Link {
       const handler: TransportHandler = {
         // Wait for the first frame of the member: other servers accept WebSocket connections too.
         opened: () => {},
-        frame: (text) => {
+        frame: (text, message) => {
           this.#machine.received(this.#clock.now());
-          if (open) return this.#handler.frame(text);
+          if (open) return this.#handler.frame(text, message);
           const problem = this.#handler.greeted(text);
           if (problem !== undefined) return fail(new Error(problem));
           settle();

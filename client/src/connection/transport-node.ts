@@ -1,9 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { limits, subprotocol } from '@lockstep/client/protocol';
+import { bytesSubprotocol, limits, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { isObject } from '../errors.ts';
+import { parseBinaryMessage, textFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
 import { broken, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
 
@@ -12,7 +13,7 @@ const frameBytesMax = 4 * limits.answerBytesMax;
 
 export const dialNode: Dial = (url, handler, tls) => {
   const route = routeTo(url);
-  const socket = new WebSocket(url, subprotocol, {
+  const socket = new WebSocket(url, [subprotocol, bytesSubprotocol], {
     createConnection: route.connect,
     // Compressing small messages costs more CPU time than it saves.
     perMessageDeflate: false,
@@ -38,10 +39,11 @@ export const dialNode: Dial = (url, handler, tls) => {
   });
   socket.on('message', (data, isBinary) => {
     if (done) return;
-    if (isBinary) {
-      finish(broken('it sent a binary frame'));
-      socket.terminate();
-    } else handler.frame(String(data));
+    if (!isBinary) return handler.frame(data.toString());
+    const parsed = parseBinaryMessage(data as Buffer);
+    if (parsed !== undefined) return handler.frame(parsed.text, parsed.response);
+    finish(broken('it sent a binary frame'));
+    socket.terminate();
   });
   socket.on('ping', () => {
     if (!done) handler.alive();
@@ -60,9 +62,8 @@ export const dialNode: Dial = (url, handler, tls) => {
   });
   return {
     send(frames) {
-      stream?.cork();
-      for (const frame of frames) socket.send(frame, ignoreError);
-      stream?.uncork();
+      // The 'close' event reports an error to all calls in flight.
+      if (socket.readyState === WebSocket.OPEN) stream?.write(textFrames(frames));
     },
     close(isCancelled = false) {
       if (!done && !hasAnswered && !isCancelled) route.failed();
@@ -88,9 +89,6 @@ export function secureOptions({ ca, cert, key, serverName }: ClientTls): Connect
     servername: serverName,
   };
 }
-
-/** The 'close' event reports the error to all calls in flight. */
-function ignoreError(): void {}
 
 /** Returns a phrase that describes a connection error. */
 export function describeError(error: Error & { code?: string; errors?: readonly Error[] }): string {

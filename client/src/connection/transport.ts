@@ -4,7 +4,8 @@ import { invalid } from '../errors.ts';
 /** Handles the events of a transport. `closed` is always the last event and is called once. */
 export interface TransportHandler {
   opened(): void;
-  frame(text: string): void;
+  /** @param message the parsed frame, if the transport has had to parse it. `text` then lacks its large values. */
+  frame(text: string, message?: unknown): void;
   alive(): void;
   /** The connection was closed, or the attempt failed. */
   closed(end: TransportEnd): void;

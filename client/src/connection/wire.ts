@@ -84,7 +84,7 @@ export class Wire {
         greeted: (text) => this.#greeted(text),
         connecting: () => this.#setStatus('connecting'),
         up: () => this.#up(),
-        frame: (text) => this.#frame(text),
+        frame: (text, message) => this.#frame(text, message),
         down: (end) => this.#down(end),
       },
     );
@@ -353,8 +353,8 @@ export class Wire {
     );
   }
 
-  #frame(text: string): void {
-    const problem = dispatch(text, this.#receiver);
+  #frame(text: string, message: unknown): void {
+    const problem = dispatch(text, this.#receiver, message);
     if (problem !== undefined) this.#link.drop(problem);
   }
 

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { subprotocol, webSocketPath } from '@lockstep/client/protocol';
+import { bytesSubprotocol, subprotocol, webSocketPath } from '@lockstep/client/protocol';
 import type { Endpoint } from '../model.ts';
 import { FrameSocket } from './frame-socket.ts';
 
 const opcodeText = 1;
+const opcodeBinary = 2;
 const opcodeClose = 8;
 const opcodePing = 9;
 const opcodePong = 10;
@@ -99,7 +100,10 @@ export class WebSocketConnection {
     if (bytes.length < to) return -1;
     const opcode = (bytes[at] ?? 0) & 15;
     if (opcode === opcodeText) this.#events.text(bytes, from, to);
-    else if (opcode === opcodePing) this.write(clientFrame(bytes.subarray(from, to), opcodePong));
+    else if (opcode === opcodeBinary) {
+      // The text precedes the values [W-15].
+      this.#events.text(bytes, from + 4, from + 4 + bytes.readUInt32BE(from));
+    } else if (opcode === opcodePing) this.write(clientFrame(bytes.subarray(from, to), opcodePong));
     else if (opcode === opcodeClose) {
       this.#socket.fail(`the server closed: ${bytes.toString('utf8', from + 2, to)}`);
     }
@@ -116,7 +120,7 @@ function handshakeRequest(endpoint: Endpoint): Buffer {
       'Connection: Upgrade',
       `Sec-WebSocket-Key: ${randomBytes(16).toString('base64')}`,
       'Sec-WebSocket-Version: 13',
-      `Sec-WebSocket-Protocol: ${subprotocol}`,
+      `Sec-WebSocket-Protocol: ${subprotocol}, ${bytesSubprotocol}`,
     ].join('\r\n') + headEnd,
   );
 }

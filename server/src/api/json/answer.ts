@@ -1,4 +1,5 @@
 import {
+  type ByteString,
   type Header,
   limits,
   TableError,
@@ -12,7 +13,7 @@ import {
 } from '../../core/messages/requests.ts';
 import type { Service } from '../../service/service.ts';
 import type { KeyValue, Stamped } from '../../store.ts';
-import { answerBytes, wirePair } from './keys.ts';
+import { answerBytes, wirePair, wirePairs } from './keys.ts';
 import type { CallContext } from './methods/method.ts';
 
 export interface Answer<Reply, Result> {
@@ -20,7 +21,8 @@ export interface Answer<Reply, Result> {
   readonly isWrite: boolean;
   /** Returns the estimated size of the result. @throws TableError if it is too large. */
   readonly bytes: (reply: Reply) => number;
-  readonly result: (reply: Reply) => Result;
+  /** @param values see {@link CallContext.values}. */
+  readonly result: (reply: Reply, values?: ByteString[]) => Result;
 }
 
 /** Builds the result when the connection has room for the response, so that a waiting response takes little memory. */
@@ -33,8 +35,8 @@ export function buildWhenRoom<Reply, Result>(
     const bytes = answer.bytes(reply);
     const reserved = context.reserveAnswer?.(bytes, answer.isWrite);
     return reserved === undefined
-      ? answer.result(reply)
-      : reserved.then(() => answer.result(reply));
+      ? answer.result(reply, context.values)
+      : reserved.then(() => answer.result(reply, context.values));
   });
 }
 
@@ -59,7 +61,7 @@ export function answerTo<Type extends OperationType>(
       if (!isWrite && isTooLarge(kvs, bytes)) throw tooLarge(kvs.length, bytes);
       return Math.min(bytes, limits.answerBytesMax);
     },
-    result: (reply) => {
+    result: (reply, values) => {
       // A read was refused before, and a put has at most one pair.
       const kvs = isWrite && type !== 'put' ? pairsIn(reply) : [];
       const isWhole = !isTooLarge(kvs, answerBytes(kvs));
@@ -68,6 +70,7 @@ export function answerTo<Type extends OperationType>(
         type,
         reply,
         isWhole,
+        values,
       ) as ResultOf<Type>;
     },
   };
@@ -84,12 +87,14 @@ function tooLarge(pairs: number, bytes: number): TableError {
 /**
  * Adds the fields of a reply to a result. Copying a result into another object would take longer than to build it.
  * @param isWhole false to leave out the pairs.
+ * @param largeValues only for the reply to a range that is not part of a transaction.
  */
 function withReply(
   result: Record<string, unknown>,
   type: OperationType,
   reply: ReplyTo<OperationType>,
   isWhole: boolean,
+  largeValues?: ByteString[],
 ): object {
   if ('results' in reply) {
     result.succeeded = reply.succeeded;
@@ -100,7 +105,7 @@ function withReply(
   }
   if ('kvs' in reply) {
     const { kvs, more, count } = reply;
-    result.kvs = isWhole ? kvs.map(wirePair) : [];
+    result.kvs = isWhole ? wirePairs(kvs, largeValues) : [];
     result.more = isWhole ? more : kvs.length > 0;
     result.count = count;
     return result;

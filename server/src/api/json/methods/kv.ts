@@ -2,7 +2,7 @@ import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
 import { type Answer, answerTo, buildWhenRoom } from '../answer.ts';
-import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePair } from '../keys.ts';
+import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePairs } from '../keys.ts';
 import {
   checkedOnce,
   deleteRangeRequest,
@@ -24,10 +24,10 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
   const scanAnswer: Answer<Stamped<ScanReply>, ScanResult> = {
     isWrite: false,
     bytes: ({ kvs }) => answerBytes(kvs),
-    result: ({ revision, kvs, more, stamp }) => ({
+    result: ({ revision, kvs, more, stamp }, values) => ({
       header: service.header(stamp),
       revision,
-      kvs: kvs.map(wirePair),
+      kvs: wirePairs(kvs, values),
       more,
     }),
   };

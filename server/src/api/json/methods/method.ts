@@ -1,4 +1,4 @@
-import type { ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
+import type { ByteString, ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
 import type { AuthorisedStore } from '../../../service/authorised-store.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { AnswerRoom } from '../../../store.ts';
@@ -6,6 +6,8 @@ import type { AnswerRoom } from '../../../store.ts';
 /** `reserveAnswer` is called before a response is built, so that a waiting response takes little memory. */
 export interface CallContext extends AnswerRoom {
   readonly caller: Caller;
+  /** Collects the large values of the result, if the client takes them as bytes [W-15]. */
+  readonly values?: ByteString[] | undefined;
 }
 
 /** Runs a method of the protocol on the store. Throws, or rejects with, a TableError. */

@@ -1,3 +1,4 @@
+import type { ByteString } from '@lockstep/client/protocol';
 import type { ByteBudget } from '../../byte-budget.ts';
 
 export interface ByteSink {
@@ -7,12 +8,15 @@ export interface ByteSink {
   write(bytes: Uint8Array, done: () => void): void;
 }
 
+/** Its `then` takes a fraction of the time of `queueMicrotask`. */
+const resolved = Promise.resolve();
+
 /** Flushes each outbox once, after all promise callbacks that are due. */
 export class FlushTurn {
   #waiting: Outbox[] = [];
 
   add(outbox: Outbox): void {
-    if (this.#waiting.push(outbox) === 1) queueMicrotask(this.#afterMicrotasks);
+    if (this.#waiting.push(outbox) === 1) void resolved.then(this.#afterMicrotasks);
   }
 
   readonly #afterMicrotasks = (): void => process.nextTick(this.#run);
@@ -38,25 +42,33 @@ export interface OutboxOptions {
 const writeBytesMax = 256 * 1024;
 /** Maximum size of an unmasked frame's header: 2 bytes, and up to 8 bytes of extended length (RFC 6455, 5.2). */
 const headerBytesMax = 10;
-/** Maximum number of sent texts that stay in the array. */
+/** Maximum number of sent messages that stay in the array. */
 const takenMax = 1024;
 const textFrame = 0x1;
+const binaryFrame = 0x2;
 const continuationFrame = 0x0;
 const finalBit = 0x80;
+/** A binary message starts with the length of its text [W-15]. */
+const textLengthBytes = 4;
+
+interface Message {
+  readonly opcode: number;
+  readonly text: string;
+  readonly values: readonly ByteString[] | undefined;
+  readonly size: number;
+}
 
 /**
- * The queue of text messages for one WebSocket. Sends the messages of an event-loop turn in one system call. Only one
+ * The queue of messages for one WebSocket. Sends the messages of an event-loop turn in one system call. Only one
  * write is in progress at a time, so that {@link writesDone} shows whether the client reads. The `ws` library writes only
  * control frames, which are allowed between fragments.
  */
 export class Outbox {
   readonly #options: OutboxOptions;
-  #texts: string[] = [];
-  /** The UTF-8 length of each text. */
-  #sizes: number[] = [];
+  #messages: Message[] = [];
   #head = 0;
   /** A message that is sent in fragments, and the number of bytes already sent. */
-  #long: { readonly bytes: Buffer; at: number } | undefined;
+  #long: { readonly opcode: number; readonly bytes: Buffer; at: number } | undefined;
   #unsentBytes = 0;
   #writingBytes = 0;
   #scheduled = false;
@@ -77,12 +89,12 @@ export class Outbox {
     return this.#full;
   }
 
-  send(text: string): void {
+  /** @param values makes it a binary message, in which they follow the text. */
+  send(text: string, values?: readonly ByteString[]): void {
     if (this.#closed) return;
-    const size = Buffer.byteLength(text);
-    this.#texts.push(text);
-    this.#sizes.push(size);
-    this.#count(size);
+    const message = messageOf(text, values);
+    this.#messages.push(message);
+    this.#count(message.size);
     const { budget, unsentBytesMax, turn } = this.#options;
     if (this.#unsentBytes >= unsentBytesMax || budget.bytes >= budget.bytesMax) this.#full = true;
     if (this.#scheduled || this.#writingBytes > 0) return;
@@ -98,8 +110,7 @@ export class Outbox {
 
   close(): void {
     this.#closed = true;
-    this.#texts = [];
-    this.#sizes = [];
+    this.#messages = [];
     this.#head = 0;
     this.#long = undefined;
     this.#count(-this.#unsentBytes);
@@ -146,39 +157,43 @@ export class Outbox {
 
   /** Frames as many whole messages as fit into one write. Returns undefined if no message is pending. */
   #frames(): Uint8Array | undefined {
-    const sizes = this.#sizes;
+    const messages = this.#messages;
+    const first = messages[this.#head];
+    if (first === undefined) return undefined;
     let end = this.#head;
     let bytes = 0;
     let payload = 0;
-    for (; end < sizes.length; end++) {
-      const size = sizes[end] ?? 0;
+    for (; end < messages.length; end++) {
+      const size = messages[end]?.size ?? 0;
       if (bytes + size + headerBytesMax > writeBytesMax) break;
       bytes += size + headerBytes(size);
       payload += size;
     }
-    if (end === this.#head) return end === sizes.length ? undefined : this.#startLong();
+    if (end === this.#head) return this.#startLong(first);
     const target = Buffer.allocUnsafe(bytes);
     let at = 0;
     for (let index = this.#head; index < end; index++) {
-      at = writeHeader(target, at, textFrame | finalBit, sizes[index] ?? 0);
-      at += target.write(this.#texts[index] ?? '', at);
+      const message = messages[index] as Message;
+      at = writeHeader(target, at, message.opcode | finalBit, message.size);
+      at = writePayload(target, at, message);
     }
     this.#take(end);
     this.#writingBytes = payload;
     return target;
   }
 
-  /** Removes the texts before `end`; frees their memory in batches. */
+  /** Removes the messages before `end`; frees their memory in batches. */
   #take(end: number): void {
     this.#head = end;
-    if (end < this.#texts.length && end < takenMax) return;
-    this.#texts = this.#texts.slice(end);
-    this.#sizes = this.#sizes.slice(end);
+    if (end < this.#messages.length && end < takenMax) return;
+    this.#messages = this.#messages.slice(end);
     this.#head = 0;
   }
 
-  #startLong(): Uint8Array | undefined {
-    this.#long = { bytes: Buffer.from(this.#texts[this.#head] ?? ''), at: 0 };
+  #startLong(message: Message): Uint8Array | undefined {
+    const bytes = Buffer.allocUnsafe(message.size);
+    writePayload(bytes, 0, message);
+    this.#long = { opcode: message.opcode, bytes, at: 0 };
     this.#take(this.#head + 1);
     return this.#fragment();
   }
@@ -187,7 +202,7 @@ export class Outbox {
     const long = this.#long;
     if (long === undefined) return undefined;
     const part = long.bytes.subarray(long.at, long.at + writeBytesMax);
-    const opcode = long.at === 0 ? textFrame : continuationFrame;
+    const opcode = long.at === 0 ? long.opcode : continuationFrame;
     long.at += part.length;
     const isLast = long.at === long.bytes.length;
     const chunk = Buffer.allocUnsafe(part.length + headerBytesMax);
@@ -197,6 +212,22 @@ export class Outbox {
     this.#writingBytes = part.length;
     return chunk.subarray(0, start + part.length);
   }
+}
+
+function messageOf(text: string, values: readonly ByteString[] | undefined): Message {
+  const textBytes = Buffer.byteLength(text);
+  if (values === undefined) return { opcode: textFrame, text, values, size: textBytes };
+  const size = values.reduce((sum, { length }) => sum + length, textLengthBytes + textBytes);
+  return { opcode: binaryFrame, text, values, size };
+}
+
+/** Returns the offset after the payload. */
+function writePayload(target: Buffer, at: number, { text, values }: Message): number {
+  if (values === undefined) return at + target.write(text, at);
+  const textBytes = target.write(text, at + textLengthBytes);
+  let end = target.writeUInt32BE(textBytes, at) + textBytes;
+  for (const value of values) end += target.write(value, end, 'latin1');
+  return end;
 }
 
 function writeHeader(target: Buffer, at: number, first: number, length: number): number {

@@ -1,4 +1,5 @@
 import {
+  type ByteString,
   type ClientCall,
   type ConnectionMethodName,
   formatError,
@@ -24,8 +25,13 @@ import type { CallContext } from '../methods/method.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 export interface ProtocolOutlet {
-  /** Queues a text frame, even if {@link isWritable} returns false. */
-  send(text: string): void;
+  /** Whether the client takes large values as bytes [W-15]. */
+  readonly takesBytes?: boolean | undefined;
+  /**
+   * Queues a message, even if {@link isWritable} returns false.
+   * @param values makes it a binary message, in which they follow the text.
+   */
+  send(text: string, values?: readonly ByteString[]): void;
   /** False while the connection has too many unsent bytes. */
   isWritable(): boolean;
   /** Starts or stops reading. Frames that are already received may still arrive. */
@@ -148,12 +154,12 @@ export class ProtocolConnection {
 
   #startUnary(call: ClientCall, method: UnaryMethodName): void {
     const params = parseParams(method, call.params);
-    const scope = new CallScope(this.#caller, this.#reserve);
+    const scope = new CallScope(this.#caller, this.#reserve, this.#outlet.takesBytes);
     this.#api.call(method, params, scope).then(
       (result) => {
         this.#grantedBytes -= scope.grantedBytes;
         const long = longResultJson(result);
-        if (long === undefined) this.#answer(call, result);
+        if (long === undefined) this.#answerJson(call, JSON.stringify(result), scope.values);
         else void long.then((json) => this.#answerJson(call, json));
       },
       (error) => {
@@ -244,8 +250,10 @@ export class ProtocolConnection {
     this.#done();
   }
 
-  #answerJson(call: ClientCall, json: string): void {
-    if (call.id !== undefined && !this.#closed) this.#outlet.send(formatResultJson(call.id, json));
+  #answerJson(call: ClientCall, json: string, values?: readonly ByteString[]): void {
+    if (call.id !== undefined && !this.#closed) {
+      this.#outlet.send(formatResultJson(call.id, json), values?.length ? values : undefined);
+    }
     this.#done();
   }
 
@@ -334,14 +342,17 @@ interface Reservation {
 
 class CallScope implements CallContext {
   readonly caller: Caller;
+  readonly values: ByteString[] | undefined;
   readonly #reserve: (scope: CallScope, bytes: number) => Promise<void> | undefined;
   grantedBytes = 0;
 
   constructor(
     caller: Caller,
     reserve: (scope: CallScope, bytes: number) => Promise<void> | undefined,
+    takesBytes = false,
   ) {
     this.caller = caller;
+    this.values = takesBytes ? [] : undefined;
     this.#reserve = reserve;
   }
 
