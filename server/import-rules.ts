@@ -117,6 +117,7 @@ export const modules: readonly ModuleRule[] = [
       ...['server/src/api/entity-tags.ts', 'server/src/api/byte-budget.ts'],
       ...['server/src/api/unread-bytes.ts', 'server/src/api/received-bytes.ts'],
       'server/src/api/revision-parts.ts',
+      'server/src/api/heartbeats.ts',
     ],
   },
   // Decides which HTTP connections serve further requests, for the JSON API and etcd's gateway.

@@ -31,6 +31,7 @@ import { FirstRequests } from './first-requests.ts';
 import { acceptAbsoluteTarget, HttpRequest } from './http-request.ts';
 import { bind, Listeners, parseAddress } from './listeners.ts';
 import { OriginGuard } from './origin.ts';
+import { PipelinedRequests } from './pipelined-requests.ts';
 import { type PlainRequests, PlainStreams } from './plain-streams.ts';
 import { ProtocolSwitch, requestTimeoutError } from './protocol-switch.ts';
 import { refuseSocket } from './refuse-socket.ts';
@@ -218,7 +219,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const api = new JsonApi(service, unsent);
   const webSockets = new WebSocketApi({
     ...{ api, unsent, unfinished, requestMs: allowed.requestMs },
-    heartbeatSweeps: Math.ceil(allowed.heartbeatMs / sweepMs),
+    heartbeatMs: allowed.heartbeatMs,
     silenceSweeps: Math.ceil(allowed.silenceMs / sweepMs),
   });
   const methods = etcdMethods(service, {
@@ -245,7 +246,9 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   });
   const page = consolePage(options.console, port.tls === undefined ? 'ws' : 'wss');
   const http = new HttpApi({
-    ...{ api, unfinished },
+    api,
+    unfinished,
+    heartbeatMs: allowed.heartbeatMs,
     commonNameOf,
     metrics: () =>
       metricsPage(
@@ -275,7 +278,6 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   port.http2.open((socket, begunAt) => etcd.accept(socket, begunAt));
   port.early.release();
   const timers = [
-    setInterval(() => http.heartbeat(), allowed.heartbeatMs),
     setInterval(service.startRequestHistory(), ratesMs),
     setInterval(() => sweep({ ...apis, etcd }, responses, unsent, allowed), sweepMs),
   ];
@@ -332,9 +334,7 @@ interface Wiring {
 /** Connects the APIs to the HTTP/1.1 server. The returned handlers also serve the status ports and HTTP/2. */
 function connect(server: Server, wiring: Wiring): PlainRequests {
   const { guard, http, gateway, webSockets, responses, service, commonNameOf } = wiring;
-  const pipelined = new PipelinedResponses();
-  const request = (incoming: IncomingMessage, response: ServerResponse) => {
-    pipelined.add(incoming, response);
+  const handle = (incoming: IncomingMessage, response: ServerResponse) => {
     responses.add(response);
     acceptAbsoluteTarget(incoming);
     const api = gateway.serves(incoming.url) ? gateway : http;
@@ -347,6 +347,9 @@ function connect(server: Server, wiring: Wiring): PlainRequests {
     }
     api.handle(incoming, response);
   };
+  const pipelined = new PipelinedRequests();
+  const request = (incoming: IncomingMessage, response: ServerResponse) =>
+    pipelined.whenNext(incoming, response, () => handle(incoming, response));
   server.on('request', request);
   // If the announced body is too large, the client gets the error response instead of 100 (Continue).
   const continueRequest = (incoming: IncomingMessage, response: ServerResponse) => {
@@ -589,37 +592,6 @@ class EarlyRequests {
     this.#waiting = [];
     this.#sockets.clear();
   }
-}
-
-/**
- * Emits `close` on the pipelined responses of a closed connection. Node emits it only on the response being sent, so a
- * pipelined watch would never end.
- */
-class PipelinedResponses {
-  readonly #waiting = new WeakMap<Socket, Set<ServerResponse>>();
-
-  /** Call when the request arrives, before it is handled. */
-  add({ socket }: IncomingMessage, response: ServerResponse): void {
-    // Node assigns the socket when the earlier responses are sent.
-    if (response.socket !== null) return;
-    const waiting = this.#waiting.get(socket) ?? this.#listen(socket);
-    waiting.add(response);
-    response.once('close', () => waiting.delete(response));
-  }
-
-  #listen(socket: Socket): Set<ServerResponse> {
-    const waiting = new Set<ServerResponse>();
-    this.#waiting.set(socket, waiting);
-    // Wait until Node has emitted `close` on the response being sent.
-    socket.once('close', () => setImmediate(() => waiting.forEach(close)));
-    return waiting;
-  }
-}
-
-function close(response: ServerResponse): void {
-  if (response.destroyed) return;
-  response.destroy();
-  response.emit('close');
 }
 
 interface Progress {

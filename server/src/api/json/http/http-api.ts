@@ -16,6 +16,7 @@ import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { SnapshotStream } from '../../../store.ts';
 import { closeAfterwards } from '../../connection-reuse.ts';
+import { Heartbeats } from '../../heartbeats.ts';
 import type { ReceivedBytes } from '../../received-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
 import { longResultJson } from '../long-lists.ts';
@@ -40,6 +41,8 @@ export interface HttpApiOptions {
   readonly api: JsonApi;
   /** The bytes of incomplete bodies. */
   readonly unfinished: ReceivedBytes;
+  /** The interval of the heartbeats of event streams. */
+  readonly heartbeatMs: number;
   /** Returns the common name of the client's verified certificate, if any. */
   readonly commonNameOf?: ((socket: Duplex) => string | undefined) | undefined;
   metrics(): { readonly contentType: string; readonly body: string };
@@ -61,6 +64,7 @@ export class HttpApi {
   readonly #health: HealthPages;
   readonly #keys: KeyRoutes;
   readonly #streams = new Set<WatchStreamResponse>();
+  readonly #heartbeats: Heartbeats<WatchStreamResponse>;
   readonly #responses = new Set<ServerResponse>();
   #stopping = false;
 
@@ -75,6 +79,9 @@ export class HttpApi {
     this.#etcd = options.etcd;
     this.#health = new HealthPages(api.service);
     this.#keys = new KeyRoutes(api, options.unfinished);
+    this.#heartbeats = new Heartbeats(options.heartbeatMs, (streams) => {
+      for (const stream of streams) stream.heartbeat();
+    });
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -91,13 +98,10 @@ export class HttpApi {
     sendError(response, failure);
   }
 
-  heartbeat(): void {
-    for (const stream of this.#streams) stream.heartbeat();
-  }
-
   /** Ends the watches and closes each connection after its pending response. */
   stop(): void {
     this.#stopping = true;
+    this.#heartbeats.stop();
     for (const stream of this.#streams) stream.stop();
     this.#keys.stop();
     for (const response of this.#responses) closeAfterwards(response);
@@ -171,6 +175,7 @@ export class HttpApi {
     const stream = new WatchStreamResponse(this.#api, request, response);
     this.#streams.add(stream);
     response.on('close', () => this.#streams.delete(stream));
+    response.on('close', this.#heartbeats.add(stream));
     await stream.start(query, caller);
   }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import {
+  bytesSubprotocol,
   formatNotification,
   limits,
   subprotocol,
@@ -10,6 +11,7 @@ import {
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { Caller } from '../../../service/caller.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
+import { Heartbeats } from '../../heartbeats.ts';
 import {
   type IncompleteMessageLimits,
   limitIncompleteMessages,
@@ -21,8 +23,8 @@ import { ProtocolConnection } from './protocol-connection.ts';
 export interface WebSocketApiOptions extends IncompleteMessageLimits {
   readonly api: JsonApi;
   readonly unsent: ByteBudget;
-  /** Intervals and timeouts are given as a number of {@link WebSocketApi.sweep} calls. */
-  readonly heartbeatSweeps: number;
+  readonly heartbeatMs: number;
+  /** The time limit for a silent client, as a number of {@link WebSocketApi.sweep} calls. */
   readonly silenceSweeps: number;
 }
 
@@ -35,7 +37,7 @@ export class WebSocketApi {
   readonly #server: WebSocketServer;
   readonly #connections = new Set<Connection>();
   readonly #turn = new FlushTurn();
-  #sweeps = 0;
+  readonly #heartbeats: Heartbeats<Connection>;
   #isStopping = false;
   #onEmpty: (() => void) | undefined;
 
@@ -48,9 +50,14 @@ export class WebSocketApi {
       perMessageDeflate: false,
       maxPayload: limits.frameBytesMax,
       closeTimeout: closeTimeoutMs,
-      handleProtocols: () => subprotocol,
+      handleProtocols: (offered: Set<string>) =>
+        offered.has(bytesSubprotocol) ? bytesSubprotocol : subprotocol,
     };
     this.#server = new WebSocketServer(settings);
+    this.#heartbeats = new Heartbeats(options.heartbeatMs, (connections) => {
+      const frame = this.#heartbeat();
+      for (const connection of connections) connection.heartbeat(frame);
+    });
   }
 
   get connections(): number {
@@ -83,8 +90,10 @@ export class WebSocketApi {
       });
       this.#connections.add(connection);
       // The first frame identifies the member to the client [W-10].
-      connection.heartbeat(this.#heartbeat());
+      connection.greet(this.#heartbeat());
+      const stopHeartbeats = this.#heartbeats.add(connection);
       webSocket.on('close', () => {
+        stopHeartbeats();
         connection.close();
         this.#connections.delete(connection);
         if (this.#connections.size === 0) this.#onEmpty?.();
@@ -93,16 +102,11 @@ export class WebSocketApi {
   }
 
   /**
-   * Sends heartbeats, and disconnects silent and stalled clients. Call at intervals.
+   * Disconnects silent and stalled clients. Call at intervals.
    * @param stallSweeps number of calls after which a client that reads nothing is disconnected.
    */
   sweep(stallSweeps: number): void {
-    this.#sweeps++;
-    let heartbeat: string | undefined;
-    if (this.#sweeps % this.#options.heartbeatSweeps === 0 && this.#connections.size > 0) {
-      heartbeat = this.#heartbeat();
-    }
-    for (const connection of this.#connections) connection.sweep(heartbeat, stallSweeps);
+    for (const connection of this.#connections) connection.sweep(stallSweeps);
   }
 
   #heartbeat(): string {
@@ -110,13 +114,15 @@ export class WebSocketApi {
   }
 
   /** Completes the running calls and closes all connections. Resolves when all are closed. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopping = true;
     for (const connection of this.#connections) connection.stop();
-    if (this.#connections.size === 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#onEmpty = resolve;
-    });
+    if (this.#connections.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onEmpty = resolve;
+      });
+    }
+    this.#heartbeats.stop();
   }
 
   terminate(): void {
@@ -162,7 +168,8 @@ class Connection {
       api: options.api,
       caller: options.caller,
       outlet: {
-        send: (text) => this.#outbox.send(text),
+        takesBytes: webSocket.protocol === bytesSubprotocol,
+        send: (text, values) => this.#outbox.send(text, values),
         isWritable: () => !this.#outbox.isFull,
         setReading: (reading) => {
           if (reading) webSocket.resume();
@@ -180,22 +187,26 @@ class Connection {
     webSocket.on('error', () => this.close());
   }
 
-  sweep(heartbeat: string | undefined, stallSweeps: number): void {
+  sweep(stallSweeps: number): void {
     if (this.#countStall() > stallSweeps) {
       this.terminate();
-      return;
-    }
-    if (this.#countSilence() > this.#options.silenceSweeps) {
+    } else if (this.#countSilence() > this.#options.silenceSweeps) {
       this.#closeWith('policyViolation', 'the client sent nothing for too long, not even a pong');
-      return;
     }
-    if (heartbeat === undefined || this.#webSocket.readyState !== this.#webSocket.OPEN) return;
-    this.#webSocket.ping();
-    this.heartbeat(heartbeat);
   }
 
-  heartbeat(frame: string): void {
+  greet(frame: string): void {
     this.#protocol.heartbeat(frame);
+  }
+
+  /** Sends a ping and the frame with one system call. */
+  heartbeat(frame: string): void {
+    if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
+    this.#socket.cork();
+    this.#webSocket.ping();
+    this.#protocol.heartbeat(frame);
+    this.#outbox.flush();
+    this.#socket.uncork();
   }
 
   /** Ignores silence while reading is paused, since pongs are not read then. */
