@@ -95,7 +95,8 @@ export class HeldLocks {
       if (known === undefined) continue;
       known.leave = () => {
         left.delete(lock);
-        if (left.size === 0) stop.abort();
+        // Later, because the next holder waits for the release.
+        if (left.size === 0) this.#session.client.clock.after(0, () => stop.abort());
       };
     }
     const byKey = new Map(group.flatMap((lock) => lock.keys.map((key) => [key, lock])));

@@ -37,13 +37,18 @@ export async function firstFound<Found>(
   request: WatchRequest,
   find: (events: readonly WatchEvent[]) => Found | undefined,
 ): Promise<Found | undefined> {
+  const watch = client.watch(request);
+  const items = watch.items();
   try {
-    for await (const { events } of client.watch(request).batches()) {
-      const found = find(events);
+    // Leaving a `for await` would close the watch before the caller has its lock.
+    for (let next = await items.next(); next.done !== true; next = await items.next()) {
+      const found = next.value.type === 'events' ? find(next.value.events) : undefined;
       if (found !== undefined) return found;
     }
   } catch (error) {
     if (!(error instanceof WatchCompactedError)) throw error;
+  } finally {
+    client.clock.after(0, () => watch.close());
   }
   return undefined;
 }
