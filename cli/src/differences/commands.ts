@@ -176,7 +176,7 @@ function addRename({ program, context, run }: Cli): void {
     `
 lockstep put feature/beta on
 lockstep rename feature/beta feature/search --exact --yes
-lockstep rename feature/ flags/ --yes`,
+lockstep rename feature/ switches/ --yes`,
   );
 }
 
