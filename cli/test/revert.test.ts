@@ -208,3 +208,17 @@ test('history and revert say what a store without an archive lacks', async (t) =
   assertEnds(await revert('--rev', '2'), 1, /compacted; the oldest revision that is left is 3$/m);
   assertEnds(await revert('--at', '1h'), 1, /does not know the times of writes: it is an etcd/);
 });
+
+test('revert does not delete a registration whose history is compacted', async (t) => {
+  const { member, run } = await start(t);
+  await run('lease', 'grant', '60', '--id', '16');
+  await run('put', 'workers/a', 'up', '--lease', '16');
+  const { revision } = member.store;
+  await run('del', 'workers/a');
+  await run('put', 'workers/a', 'up', '--lease', '16');
+  member.store.archive();
+  assertPrints(
+    await run('revert', 'workers/', '--rev', `${revision}`, '--yes'),
+    'no differences\n',
+  );
+});

@@ -8,6 +8,7 @@ import {
   isTombstone,
   type KeyRange,
   type KeyValue,
+  noLease,
   type RecallReply,
   type RecallRequest,
   type WatchEvent,
@@ -57,6 +58,7 @@ export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<R
     const { completeRevision, completeTime } = past.archive.marks;
     return time > 0 ? completeTime > 0 && time >= completeTime : revision >= completeRevision;
   };
+  const mayBeArchived = past.store.compactRevision > (time > 0 ? 0 : revision);
   const kvs: KeyValue[] = [];
   const unknown: KeyValue[] = [];
   const isOneKey = request.rangeEnd === emptyBytes;
@@ -76,7 +78,7 @@ export function* recall(past: Past, request: RecallRequest, pace: Pace): Steps<R
     // A version without a time is older than all others, but may be newer than an early time.
     const isKnown =
       kv === undefined
-        ? isComplete() && known.startsWithCreation()
+        ? isComplete() && known.startsWithCreation(mayBeArchived)
         : time === 0 || kv.writtenAt > 0 || isComplete();
     if (isKnown && (kv === undefined || isTombstone(kv))) continue;
     const found = isKnown ? (kv as KeyValue) : withoutValue(known.oldest());
@@ -112,8 +114,10 @@ class KnownKey {
     return archived.modRevision < first.modRevision ? archived : first;
   }
 
-  startsWithCreation(): boolean {
-    return (this.pages[0]?.index ?? 0) === 0 && this.oldest().version === 1;
+  /** @param isArchived whether earlier versions would be in the archive, which takes none with a lease. */
+  startsWithCreation(isArchived: boolean): boolean {
+    const { version, lease } = this.oldest();
+    return (this.pages[0]?.index ?? 0) === 0 && version === 1 && (!isArchived || lease === noLease);
   }
 
   *newestFirst(revision: number): Generator<KeyValue, undefined, undefined> {
