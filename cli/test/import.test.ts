@@ -226,6 +226,13 @@ test('import writes the values of a file to keys, after showing the differences'
   const shown = await at('app.yaml', '--dry-run');
   assert.match(`${shown.stdout}`, /^~ config\/color\n {4}- red\n {4}\+ blue\n\+ config\/db\/port/m);
   assert.equal(shown.stderr, 'lockstep: comments are not stored\n');
+  write('empty.env', '');
+  write('references.env', `A=1\nB="\${A}"`);
+  assert.match((await at('empty.env', '--dry-run')).stderr, /empty\.env has no values/);
+  assert.match(
+    (await at('references.env', '--dry-run')).stderr,
+    /references .* are stored as text/,
+  );
   assert.equal((await at('app.yaml', '--yes', '--delete')).exitCode, 0);
   assert.match(
     `${(await at('.env.local', '--yes')).stdout}`,

@@ -58,6 +58,10 @@ async function importDocument(
     },
   );
   if (deletes && document.isEmpty) throw deletesAll(path, 'values');
+  if (document.isEmpty) warn(context.io, `${path} has no values`);
+  if (format === 'env' && document.hasReferences) {
+    warn(context.io, 'references to other variables are stored as text, and not replaced');
+  }
   if (document.hasComments) warn(context.io, 'comments are not stored');
   return apply(context, options, (client) => ({
     ...document.comparison(client, deletes),

@@ -37,6 +37,11 @@ export class DocumentFile {
     return new DocumentFile(prefix, values, hasComments);
   }
 
+  /** True if a value has the form `${NAME}`, which some readers of files replace by another value. */
+  get hasReferences(): boolean {
+    return [...this.#values.values()].some((value) => /\$\{\w+\}/.test(value));
+  }
+
   get isEmpty(): boolean {
     return [...this.#values.keys()].every((name) => name === shapeName);
   }

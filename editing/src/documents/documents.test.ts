@@ -149,6 +149,7 @@ text: |
 test('a .env file gives the values that Node reads', async () => {
   const text = `# comment\r\nexport A=1 # one\r\nB="x\ny" \r\nC='it # is'\r\n\r\nD=\r\n`;
   assert.deepEqual(await pairs(text, 'env'), { A: '1', B: 'x\ny', C: 'it # is', D: '' });
+  assert.deepEqual(await pairs('# old Macs\rA=1\rB=2', 'env'), { A: '1', B: '2' });
 });
 
 test('byte-order marks, UTF-16 and comments change no key', async () => {

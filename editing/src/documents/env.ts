@@ -9,7 +9,7 @@ const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[^\S\n]*/;
  */
 export function readEnv(text: string): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
-  const lines = text.split(/\r?\n/);
+  const lines = text.split(/\r\n?|\n/);
   for (let at = 0; at < lines.length; at++) {
     let statement = lines[at] ?? '';
     if (/^\s*(?:#|$)/.test(statement)) continue;
@@ -42,8 +42,7 @@ export function readEnv(text: string): ReadonlyMap<string, string> {
 
 /** @param text what follows the "=", with a comment at its end. */
 function valueIn(text: string, quote: string | undefined): string {
-  const lines = text.replaceAll('\r', '');
-  if (quote === undefined) return lines.replace(/#.*/s, '').replace(/[ \t]+$/, '');
-  const value = lines.slice(1, lines.indexOf(quote, 1));
+  if (quote === undefined) return text.replace(/#.*/s, '').replace(/[ \t]+$/, '');
+  const value = text.slice(1, text.indexOf(quote, 1));
   return quote === '"' ? value.replaceAll('\\n', '\n') : value;
 }
