@@ -106,8 +106,8 @@ export const modules: readonly ModuleRule[] = [
     files: ['server/src/service'],
     modules: ['store', 'core/model', 'protocol', 'metrics', 'editing'],
     types: ['ports'],
-    // Limits the time of a schema's validator.
-    node: ['vm'],
+    // Limit the time for which the validators of schemas block the member.
+    node: ['vm', 'timers/promises'],
   },
   // Message parts, headers of streams, entity tags and the limit of unread responses, for all APIs.
   {

@@ -52,3 +52,23 @@ test('import checks all its transactions before it writes the first, also in a d
   assert.equal((await run('import', good, 'app/', '--yes')).exitCode, 0);
   assert.equal(member.store.revision, revision + 2);
 });
+
+test('a schema describes keys, whichever names and folder the imported file had', async (t) => {
+  const { file, run } = await start(t);
+  const properties = { port: { type: 'integer' }, version: { type: 'string' } };
+  await run('schema', 'set', 'app/db/', file('schema.json', JSON.stringify({ properties })));
+  const imported = (document: object) =>
+    run('import', file('app.json', JSON.stringify(document)), 'app/', '--yes');
+  assert.equal((await imported({ db: { version: '1.10', port: 1 } })).exitCode, 0);
+  // Only the shape above the prefix would change.
+  assert.match((await imported({ db: { port: '1' } })).stderr, /port must be integer/);
+  assertEnds(await run('del', 'app/.lockstep-document'), 1, /version must be string/);
+  await run('schema', 'delete', 'app/db/');
+  await run(
+    'schema',
+    'set',
+    'app/',
+    file('schema.json', JSON.stringify({ properties: { db: { properties } } })),
+  );
+  assert.match((await imported({ 'db/port': 'x' })).stderr, /app\/db\/port must be integer/);
+});

@@ -1,5 +1,12 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
-import { type ByteString, bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
+import {
+  arrayFromBytes,
+  type ByteString,
+  bytesFromArray,
+  limits,
+  schemaKeyStart,
+  shapeName,
+} from '@lockstep/client/protocol';
 import { type Change, type Target, transactionsOf } from '@lockstep/editing';
 import type { Pair } from '@lockstep/editing/schema';
 import { textOf } from '../output/printable.ts';
@@ -32,11 +39,19 @@ async function checkSchema(
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
-  const own = changes.filter(({ key }) => bytesFromArray(key).startsWith(start));
+  // The shapes of the folders above tell which values are text.
+  const shapes = start
+    .split('/')
+    .slice(0, -1)
+    .map((_, depth, names) => [...names.slice(0, depth), shapeName].join('/'));
+  const isRead = (key: string): boolean => key.startsWith(start) || shapes.includes(key);
+  const own = changes.filter(({ key }) => isRead(bytesFromArray(key)));
   if (own.length === 0 || !start.endsWith('/')) return;
   const values = new Map<ByteString, ByteString>();
-  for await (const kv of client.scan({ prefix }, { limit: limits.schemaKeysMax + 1 })) {
-    values.set(bytesFromArray(kv.keyBytes), bytesFromArray(kv.valueBytes));
+  for (const selector of [{ prefix }, ...shapes.map((key) => arrayFromBytes(key as ByteString))]) {
+    for await (const kv of client.scan(selector, { limit: 2 * limits.schemaKeysMax + 1 })) {
+      values.set(bytesFromArray(kv.keyBytes), bytesFromArray(kv.valueBytes));
+    }
   }
   for (const { type, key } of own) if (type === 'delete') values.delete(bytesFromArray(key));
   for (const puts of transactionsOf(own.filter(({ type }) => type !== 'delete'))) {

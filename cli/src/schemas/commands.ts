@@ -46,6 +46,6 @@ echo '{"additionalProperties": {"type": "boolean"}}' > flags.schema.json
 lockstep schema set flags/ flags.schema.json`;
 
 const setHelp = `
-The schema describes the document that "lockstep files PREFIX FILE --format json --nested" writes:
-with the prefix app/, the key app/db/port is the property port of the property db. A prefix without
-keys matches every schema. A missing "/" at the end of PREFIX is added.`;
+The keys with the prefix make up the document that the schema describes: with the prefix app/, the
+key app/db/port is the property port of the property db. A prefix without keys matches every schema.
+A missing "/" at the end of PREFIX is added.`;

@@ -71,8 +71,39 @@ export function documentOf(values: Values): Assembled {
   const { indent, shape } = wholeShape(values);
   const left = new Map([...values].filter(([name]) => describedFolder(name) === undefined));
   const document = known(shape, '', left);
+  return { document, indent, displaced: placeAll(document, left) };
+}
+
+/**
+ * Returns the document in which each "/" of a key begins an object, also if an imported name contained it.
+ * @param values by their whole keys, with the shapes of the folders above the prefix.
+ */
+export function documentByKeys(values: Values, prefix: string): Omit<Assembled, 'indent'> {
+  const texts = new Map<string, boolean>();
+  const note = (shape: DocumentObject, before: string): void => {
+    for (const [name, kind] of shape) {
+      if (isObject(kind)) note(kind, `${before}${name}/`);
+      else if (!texts.has(before + name)) texts.set(before + name, kind === isText);
+    }
+  };
+  // As in `wholeShape`, the shape of an outer folder wins.
+  for (const key of [...values.keys()].sort((one, other) => one.length - other.length)) {
+    const folder = describedFolder(key);
+    if (folder !== undefined) note(shapeOf(values.get(key))?.shape ?? new Map(), folder);
+  }
+  const own = new Map<string, string>();
+  for (const [key, value] of values) {
+    if (describedFolder(key) !== undefined) continue;
+    own.set(key.slice(prefix.length), texts.get(key) ? JSON.stringify(value) : value);
+  }
+  const document: MutableObject = new Map();
+  return { document, displaced: placeAll(document, own) };
+}
+
+/** Returns the paths that have no place. */
+function placeAll(document: MutableObject, values: Values): string[] {
   const displaced: string[] = [];
-  for (const [path, value] of left) {
+  for (const [path, value] of values) {
     const names = path.split('/');
     if (
       names.length > depthMax ||
@@ -81,7 +112,7 @@ export function documentOf(values: Values): Assembled {
       displaced.push(path);
     }
   }
-  return { document, indent, displaced };
+  return displaced;
 }
 
 /** Joins the descriptions of all documents below the prefix. */

@@ -1,3 +1,5 @@
+import type { shapeName as knownToMembers } from '@lockstep/client/protocol';
+
 /** Names that begin with this belong to the command itself. */
 export const reservedStart = '.lockstep-';
 
@@ -5,7 +7,7 @@ export const reservedStart = '.lockstep-';
  * The key below a prefix that tells how the other keys make up a document: `{"indent": "  ", "shape": {...}}`. The shape has
  * the names of the document in their order. The value of a name is 1 if it is text, also if it looks like a number, and else 0.
  */
-export const shapeName = `${reservedStart}document`;
+export const shapeName: typeof knownToMembers = `${reservedStart}document`;
 
 /** Returns the folder, with "/" at its end, whose document the key describes; undefined for other keys. */
 export function describedFolder(name: string): string | undefined {

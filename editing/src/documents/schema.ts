@@ -5,8 +5,8 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { listed } from '../differences/listed.ts';
 import { printableText } from '../printable.ts';
-import { DocumentError, jsonText } from './document.ts';
-import { documentOf } from './document-keys.ts';
+import { DocumentError, jsonText, shapeName } from './document.ts';
+import { documentByKeys } from './document-keys.ts';
 import { readJson } from './json.ts';
 import { decode } from './text.ts';
 
@@ -29,7 +29,7 @@ export class Schema {
 
   /**
    * Passes if the keys match the schema, or if there are none.
-   * @param pairs all keys with the prefix; undefined if there are too many to read.
+   * @param pairs all keys with the prefix, and the shapes of the folders above; undefined if there are too many to read.
    * @throws SchemaError
    */
   check(prefix: string, pairs: readonly Pair[] | undefined): void {
@@ -39,7 +39,7 @@ export class Schema {
           `and ${printableText(prefix)} would have more: set schemas for its folders instead`,
       );
     }
-    const problems = pairs.length === 0 ? [] : this.#problems(prefix, pairs);
+    const problems = this.#problems(prefix, pairs);
     if (problems.length === 0) return;
     const lines = [...new Set(problems)].map((problem) => printableText(problem.slice(0, 300)));
     throw new SchemaError(
@@ -52,10 +52,11 @@ export class Schema {
     for (const pair of pairs) {
       const [key, value] = [textFromBytes(pair.key), textFromBytes(pair.value)];
       if (key === undefined || value === undefined) return [`${key ?? 'a key'} is not UTF-8 text`];
-      values.set(key.slice(prefix.length), value);
+      values.set(key, value);
     }
     try {
-      const { document, displaced } = documentOf(values);
+      const { document, displaced } = documentByKeys(values, prefix);
+      if (document.size === 0 && displaced.length === 0) return [];
       const data: unknown = JSON.parse(jsonText(document));
       this.#validate(data);
       return [
@@ -75,7 +76,10 @@ export class Schema {
 
 function isTooLarge(pairs: readonly Pair[]): boolean {
   const bytes = pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-  return pairs.length > limits.schemaKeysMax || bytes > limits.schemaKeysBytesMax;
+  return (
+    pairs.filter(({ key }) => !key.endsWith(shapeName)).length > limits.schemaKeysMax ||
+    bytes > limits.schemaKeysBytesMax
+  );
 }
 
 /** Returns the content of a file with a schema, in any encoding, as text. @throws SchemaError */
@@ -99,6 +103,9 @@ const drafts = new Map([
   ['json-schema.org/draft/2020-12/schema', Ajv2020],
 ]);
 
+/** The validators of schemas, by draft. To compile one takes ten times as long as a small schema. */
+const judges = new Map<unknown, Pick<Ajv, 'validateSchema' | 'errors'>>();
+
 /** @throws Error if the file is no valid schema. */
 function compiled(file: Uint8Array): ValidateFunction {
   if (file.length > limits.schemaBytesMax) {
@@ -115,18 +122,18 @@ function compiled(file: Uint8Array): ValidateFunction {
   if (draft === undefined) {
     throw new DocumentError(`$schema must be one of ${[...drafts.keys()].join(', ')}`);
   }
+  const judge = judges.get(draft) ?? new draft({ ...options, logger: false });
+  judges.set(draft, judge);
+  const [fault] = judge.validateSchema(schema) ? [] : (judge.errors ?? []);
+  if (fault !== undefined) throw new DocumentError(sentenceOf(fault, '#/'));
   const warnings: string[] = [];
   const note = (warning: unknown): unknown => warnings.push(`${warning}`);
-  const ajv = new draft({ ...options, logger: { log: note, warn: note, error: note } });
+  const ajv = new draft({
+    ...options,
+    validateSchema: false,
+    logger: { log: note, warn: note, error: note },
+  });
   formats.default(ajv);
-  if (!ajv.validateSchema(schema)) {
-    throw new DocumentError(
-      (ajv.errors ?? [])
-        .slice(0, 1)
-        .map((one) => sentenceOf(one, '#/'))
-        .join(),
-    );
-  }
   const validate = ajv.compile(schema);
   refuseMisspelt(warnings, Object.keys(ajv.RULES.keywords));
   return validate;
@@ -141,6 +148,8 @@ const options: Options = {
   strictTuples: false,
   // Each use of a definition would be a copy of its code.
   inlineRefs: false,
+  // Compiling takes longer than all checks.
+  code: { optimize: false },
 };
 
 /** Unknown keywords are permitted, because editors add their own. A misspelt one would silently check nothing. */

@@ -1,9 +1,17 @@
 /** Finds the schemas that a request must satisfy, for the service that checks them and for the state machine. */
-import type { ByteString, schemaKeyStart as protocolStart } from '@lockstep/client/protocol';
+import type {
+  ByteString,
+  shapeName as protocolName,
+  schemaKeyStart as protocolStart,
+} from '@lockstep/client/protocol';
 import { spanOf } from './key-spans.ts';
 import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
 
 export const schemaKeyStart: typeof protocolStart = '.lockstep-schema/';
+
+const shapeName: typeof protocolName = '.lockstep-document';
+/** Limits the number of folders above a prefix. */
+const prefixLengthMax = 1_024;
 
 /** @param prefix ends with "/". */
 export function folderRange(prefix: string): KeyRange {
@@ -18,7 +26,23 @@ export function describedPrefix(key: string): string | undefined {
 }
 
 export function takesSchema(prefix: string): boolean {
-  return prefix.endsWith('/') && describedPrefix(prefix) === undefined;
+  return (
+    prefix.endsWith('/') &&
+    prefix.length <= prefixLengthMax &&
+    describedPrefix(prefix) === undefined
+  );
+}
+
+/** Returns what a check of the prefix reads: its keys, and the shapes of the folders above it. */
+export function checkedRanges(prefix: string): KeyRange[] {
+  const above = prefix
+    .split('/')
+    .slice(0, -1)
+    .map((_, depth, names) => {
+      const key = [...names.slice(0, depth), shapeName].join('/');
+      return { key, rangeEnd: '' } as KeyRange;
+    });
+  return [folderRange(prefix), ...above];
 }
 
 /** Returns the operations of both branches, with those of nested transactions. */
@@ -29,7 +53,7 @@ export function allOperations({ success, failure }: TxnRequest): TxnOperation[] 
 }
 
 /**
- * Returns the prefixes whose keys the operations write, or whose schema they put.
+ * Returns the prefixes whose keys or shapes the operations write, or whose schema they put.
  * @param described the prefixes that have a schema.
  */
 export function prefixesToCheck(
@@ -43,7 +67,9 @@ export function prefixesToCheck(
     const prefix = type === 'put' ? describedPrefix(key) : undefined;
     if (prefix !== undefined) found.add(prefix);
     const end = type === 'put' ? key : spanOf(request).end;
+    const shaped = key.endsWith(shapeName) ? key.slice(0, -shapeName.length) : undefined;
     for (const one of described) {
+      if (shaped !== undefined && one.startsWith(shaped)) found.add(one);
       if (key.startsWith(one) || (key < one && (end === undefined || one < end))) found.add(one);
     }
   }

@@ -4,8 +4,8 @@ import { latestOf } from '../mvcc/key-history.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import {
   allOperations,
+  checkedRanges,
   describedPrefix,
-  folderRange,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
@@ -44,7 +44,9 @@ export class SchemaGuard {
     const compares = operations.flatMap(({ type, request }) =>
       type === 'txn' ? request.compares : [],
     );
-    const read = unite([schemaKeys, ...[...prefixes].map(folderRange), ...compares].map(spanOf));
+    const read = unite(
+      [schemaKeys, ...[...prefixes].flatMap(checkedRanges), ...compares].map(spanOf),
+    );
     for (let at = events.positionOf(checkedRevision + 1); at < events.length; at++) {
       if (spanAt(read, events.at(at).key) !== undefined) return true;
     }

@@ -67,7 +67,7 @@ export class CheckedWrites {
     this.#validators ??= new (await import('./validators.ts')).Validators();
     for (let triesLeft = triesMax; ; triesLeft--) {
       const { revision, folders } = await readOutcome(this.#store, write);
-      for (const folder of folders) this.#validators.check(folder);
+      await this.#validators.check(folders);
       try {
         return await propose(revision);
       } catch (error) {

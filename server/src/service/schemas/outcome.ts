@@ -3,8 +3,8 @@ import { type ByteString, limits, TableError } from '@lockstep/client/protocol';
 import { spanAt, spanOf, unite } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
+  checkedRanges,
   describedPrefix,
-  folderRange,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
@@ -23,7 +23,8 @@ export interface Folder {
 export interface Outcome {
   /** The keys were read at this revision or later. */
   readonly revision: number;
-  readonly folders: readonly Folder[];
+  /** Reads one at a time. */
+  readonly folders: AsyncIterable<Folder>;
 }
 
 /** The member has applied the refusal of the write, so its own keys are recent enough. */
@@ -36,18 +37,22 @@ export async function readOutcome(store: Store, write: TxnOperation): Promise<Ou
   const described = kvs.map(({ key }) => describedPrefix(key) ?? '').filter(takesSchema);
   const request: TxnRequest = { compares: [], success: [write], failure: [] };
   const writes = takenWrites(request, await store.run('kv.txn', onlyConditions(request), local));
-  applyTo(schemas, schemaKeys, writes);
+  applyTo(schemas, [schemaKeys], writes);
   if (schemas.size > Math.max(kvs.length, limits.schemasMax)) {
     throw new TableError('schema_violation', `a store can have ${limits.schemasMax} schemas`);
   }
-  const folders: Folder[] = [];
-  for (const prefix of prefixesToCheck(writes, described) as Set<ByteString>) {
-    const schema = schemas.get((schemaKeyStart + prefix) as ByteString);
-    if (schema === undefined) continue;
-    const values = takesSchema(prefix) ? await readValues(store, prefix, writes) : undefined;
-    folders.push({ prefix, schema, values });
+  const stored = new Set(kvs.map(({ value }) => value));
+  async function* folders(): AsyncGenerator<Folder> {
+    for (const prefix of prefixesToCheck(writes, described) as Set<ByteString>) {
+      const schema = schemas.get((schemaKeyStart + prefix) as ByteString);
+      if (schema === undefined) continue;
+      const values = takesSchema(prefix) ? await readValues(store, prefix, writes) : undefined;
+      // A prefix without keys matches every schema, so only a new schema must be compiled.
+      const isEmpty = values?.size === 0 && stored.has(schema);
+      if (!isEmpty) yield { prefix, schema, values };
+    }
   }
-  return { revision: stamp.revision, folders };
+  return { revision: stamp.revision, folders: folders() };
 }
 
 async function readValues(
@@ -55,12 +60,17 @@ async function readValues(
   prefix: string,
   writes: readonly TxnOperation[],
 ): Promise<Folder['values']> {
-  const range = folderRange(prefix);
-  const limit = limits.schemaKeysMax;
-  const { kvs, more } = await store.run('kv.range', rangeMessage.of({ ...range, limit }), local);
-  const values = new Map(kvs.map(({ key, value }) => [key, value]));
-  applyTo(values, range, writes);
-  return more ? undefined : values;
+  const values = new Map<ByteString, ByteString>();
+  const ranges = checkedRanges(prefix);
+  // Each key could have a shape beside it.
+  const limit = 2 * limits.schemaKeysMax;
+  for (const range of ranges) {
+    const { kvs, more } = await store.run('kv.range', rangeMessage.of({ ...range, limit }), local);
+    if (more) return undefined;
+    for (const { key, value } of kvs) values.set(key, value);
+  }
+  applyTo(values, ranges, writes);
+  return values;
 }
 
 /** Returns a transaction without writes that takes the same branches. */
@@ -82,10 +92,10 @@ function takenWrites(request: TxnRequest, reply: TxnReply): TxnOperation[] {
   );
 }
 
-/** Changes the values of a range as the writes would. */
+/** Changes the values of ranges as the writes would. */
 function applyTo(
   values: Map<ByteString, ByteString>,
-  range: KeyRange,
+  ranges: readonly KeyRange[],
   writes: readonly TxnOperation[],
 ): void {
   const deleted = writes.flatMap(({ type, request }) =>
@@ -93,9 +103,10 @@ function applyTo(
   );
   const spans = unite(deleted.filter(({ start, end }) => end === undefined || start < end));
   for (const key of values.keys()) if (spanAt(spans, key) !== undefined) values.delete(key);
+  const own = unite(ranges.map(spanOf));
   // A transaction cannot put and delete the same key.
   for (const { type, request } of writes) {
     if (type !== 'put' || request.ignoreValue) continue;
-    if (spanAt([spanOf(range)], request.key) !== undefined) values.set(request.key, request.value);
+    if (spanAt(own, request.key) !== undefined) values.set(request.key, request.value);
   }
 }

@@ -1,10 +1,12 @@
+import { setImmediate } from 'node:timers/promises';
 import { createContext, Script } from 'node:vm';
 import { arrayFromBytes, TableError, textFromBytes } from '@lockstep/client/protocol';
 import { Schema, SchemaError } from '@lockstep/editing/schema';
 import { schemaKeyStart, takesSchema } from '../../core/schema-keys.ts';
 import type { Folder } from './outcome.ts';
 
-const compiledMax = 100;
+/** The length of all schemas that stay compiled. Each counts as a kibibyte more. */
+const compiledBytesMax = 4 * 1024 * 1024;
 /** Below the election timeout. A pattern can take years for a short text. */
 const validationMsMax = 500;
 const callWork = new Script('work()');
@@ -12,16 +14,23 @@ const callWork = new Script('work()');
 /** Checks keys against their schemas, and keeps the compiled schemas. */
 export class Validators {
   readonly #compiled = new Map<string, Schema>();
+  #compiledBytes = 0;
   readonly #context = createContext({});
 
-  /** @throws TableError `schema_violation`. */
-  check(folder: Folder): void {
-    try {
-      this.#check(folder);
-    } catch (error) {
-      throw error instanceof SchemaError
-        ? new TableError('schema_violation', error.message)
-        : error;
+  /** @throws TableError (rejects) `schema_violation`. */
+  async check(folders: AsyncIterable<Folder>): Promise<void> {
+    let isFirst = true;
+    for await (const folder of folders) {
+      // Lets other requests run.
+      if (!isFirst) await setImmediate();
+      isFirst = false;
+      try {
+        this.#check(folder);
+      } catch (error) {
+        throw error instanceof SchemaError
+          ? new TableError('schema_violation', error.message)
+          : error;
+      }
     }
   }
 
@@ -29,14 +38,23 @@ export class Validators {
     const prefix = textFromBytes(prefixBytes);
     if (prefix === undefined || !takesSchema(prefix)) {
       throw new SchemaError(
-        `the key of a schema is ${schemaKeyStart} and a prefix that ends with "/"`,
+        `the key of a schema is ${schemaKeyStart} and a prefix that ends with "/", of at most 1,024 bytes`,
       );
     }
-    const schema = this.#compiled.get(text) ?? new Schema(arrayFromBytes(text), prefix);
-    if (this.#compiled.size >= compiledMax) this.#compiled.clear();
-    this.#compiled.set(text, schema);
+    const schema = this.#compiled.get(text) ?? this.#compile(text, prefix);
     const pairs = values && [...values].map(([key, value]) => ({ key, value }));
     this.#inTime(() => schema.check(prefix, pairs), prefix);
+  }
+
+  #compile(text: Folder['schema'], prefix: string): Schema {
+    const schema = new Schema(arrayFromBytes(text), prefix);
+    if (this.#compiledBytes > compiledBytesMax) {
+      this.#compiled.clear();
+      this.#compiledBytes = 0;
+    }
+    this.#compiled.set(text, schema);
+    this.#compiledBytes += text.length + 1024;
+    return schema;
   }
 
   /** Runs a function, and interrupts it after the limit of time. @throws SchemaError */
