@@ -75,7 +75,7 @@ async function valuesIn(
     bytes += named.key.length + named.value.length;
     if (bytes > fileBytesMax) {
       throw new Error(
-        `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep files"`,
+        `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep files PREFIX FILE --format json --once"`,
       );
     }
   }

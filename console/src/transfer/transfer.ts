@@ -87,7 +87,7 @@ export class Transfer {
     try {
       if (file.size > fileBytesMax) {
         throw new Error(
-          `it has more than ${bytesText(fileBytesMax)}; import it with "lockstep import"`,
+          `it has more than ${bytesText(fileBytesMax)}; import it with "lockstep import FILE PREFIX"`,
         );
       }
       const text = (await loadDocuments()).textOfFile(new Uint8Array(await file.arrayBuffer()));
