@@ -1,7 +1,7 @@
 // Builds the command as a single executable for hosts without Node: `npm run build:executable [-- --node PATH --output PATH]`.
 // The executable contains the given Node, by default the one that runs this script.
 import { execFileSync } from 'node:child_process';
-import { chmod, copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
@@ -62,8 +62,8 @@ await build({
 });
 
 const blob = join(parts, 'blob');
-const page = ['console.html', 'console.js', 'console-documents.js', 'console.css', 'console.svg'];
-const assets = page.map((name) => [name, join(root, 'server/dist/console', name)]);
+const page = join(root, 'server/dist/console');
+const assets = (await readdir(page)).map((name) => [name, join(page, name)]);
 const config = {
   main,
   output: blob,

@@ -58,7 +58,7 @@ export const groups: readonly Group[] = [
     name: 'system',
     folders: ['test/system'],
     ownProcesses: true,
-    long: ['gateway-tokens', 'chaos', 'patroni', 'help-examples'],
+    long: ['gateway-tokens', 'toolchains', 'chaos', 'patroni', 'help-examples'],
     timed: ['cli-lock', 'leadership', 'leases', 'locks', 'slow-callers'],
     onRequest: true,
   },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { run } from './installed-package.ts';
+import { run, write } from './installed-package.ts';
 import { freePortRun, http, temporaryDirectory, until } from './processes.ts';
 
 const builtConsole = new URL('../../server/dist/console/', import.meta.url);
@@ -23,6 +23,10 @@ export async function assertWhole(command: string): Promise<void> {
       const served = Buffer.from(await response.arrayBuffer());
       assert.ok(served.equals(readFileSync(new URL(name, builtConsole))), name);
     }
+    write(options.cwd, { 'schema.json': '{"properties": {"host": {"format": "hostname"}}}' });
+    await lockstep('schema', 'set', 'app/', 'schema.json');
+    await lockstep('put', 'app/host', 'db-1');
+    await assert.rejects(lockstep('put', 'app/host', 'db 1'), /the schema of app\/ is violated/);
     await lockstep('user', 'add', 'root:secret');
     assert.match((await lockstep('user', 'list')).stdout, /root/);
   } finally {

@@ -180,7 +180,7 @@ exit 1
     assert.deepEqual(await once(member, 'exit'), [0, null]);
   });
 
-  test('the packaged command serves the console and checks passwords', () =>
+  test('the packaged command serves the console, and checks schemas and passwords', () =>
     assertWhole(join(tree, 'usr/bin/lockstep')));
 
   test('the archive installs the command for a user, also a second time', async () => {

@@ -67,6 +67,8 @@ it('runs a job under a lock and recognises errors', async () => {
   const mutex = new Mutex(session, 'nightly');
   const reply = await mutex.run(() => client.put('a', 'b'));
   expect(reply.header.revision).toBeGreaterThan(0);
+  await client.put('.lockstep-schema/app/', '{"additionalProperties": {"type": "integer"}}');
+  await expect(client.put('app/port', 'x')).rejects.toMatchObject({ code: 'schema_violation' });
   await client.close();
   const error = await client.put('a', 'b').catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(ClosedError);
@@ -154,7 +156,7 @@ test('the installed packages have no scripts, name their repository, and link on
   assert.deepEqual(broken, []);
 });
 
-test('the installed command serves the console and checks passwords', () =>
+test('the installed command serves the console, and checks schemas and passwords', () =>
   assertWhole(join(project, 'node_modules/.bin/lockstep')));
 
 test('the client alone takes less than 1 MB with its dependency, and renews from its thread', async (t) => {
