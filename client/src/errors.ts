@@ -261,10 +261,7 @@ export function invalid(message: string): InvalidError {
 export function errorFromWire(wire: unknown): LockstepError {
   const error = isObject(wire) ? wire : {};
   const data = isObject(error.data) ? error.data : {};
-  const message =
-    typeof error.message === 'string'
-      ? error.message
-      : 'the member sent an error without a message';
+  const message = typeof error.message === 'string' ? error.message : 'the member sent an error';
   const details = { retryable: data.retryable === true, ambiguous: data.ambiguous !== false };
   if (typeof data.code !== 'string') return new LockstepError('unknown', message, details);
   // May be a code of a newer version.

@@ -4,9 +4,7 @@ import { broken, closedWith, type Dial, type TransportEnd } from './transport.ts
 
 export const dialBrowser: Dial = (url, handler, tls) => {
   if (tls !== undefined) {
-    throw invalid(
-      'the tls option works only in Node; in a browser, omit it and use an https endpoint',
-    );
+    throw invalid('the tls option works only in Node; use an https endpoint without it');
   }
   const socket = new WebSocket(url, subprotocol);
   let done = false;

@@ -192,7 +192,7 @@ export class Watcher {
     const { partial } = subscription;
     if (partial.revision !== revision) {
       // After a reconnect, the member sends this revision again from its first event.
-      this.#link.drop(`it sent revision ${partial.revision} of a watch without its last fragment`);
+      this.#link.drop(`it sent only a part of revision ${partial.revision}`);
       return;
     }
     partial.events.push(...events);
@@ -244,7 +244,7 @@ export class Watcher {
         ? await this.#requests.call('watch.progress', {})
         : undefined;
     if (result === undefined || this.#byId.get(watchId) !== subscription) {
-      throw new UnavailableError('no member serves the watch at the moment; try again');
+      throw new UnavailableError('no member serves the watch; try again');
     }
     const { revision } = result.header;
     if (this.#progressed(subscription, revision))
