@@ -2,10 +2,12 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * By the major version of V8, the flag that sets how much a function must run before it is optimised, with a quarter of
- * its default. V8 prints an error for a flag that it does not know.
+ * its default. V8 prints an error for a flag that it does not know. Node 24 has a faster compiler for such code, and
+ * gains nothing.
  */
 const flags: Readonly<Record<string, string>> = {
   11: '--interrupt-budget=16000',
+  12: '--invocation-count-for-turbofan=750',
 };
 
 /**
