@@ -15,6 +15,7 @@ import type { Options } from './options.ts';
 import { cpuSeconds, machineCpuSeconds, ownCpuSeconds, residentMebibytes } from './processes.ts';
 import { driverProfile, profileInto } from './profile.ts';
 import { connectionTargets } from './scenarios.ts';
+import { recordShares } from './shares.ts';
 import { keyOf, textOf } from './workload.ts';
 
 /** Kernel threads that write to the disk use less than this; more CPU means that another process is running. */
@@ -41,7 +42,11 @@ export async function measure(
   const isPaced = scenario.rate > 0;
   if (!isPaced) await sleep(options.warmUpSeconds * 1000);
   const before = sample(cluster, driver);
-  await sleep((isPaced ? options.fewLocksSeconds : options.seconds) * 1000);
+  const planned = isPaced ? options.fewLocksSeconds : options.seconds;
+  const pids = { members: cluster.pids, client: driver.pids };
+  const readShares = options.shares
+    ? await recordShares(pids, planned, scratch)
+    : await sleep(planned * 1000, undefined);
   const after = sample(cluster, driver);
   const serverMebibytes = residentMebibytes(cluster.pids);
   const report = await driver.stop({ fromMs: before.atMs, toMs: after.atMs });
@@ -62,6 +67,7 @@ export async function measure(
     serverMebibytes,
     isVoid: driverSeconds > serverSeconds && !clientLibraries.includes(style.driver),
     isNoisy: otherCores > otherCoresMax,
+    shares: await readShares?.(),
   };
 }
 

@@ -1,3 +1,5 @@
+import type { Shares } from './shares.ts';
+
 export type StoreName = 'lockstep' | 'etcd';
 /** `gateway` is an etcd cluster with a Lockstep gateway, at which the clients connect. */
 export type SystemName = StoreName | 'gateway';
@@ -114,6 +116,8 @@ export interface Run extends Omit<Latencies, 'operations'> {
   readonly isVoid: boolean;
   /** Whether other processes used the machine, which makes the result unreliable. */
   readonly isNoisy: boolean;
+  /** Only with `--shares`. */
+  readonly shares?: Shares | undefined;
 }
 
 export interface Row {

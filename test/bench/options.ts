@@ -29,6 +29,8 @@ export const usage = `npm run bench -- [options]
   --quick                same as --runs 1 --seconds 2 --warm-up 1
   --profile              print CPU profiles of the Lockstep members or the gateway, and of the
                          driver for locks (the results are not comparable)
+  --shares               divide the CPU time among client, members, sockets, disk and waking up;
+                         needs perf (Debian: linux-perf) and root
   --data-root DIR        parent of the data directories (default: the temporary directory)
   --json FILE            write all results to this file
 `;
@@ -63,6 +65,7 @@ export interface Options {
   readonly warmUpSeconds: number;
   readonly runs: number;
   readonly profile: boolean;
+  readonly shares: boolean;
   readonly dataRoot: string;
   readonly json: string | undefined;
   readonly help: boolean;
@@ -86,6 +89,7 @@ export function parseOptions(args: readonly string[]): Options {
       runs: { type: 'string' },
       quick: { type: 'boolean', default: false },
       profile: { type: 'boolean', default: false },
+      shares: { type: 'boolean', default: false },
       'data-root': { type: 'string', default: tmpdir() },
       json: { type: 'string' },
       help: { type: 'boolean', default: false },
@@ -113,6 +117,7 @@ export function parseOptions(args: readonly string[]): Options {
     warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '4'), 0, 60),
     runs: whole('--runs', values.runs ?? (quick ? '1' : '3'), 1, 100),
     profile: values.profile,
+    shares: values.shares,
     dataRoot: values['data-root'],
     json: values.json,
     help: values.help,

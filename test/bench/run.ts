@@ -10,12 +10,12 @@ import { asOneCluster, startWithGateway } from './gateway.ts';
 import { goLocks } from './go-locks.ts';
 import { benchLocks } from './locks/bench.ts';
 import { lockstep } from './lockstep.ts';
+import { formatRatios, formatShares } from './markdown.ts';
 import { measure } from './measure.ts';
 import type { Cluster, DriverName, MeasuredSystem, Row, Run, Scenario } from './model.ts';
 import { isMeasured, type Options, parseOptions, usage } from './options.ts';
 import { cleanUp, isMemoryFileSystem, removeDirectory, scratchDirectory } from './processes.ts';
 import { driverProfile, formatProfiles, profileInto } from './profile.ts';
-import { formatRatios } from './ratios.ts';
 import { describe, planScenarios } from './scenarios.ts';
 import { formatTable, summarize } from './table.ts';
 
@@ -154,6 +154,7 @@ async function main(): Promise<void> {
   if (summaries.some(({ ratio }) => ratio !== undefined)) {
     console.log(`\nspeed divided by etcd's\n${formatRatios(summaries)}`);
   }
+  if (options.shares) console.log(`\nCPU time per operation\n${formatShares(rows)}`);
   if (locks.text !== '') console.log(`\n${locks.text}`);
   for (const failure of locks.failures) console.error(`FAILED: ${failure}`);
   if (locks.isNoisy || rows.some((row) => row.runs.some((run) => run.isNoisy))) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { formatRatios } from './markdown.ts';
 import type { DriverName, Row, Run, Scenario, SystemName } from './model.ts';
-import { formatRatios } from './ratios.ts';
 import { formatTable, summarize } from './table.ts';
 
 const scenario: Scenario = {

@@ -24,7 +24,7 @@ const columns = [
 const wordColumns = 4;
 
 /** The figures of a run without its flags. */
-export type Medians = Omit<Run, 'isVoid' | 'isNoisy'>;
+export type Medians = Omit<Run, 'isVoid' | 'isNoisy' | 'shares'>;
 
 export interface Summary {
   readonly row: Row;

@@ -1,4 +1,7 @@
+import type { Row, Scenario } from './model.ts';
 import { describe } from './scenarios.ts';
+import { type Shares, shareNames } from './shares.ts';
+import { median } from './statistics.ts';
 import { type Summary, startsCold } from './table.ts';
 
 interface Cell {
@@ -35,12 +38,30 @@ function cellOf({ row }: Summary, suffix: string, ratio: number | undefined): Ce
     system === 'gateway' && 'through a gateway',
     load.driver === 'numbered' && 'exactly once',
   ];
-  const size = scenario.members === 1 ? '1 member' : `${scenario.members} members`;
+  const size = sizeOf(scenario);
   return {
     line: line.filter(Boolean).join(', ') + suffix,
     column: system === 'released' ? `${size}, released` : size,
     text: ratio?.toFixed(2) ?? '-',
   };
+}
+
+/** Returns the CPU time per operation of all processes, and its shares, as a table in Markdown. */
+export function formatShares(rows: readonly Row[]): string {
+  const lines = rows.map(({ scenario, system, runs }) => {
+    const micros = runs.map(
+      (run) => ((run.serverCores + run.driverCores) * 1e6) / run.operationsPerSecond,
+    );
+    const percent = (name: keyof Shares): string =>
+      `${Math.round(100 * median(runs.map(({ shares }) => shares?.[name] ?? 0)))} %`;
+    const title = `${describe(scenario)}, ${sizeOf(scenario)}, ${system}`;
+    return [title, `${(median(micros) / 1000).toFixed(2)} ms`, ...shareNames.map(percent)];
+  });
+  return markdownTable(['', 'CPU time', ...shareNames], lines);
+}
+
+function sizeOf({ members }: Scenario): string {
+  return members === 1 ? '1 member' : `${members} members`;
 }
 
 export function markdownTable(
