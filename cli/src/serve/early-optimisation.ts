@@ -10,11 +10,14 @@ const flags: Readonly<Record<string, string>> = {
   12: '--invocation-count-for-turbofan=750',
 };
 
+/** After a start, all clients connect at once, and the compiler would take CPU time from their first requests. */
+const delayMs = 2_000;
+
 /**
  * Lets V8 optimise the code for requests after some hundred requests instead of some thousand, which take a quiet
- * cluster hours. Call it after the start, whose code runs only once.
+ * cluster hours. Call it when the server is ready.
  */
 export function optimiseEarly(): void {
   const flag = flags[Number.parseInt(process.versions.v8, 10)];
-  if (flag !== undefined) setFlagsFromString(flag);
+  if (flag !== undefined) setTimeout(setFlagsFromString, delayMs, flag).unref();
 }

@@ -81,7 +81,7 @@ async function runUntilStopped<Server extends Running>(
     const server = await Promise.race([start(), stopped]);
     // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
     if (server === 'stop') process.exit(exitCodes.ok);
-    optimiseEarly();
+    void server.ready.then(optimiseEarly);
     reload = () => void server.reloadCertificates();
     const { clientAddress, peerAddress } = server;
     // `dev` waits for this message.
