@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
+import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { focus } from '../page/drawing.ts';
 import { fault, typedIn, written } from '../page/parts.ts';
@@ -32,7 +33,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
       </div>
       <textarea id="draft" class="box" rows="12" spellcheck="false" autocomplete="off" autocapitalize="off"
         aria-describedby="draft-fault" aria-label="New value, as ${formLabels[draft.form]}"
-        .value=${draft.text} @input=${(event: Event) => open.type(typedIn(event))}></textarea>
+        .value=${live(draft.text)} @input=${(event: Event) => open.type(typedIn(event))}></textarea>
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.isOvertaken}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>

@@ -14,7 +14,6 @@ import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { drawNow } from '../page/drawing.ts';
 import { tool } from '../page/parts.ts';
 import { countOf, countText, momentText, secondsText } from '../page/wording.ts';
 import type { FleetBoard } from './fleet-board.ts';
@@ -108,10 +107,6 @@ function board(console: Console, picture: FleetPicture): TemplateResult {
       viewAddress('fleet', cell.dataset.host),
       fleet.chosen === undefined ? 'push' : 'replace',
     );
-    // The details panel may have moved the cell out of view.
-    if (event.type !== 'click') return;
-    drawNow();
-    cell.scrollIntoView({ block: 'nearest' });
   };
   return html`
     ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">Nothing is granted: ${message}</p>`)}
@@ -197,7 +192,7 @@ function cell(host: HostStatus, { tabbed, chosen, now }: Shown): unknown {
     () => html`
       <li>
         <button class="cell ${state} ${isAlive ? '' : 'not-there'}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
-          aria-current=${isChosen}>
+          aria-current=${isChosen} ?data-reveal=${isChosen}>
           <span class="sign" aria-hidden="true">${symbols[state]}</span>
           <span class="name cut">${name}</span>
           <span class="doing cut">${signText(state)} <span class="since">${time}</span></span>

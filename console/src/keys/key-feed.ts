@@ -25,6 +25,8 @@ const hopsMax = 100;
 /** Of a value that the index has no room for, a row needs only the start. */
 const startBytes = 512;
 const startsMax = 1_000;
+/** The interval at which the page shows the keys while they are read. Each drawing goes through all of them. */
+const drawingMs = 400;
 const retryMs = 1_000;
 
 export interface KeyFeedOptions {
@@ -176,6 +178,7 @@ export class KeyFeed {
   async #readRange(index: KeyIndex, range: KeyRange, at: At): Promise<void> {
     const { client, changed } = this.#options;
     let from = range.from;
+    let nextDrawing = 0;
     for (const keysOnly of [false, true]) {
       const limit = index.room;
       if (limit === 0) break;
@@ -183,7 +186,10 @@ export class KeyFeed {
       for await (const chunk of scan.chunks()) {
         for (const kv of chunk) index.put(kv, !keysOnly);
         from = after(bytesOf(chunk.at(-1)?.wireKey ?? ''));
-        changed();
+        if (performance.now() >= nextDrawing) {
+          nextDrawing = performance.now() + drawingMs;
+          changed();
+        }
         if (!keysOnly && index.withoutValue > 0) break;
       }
       if (index.withoutValue === 0 || from === range.to) break;

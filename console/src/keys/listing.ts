@@ -77,7 +77,10 @@ export class Search {
       .filter((word) => word !== '')
       .map((word) => word.replace(/[.+?^${}()|[\]\\]/g, '\\$&'));
     this.#words = words.map((word) => new RegExp(word, 'i'));
-    const longestFirst = words.toSorted((a, b) => b.length - a.length);
+    // A single letter would be marked all over the page.
+    const longestFirst = words
+      .filter(({ length }) => length > 1)
+      .sort((a, b) => b.length - a.length);
     this.#any = new RegExp(`(${longestFirst.join('|') || '[]'})`, 'i');
   }
 
@@ -99,7 +102,7 @@ export class Search {
     return { rows: byName.concat(byValue), count: byName.length + byValue.length, internal };
   }
 
-  /** Splits a text. The parts at odd positions are the words. */
+  /** Splits a text. The parts at odd positions are the words to mark. */
   split(text: string): string[] {
     return text.split(this.#any);
   }

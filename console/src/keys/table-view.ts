@@ -11,10 +11,10 @@ import { withEnd, written } from '../page/parts.ts';
 import { bytesOf, countOf, keyText, preview, textPreview } from '../page/wording.ts';
 import { flagSwitch } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
-import { folderName, idOf, isFolder, type Row, type Search } from './listing.ts';
+import { folderName, isFolder, type Row, type Search } from './listing.ts';
 
 /** Number of rows to draw above and below the visible ones. */
-const margin = 6;
+const margin = 3;
 /** Characters of a value to show before the word that a search has found. */
 const lead = 12;
 
@@ -48,7 +48,11 @@ export function table(console: Console): TemplateResult {
       </div>
       <div class="canvas" role="rowgroup"
         .style=${`--row:${height}px;height:${rows.length * height}px;padding-top:${begin * height}px`}>
-        ${repeat(shown, idOf, (row, at) => tableRow(console, row, begin + at))}
+        ${repeat(
+          shown,
+          (_, at) => begin + at,
+          (row, at) => tableRow(console, row, begin + at),
+        )}
       </div>
       ${rows.length === 0 && keys.feed.isLive ? emptiness(console) : nothing}
     </div>`;
@@ -79,18 +83,17 @@ function tableRow(console: Console, row: Row, at: number): TemplateResult {
   };
   return html`
     <div id="row-${at}" class="row ${kinds}" role="row" aria-rowindex=${at + 2}
-      aria-selected=${!isFolder(row) && open?.key === row.key} @click=${choose}>
+      aria-selected=${!isFolder(row) && open?.key === row.key} @mousedown=${keepFocus} @click=${choose}>
       <span class="name" role="gridcell">
         ${icon(isFolder(row) ? 'folder' : 'key')}
-        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}
-          @mousedown=${keepFocus}>${withEnd(nameOf(row, keys.search))}</a>
+        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${withEnd(nameOf(row, keys.search))}</a>
       </span>
       <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(console, row)}</span>
       <span class="change" role="gridcell">${kv && written(kv, now)}</span>
     </div>`;
 }
 
-/** Gives the focus to the table instead of the link, which is removed when the rows change. */
+/** Gives the focus to the table instead of a link or a switch, which shows another key when the rows change. */
 function keepFocus(event: Event): void {
   event.preventDefault();
   document.getElementById('key-rows')?.focus({ preventScroll: true });
@@ -106,8 +109,9 @@ function nameOf(row: Row, search: Search): unknown {
   return search.split(row.name).map((part, index) => {
     const inFolder = Math.max(0, end - at);
     at += part.length;
-    return index % 2 === 1
-      ? html`<mark>${part}</mark>`
+    if (index % 2 === 1) return html`<mark>${part}</mark>`;
+    return inFolder === 0
+      ? part
       : html`<span class="quiet">${part.slice(0, inFolder)}</span>${part.slice(inFolder)}`;
   });
 }

@@ -20,7 +20,7 @@ export function membersPanel(console: Console): TemplateResult {
   const { status, members, down, fault } = cluster;
   return html`
     <section class="panel wide" aria-label="Members">
-      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 ? nothing : consequenceOf(members, down)}</span></h2></div>
+      <div class="bar"><h2>Members <span class="quiet">${members.length === 0 || down.length > 0 ? nothing : consequenceOf(members, down)}</span></h2></div>
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       <ul class="cards" data-rows>${members.map((member) => card(console, member))}</ul>
       <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches in the last ten minutes</span></h2></div>

@@ -64,7 +64,8 @@ export function afterDrawing(): void {
   revealed = chosen;
   for (const box of document.querySelectorAll<HTMLElement>('[data-scroll-top]')) {
     const top = Number(box.dataset.scrollTop);
-    if (scrolledTo.get(box) !== top && box.scrollTop !== top) box.scrollTop = top;
+    // Reading `scrollTop` makes the browser lay out the page.
+    if ((scrolledTo.get(box) ?? 0) !== top && box.scrollTop !== top) box.scrollTop = top;
     scrolledTo.set(box, top);
   }
 }
