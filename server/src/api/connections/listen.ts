@@ -236,14 +236,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
     webSockets: webSockets.connections,
     unsentBytes: unsent.bytes,
   });
-  const guard = new OriginGuard({
-    listen: port.address,
-    advertise: options.advertise,
-    allowOrigins: options.allowOrigins ?? [],
-    hostWhitelist: options.hostWhitelist ?? [],
-    verifiesCallers: () => service.authentication.isEnabled,
-    memberAddresses: () => service.status().clientAddresses ?? [],
-  });
+  const guard = originGuard(options, port.address);
   const page = consolePage(options.console, port.tls === undefined ? 'ws' : 'wss');
   const http = new HttpApi({
     api,
@@ -298,6 +291,18 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
       return stopped;
     },
   };
+}
+
+function originGuard(options: ApisOptions, listen: string): OriginGuard {
+  const { service } = options;
+  return new OriginGuard({
+    listen,
+    advertise: options.advertise,
+    allowOrigins: options.allowOrigins ?? [],
+    hostWhitelist: options.hostWhitelist ?? [],
+    verifiesCallers: () => service.authentication.isEnabled,
+    memberAddresses: () => service.status().clientAddresses ?? [],
+  });
 }
 
 const etcdVersions = {
