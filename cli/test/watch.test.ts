@@ -211,3 +211,13 @@ test('get --watch starts at the next revision, also with chunks, --keys-only, --
   assert.equal(member.seenOf('watch.create').at(-1)?.params.startRevision, 4);
   assert.equal((await lockstep(['get', 'k', '--watch', '--limit', '1'], { env })).exitCode, 1);
 });
+
+test('watch says why it does not continue at a member of another cluster', async (t) => {
+  const running = await watching(t, 'a');
+  running.member.clusterId = '78';
+  running.member.cut();
+  await running.said(
+    /still no connection \(.*it belongs to cluster 78, but this client to cluster 77/,
+  );
+  assert.match(running.output(), /^lockstep: connection lost /);
+});

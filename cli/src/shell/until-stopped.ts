@@ -32,16 +32,24 @@ export async function untilStopped(
   }
 }
 
-/** Warns when the connection is lost; otherwise an outage looks like a watch without events. */
+/** Attempts at several endpoints can fail in many combinations. */
+const reasonsMax = 10;
+
+/** Warns when the connection is lost, and why it stays so; otherwise an outage looks like a watch without events. */
 async function reportDisconnects({ io }: Context, client: Client): Promise<void> {
   let lost: boolean | undefined;
+  let said = new Set<string | undefined>();
   for await (const { state, endpoint, reason } of client.connections()) {
     if (state === 'connected') {
       if (lost === true) warn(io, `reconnected to ${endpoint}`);
       lost = false;
     } else if (state === 'connecting' && lost === false) {
       lost = true;
+      said = new Set([undefined, reason]);
       warn(io, `connection lost (${reason}); reconnecting, no events will be missed`);
+    } else if (state === 'connecting' && lost && !said.has(reason) && said.size < reasonsMax) {
+      said.add(reason);
+      warn(io, `still no connection (${reason})`);
     }
   }
 }
