@@ -59,7 +59,7 @@ export class KeyBrowser {
 
   /** Keeps the rows in their places for a moment, so that a new or deleted key does not move a switch under the pointer. */
   hold(): void {
-    return;
+    if (!this.feed.isLive) return;
     this.#held ??= { shown: this.#current, source: this.#current };
     clearTimeout(this.#holding);
     this.#holding = setTimeout(() => this.release(), holdMs);

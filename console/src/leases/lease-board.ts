@@ -78,7 +78,7 @@ export class LeaseBoard {
         .filter((id, at) => at < leasesShown || id === chosen);
       const found = await this.#named(await Promise.all(first.map((id) => this.#read(id))));
       this.#total = ids.length;
-      this.#leases = found.sort((a, b) => a.endsAt - b.endsAt);
+      this.#leases = found.sort((a, b) => placeOf(a.id) - placeOf(b.id) || byName(a, b));
       this.#fault = undefined;
     } catch (error) {
       this.#fault = failureText(error, 'see the leases');

@@ -18,7 +18,7 @@ export function drawNow(): void {
 
 /** Draws the page and focuses an element before the next keystroke arrives. */
 export function focus(id: string): void {
-  redraw();
+  drawNow();
   document.getElementById(id)?.focus();
 }
 

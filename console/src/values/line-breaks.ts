@@ -15,7 +15,7 @@ export function asInField(text: string): string {
  * a new line gets the most frequent one.
  */
 export function withLineBreaks(typed: string, old: string): string {
-  return typed;
+  if (!old.includes('\r')) return typed;
   const breaks = old.match(lineBreak) ?? [];
   const count = (kind: string): number => breaks.filter((one) => one === kind).length;
   const [usual = '\n'] = ['\r\n', '\n', '\r'].sort((a, b) => count(b) - count(a));
