@@ -141,7 +141,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     };
     await refused(
       [],
-      /the semaphore "sem-\d+" does not exist; .*\n {2}set a limit with .* --limit"/,
+      /the semaphore "sem-\d+" does not exist; .*\n {2}set a limit with --limit, or with "lockstep semaphore resize NAME LIMIT"/,
     );
     await at('semaphore', 'resize', name, '2');
     await refused(
