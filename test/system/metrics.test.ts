@@ -248,6 +248,22 @@ describe('metrics of one member', () => {
   constantMetrics(alone);
 });
 
+describe('metrics of a member with a short history', () => {
+  const brief = oneMember({ autoCompactionMode: 'periodic', autoCompactionRetentionMs: 1_000 });
+  before(async () => {
+    await brief.start();
+    await brief.until((page) => amountOf(page, 'etcd_server_is_leader') === 1, 'it leads');
+  });
+  after(() => brief.stop());
+
+  moves(['lockstep_archive_bytes'], 'the compaction of a replaced value', {
+    member: () => brief,
+    cause: async () => {
+      for (const value of ['old', 'new']) await brief.put('color', value);
+    },
+  });
+});
+
 describe('metrics of a member with a small quota', () => {
   const small = oneMember({ quotaBytes: 3 * mebibyte });
   before(() => small.start());

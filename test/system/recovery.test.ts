@@ -3,8 +3,9 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Client, CompactedError, Members } from '@lockstep/client';
-import { commandsOf, pairs, readAll, serveRestored, typeCommand } from '../support/backups.ts';
+import { pairs, readAll, serveRestored, typeCommand } from '../support/backups.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { commandsOf } from './manual/blocks.ts';
 
 test('one member continues with all its data after a lost quorum, and the old members cannot rejoin', async (t) => {
   const cluster = await startCluster(t, 3);
@@ -17,7 +18,9 @@ test('one member continues with all its data after a lost quorum, and the old me
   const { leader } = await cluster.leader();
   const [one, other] = cluster.others(leader);
   assert.ok(one !== undefined && other !== undefined);
-  const [look = '', confirm = ''] = commandsOf('Two of three members are lost');
+  const [look = '', confirm = ''] = commandsOf(
+    'docs/operate/clusters.md: Two of three members are lost',
+  );
   const place = dirname(one.plan.dataDir);
   const typed = { './a': `./${one.name}` };
   const running = await typeCommand(confirm, place, typed);
