@@ -26,6 +26,7 @@ import { Joining } from './membership/joining.ts';
 import { MembershipKeeper } from './membership/keeper.ts';
 import { Registration } from './membership/registration.ts';
 import type { MemberOptions } from './options.ts';
+import { PausedWork } from './paused-work.ts';
 import { type Introduction, introductionOf } from './peers/frame.ts';
 import { Links, type LinksEvents, removedSentence, wipedSentence } from './peers/links.ts';
 import { type Outcome, Proposals } from './proposals.ts';
@@ -73,6 +74,7 @@ export class Member {
   readonly losses = new DiskLosses();
   readonly #reports: EventReports;
   readonly #turns: Turns;
+  readonly #paused: PausedWork;
   readonly #clock: Clock;
   readonly wal: Wal;
   readonly #writes: DurableWrites;
@@ -103,6 +105,7 @@ export class Member {
     this.options = options;
     this.#clock = ports.clock;
     this.#turns = new Turns(this.#clock, () => this.#takeTurn());
+    this.#paused = new PausedWork(this.#clock);
     this.wal = recovered.wal;
     this.#writes = new DurableWrites(recovered.wal, () => this.wakeUp());
     this.#machine = recovered.machine;
@@ -269,7 +272,7 @@ export class Member {
 
   /** Calls back in a later turn of the event loop, so that long reads do not block other requests. */
   pause(done: () => void): void {
-    this.#clock.defer(done);
+    this.#paused.add(done);
   }
 
   /** Schedules a turn. Call it when there is new work, for example memory to free. */

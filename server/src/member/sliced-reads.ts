@@ -21,12 +21,17 @@ import type { Member } from './member.ts';
 /** Visiting this many keys takes a fraction of a millisecond. */
 const keysPerTurn = 1_000;
 
+/** The first step is short, because thousands of reads may arrive in one turn, and each takes that step at once. */
+function paceOf(perTurn: number): Pace {
+  return new Pace(perTurn, perTurn / 10);
+}
+
 export type Reader = Pick<Member, 'pause'> & { readonly machine: { readonly store: MvccStore } };
 
 /** Reads a range. A small range is returned without a promise. */
 export function readRange(member: Reader, request: RangeRequest): RangeReply | Promise<RangeReply> {
   const { store } = member.machine;
-  const txn = store.read(new Pace(keysPerTurn));
+  const txn = store.read(paceOf(keysPerTurn));
   return inTurns(member, txn.range(request), () =>
     store.pins.pin(request.revision || txn.revision),
   );
@@ -35,7 +40,7 @@ export function readRange(member: Reader, request: RangeRequest): RangeReply | P
 /** Returns the keys after `after` in key order, until `bytesMax` or `limit` is reached. */
 export async function readScan(member: Reader, request: ScanRequest): Promise<ScanReply> {
   const { store } = member.machine;
-  const txn = store.read(new Pace(keysPerTurn));
+  const txn = store.read(paceOf(keysPerTurn));
   const revision = request.revision || txn.revision;
   const kvs: KeyValue[] = [];
   let bytes = 0;
@@ -59,7 +64,7 @@ export async function readTxn(
   request: TxnRequest,
 ): Promise<{ readonly outcome: TxnOutcome; readonly revision: number }> {
   const { store } = member.machine;
-  const txn = store.read(new Pace(keysPerTurn));
+  const txn = store.read(paceOf(keysPerTurn));
   // The transaction may also read earlier revisions.
   const pin = (): (() => void) => store.pins.pin(store.compactRevision);
   const outcome = await inTurns(member, runTxn(store, txn, request, Infinity), pin);
@@ -75,11 +80,11 @@ export async function readHistory(
   member: PastReader,
   request: ChangesRequest,
 ): Promise<ChangesReply> {
-  return inTurns(member, readChanges(member.machine, request, new Pace(versionsPerTurn)));
+  return inTurns(member, readChanges(member.machine, request, paceOf(versionsPerTurn)));
 }
 
 export async function readPast(member: PastReader, request: RecallRequest): Promise<RecallReply> {
-  return inTurns(member, recall(member.machine, request, new Pace(versionsPerTurn)));
+  return inTurns(member, recall(member.machine, request, paceOf(versionsPerTurn)));
 }
 
 /** Returns the ids of all leases. */

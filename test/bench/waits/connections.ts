@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { get } from 'node:http';
 import { subprotocol, webSocketPath } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import type { Endpoint } from '../model.ts';
@@ -23,4 +24,12 @@ export async function openWebSocket({ host, port }: Endpoint): Promise<WebSocket
   // The member may close connections that it cannot afford.
   socket.on('error', () => {});
   return socket;
+}
+
+/** Returns how long a probe on a new connection takes. */
+export async function newConnectionMs({ host, port }: Endpoint): Promise<number> {
+  const sinceMs = performance.now();
+  const [response] = await once(get({ host, port, path: '/livez', agent: false }), 'response');
+  response.resume();
+  return performance.now() - sinceMs;
 }

@@ -1,10 +1,11 @@
 /** Requests that need much work. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import { at } from '../clusters.ts';
 import { keyName } from '../one-member.ts';
 import { type BurdenRow, tally } from './burden-row.ts';
 import { call, post } from './call.ts';
-import { largeRange, openWebSocket, putLargeValues } from './connections.ts';
+import { largeRange, newConnectionMs, openWebSocket, putLargeValues } from './connections.ts';
 import { OtherClient } from './other-client.ts';
 
 const readers = 100;
@@ -103,6 +104,31 @@ const deletion: BurdenRow = {
   },
 };
 
+const readsPerClient = 40;
+const probeEveryMs = 250;
+
+const longReads: BurdenRow = {
+  name: 'reads',
+  request: `${readers} clients count all keys ${readsPerClient} times at once`,
+  keys: 10_000,
+  async run([leader]) {
+    const sockets = await Promise.all(Array.from({ length: readers }, () => openWebSocket(leader)));
+    const request = { jsonrpc: '2.0', method: 'kv.range', params: everyKey };
+    const responses = sockets.map((socket) => {
+      for (let id = 0; id < readsPerClient; id++) socket.send(JSON.stringify({ id, ...request }));
+      return response(socket);
+    });
+    const outcome = tally(responses);
+    const probes: Promise<number>[] = [];
+    do probes.push(newConnectionMs(leader));
+    while ((await Promise.race([outcome, sleep(probeEveryMs)])) === undefined);
+    const waitsMs = (await Promise.all(probes)).sort((a, b) => a - b).map(Math.round);
+    for (const socket of sockets) socket.terminate();
+    const waited = `${waitsMs[waitsMs.length >> 1]} ms, at most ${waitsMs.at(-1)} ms`;
+    return { result: `${(await outcome).result}; new connections waited ${waited}` };
+  },
+};
+
 const largestWrite = transaction('31 x 64 counts and a put', [
   put,
   ...nested([31, 64], { range: everyKey }),
@@ -154,6 +180,7 @@ export const heavyRequests: readonly BurdenRow[] = [
       return outcome;
     },
   },
+  longReads,
   transaction('16 x 16 counts of all keys', nested([16, 16], { range: everyKey })),
   transaction('16 x 16 counts and a put', [put, ...nested([16, 16], { range: everyKey })]),
   transaction('31 x 64 counts of all keys', nested([31, 64], { range: everyKey })),

@@ -8,9 +8,9 @@ export class Pace {
   #keys = 0;
 
   /** @param keysPerStep deleting 500 keys takes one to two milliseconds. */
-  constructor(keysPerStep: number) {
+  constructor(keysPerStep: number, keysInFirstStep = keysPerStep) {
     this.#keysPerStep = keysPerStep;
-    this.#untilPause = keysPerStep;
+    this.#untilPause = keysInFirstStep;
   }
 
   /** True if the request visits so many keys that it may pause. The same on all members when the request is complete. */

@@ -1,0 +1,27 @@
+import type { Clock } from '../ports.ts';
+
+/** A step takes up to a millisecond. */
+const stepsPerTurn = 8;
+
+/**
+ * Long reads that wait for their next step. Only a few continue in each turn of the event loop, in the order in which they
+ * paused. Node accepts one connection in each turn, so long turns would add up for new connections.
+ */
+export class PausedWork {
+  readonly #clock: Pick<Clock, 'defer'>;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(clock: Pick<Clock, 'defer'>) {
+    this.#clock = clock;
+  }
+
+  add(resume: () => void): void {
+    if (this.#waiting.push(resume) === 1) this.#clock.defer(this.#resumeSome);
+  }
+
+  readonly #resumeSome = (): void => {
+    const due = this.#waiting.splice(0, stepsPerTurn);
+    if (this.#waiting.length > 0) this.#clock.defer(this.#resumeSome);
+    for (const resume of due) resume();
+  };
+}
