@@ -126,7 +126,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'api/websockets',
     files: ['server/src/api/incomplete-messages.ts'],
-    modules: ['api/bytes'],
+    modules: ['api/bytes', 'protocol'],
     libraries: ['ws'],
     nodeTypes: ['stream'],
   },

@@ -7,6 +7,7 @@ export * from './frame.ts';
 export type * from './history-model.ts';
 export * from './json-bounds.ts';
 export * from './limits.ts';
+export * from './mask.ts';
 export * from './method-names.ts';
 export * from './methods.ts';
 export * from './model.ts';

@@ -1,7 +1,7 @@
 /** The bytes of WebSocket messages, where `ws` is too slow or cannot know them. */
 import { isUtf8 } from 'node:buffer';
 import { randomFillSync } from 'node:crypto';
-import type { WireBytes } from '@lockstep/client/protocol';
+import { applyMask, type WireBytes } from '@lockstep/client/protocol';
 
 /** RFC 6455, 5.2. */
 const finalTextFrame = 0x81;
@@ -9,42 +9,42 @@ const maskBit = 0x80;
 const maskBytes = 4;
 const headerBytesMax = 10 + maskBytes;
 
-const masks = Buffer.alloc(1024 * maskBytes);
-let maskAt = masks.length;
+const masks = new Int32Array(1024);
+let usedMasks = masks.length;
 
 /** Returns masked text frames in one buffer. `ws` would write two buffers for each frame. */
 export function textFrames(texts: readonly string[]): Buffer {
-  const sizes = texts.map((text) => Buffer.byteLength(text));
-  const target = Buffer.allocUnsafe(sizes.reduce((sum, size) => sum + headerBytesMax + size, 0));
+  let bytesMax = 0;
+  for (const text of texts) bytesMax += headerBytesMax + Buffer.byteLength(text);
+  const target = Buffer.allocUnsafe(bytesMax);
+  const view = new DataView(target.buffer, target.byteOffset, bytesMax);
   let at = 0;
-  texts.forEach((text, index) => {
-    const start = writeHeader(target, at, sizes[index] ?? 0) + maskBytes;
+  for (const text of texts) {
+    const mask = nextMask();
+    const start = writeHeader(view, at, Buffer.byteLength(text), mask);
     at = start + target.write(text, start);
-    mask(target, start, at);
-  });
+    applyMask(view, start, at, mask);
+  }
   return target.subarray(0, at);
 }
 
-/** Returns the offset of the mask. */
-function writeHeader(target: Buffer, at: number, size: number): number {
-  target[at] = finalTextFrame;
-  if (size < 126) return target.writeUInt8(maskBit | size, at + 1);
-  target[at + 1] = maskBit | (size < 65_536 ? 126 : 127);
-  if (size < 65_536) return target.writeUInt16BE(size, at + 2);
-  return target.writeBigUInt64BE(BigInt(size), at + 2);
+/** Returns the offset of the payload. */
+function writeHeader(target: DataView, at: number, size: number, mask: number): number {
+  const lengthBytes = size < 126 ? 0 : size < 65_536 ? 2 : 8;
+  target.setUint8(at, finalTextFrame);
+  target.setUint8(at + 1, maskBit | (lengthBytes === 0 ? size : lengthBytes === 2 ? 126 : 127));
+  if (lengthBytes === 2) target.setUint16(at + 2, size);
+  if (lengthBytes === 8) target.setBigUint64(at + 2, BigInt(size));
+  target.setInt32(at + 2 + lengthBytes, mask);
+  return at + 2 + lengthBytes + maskBytes;
 }
 
-/** Writes a new mask before `start`, and applies it to the payload (RFC 6455, 5.3). */
-function mask(target: Buffer, start: number, end: number): void {
-  if (maskAt === masks.length) {
+function nextMask(): number {
+  if (usedMasks === masks.length) {
     randomFillSync(masks);
-    maskAt = 0;
+    usedMasks = 0;
   }
-  const key = start - maskBytes;
-  for (let at = key; at < start; at++) target[at] = masks[maskAt++] as number;
-  for (let at = start; at < end; at++) {
-    target[at] = (target[at] as number) ^ (target[key + ((at - start) & 3)] as number);
-  }
+  return masks[usedMasks++] as number;
 }
 
 const textLengthBytes = 4;

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
+import { fuzz } from '../../../test/support/fuzz.ts';
 import { IncompleteMessage, limitIncompleteMessages } from './incomplete-messages.ts';
 import { ReceivedBytes } from './received-bytes.ts';
 
@@ -33,6 +36,49 @@ for (const size of [1, 3, 64, 1_000_000]) {
     }
   });
 }
+
+/** The parts of `ws` have no published types. */
+const { Receiver, Sender } = createRequire(import.meta.url)('ws');
+
+function maskedFrame(payload: Buffer, opcode: number, fin: boolean): Buffer {
+  const generateMask = (mask: Buffer) => mask.set([0x81, payload.length & 0xff, 0xc3, 0x7e]);
+  const options = { opcode, fin, mask: true, maskBuffer: Buffer.alloc(4), generateMask };
+  return Buffer.concat(Sender.frame(payload, { ...options, readOnly: true }));
+}
+
+test('a large frame is unmasked in place', () => {
+  const payload = Buffer.alloc(1_001, 'abcde');
+  const chunk = maskedFrame(payload, 2, true);
+  new IncompleteMessage().receive(chunk);
+  assert.deepEqual(chunk.subarray(4), Buffer.concat([Buffer.alloc(4), payload]));
+});
+
+test('ws reads the same messages after unmasking, wherever fragments and chunks end', async () => {
+  const lengths = fc.oneof(fc.nat(400), fc.constantFrom(127, 128, 65_535, 65_537));
+  const messages = fc.array(fc.array(lengths, { minLength: 1, maxLength: 3 }), { maxLength: 5 });
+  const sizes = fc.array(fc.integer({ min: 1, max: 600 }), { minLength: 1 });
+  await fuzz(200, fc.tuple(messages, sizes), ([fragmentLengths, chunkSizes]) => {
+    const sent = fragmentLengths.map((each) => each.map((size) => Buffer.alloc(size, 'abcde')));
+    const frames = sent.flatMap((parts) =>
+      parts.map((part, at) => maskedFrame(part, at === 0 ? 2 : 0, at === parts.length - 1)),
+    );
+    const all = Buffer.concat(frames);
+    const received: Buffer[] = [];
+    const receiver = new Receiver({ isServer: true });
+    receiver.on('message', (data: Buffer) => received.push(data));
+    const message = new IncompleteMessage();
+    for (let at = 0, count = 0; at < all.length; count++) {
+      const chunk = all.subarray(at, at + (chunkSizes[count % chunkSizes.length] ?? 1));
+      message.receive(chunk);
+      receiver.write(chunk);
+      at += chunk.length;
+    }
+    assert.deepEqual(
+      received,
+      sent.map((parts) => Buffer.concat(parts)),
+    );
+  });
+});
 
 /** Starts a server with these limits, and returns a client of it. */
 async function connected(

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { applyMask } from '@lockstep/client/protocol';
 import type { WebSocket } from 'ws';
 import type { ReceivedBytes } from './received-bytes.ts';
 
@@ -6,6 +7,8 @@ import type { ReceivedBytes } from './received-bytes.ts';
 const finalBit = 0x80;
 const firstControlOpcode = 0x8;
 const maskBytes = 4;
+/** `ws` unmasks byte by byte, which is fast enough for a smaller payload. */
+const unmaskedBytesMin = 128;
 /** The registered close code "Try Again Later". */
 const tryAgainLater = 1013;
 
@@ -39,7 +42,8 @@ export function limitIncompleteMessages(
       if (!webSocket.isPaused) socket.resume();
     },
   };
-  socket.on('data', (chunk: Buffer) => {
+  // Before the listener of `ws`, which must find the chunk unmasked.
+  socket.prependListener('data', (chunk: Buffer) => {
     const bytes = message.receive(chunk);
     if (bytes === 0 && held === 0) return;
     unfinished.release(held);
@@ -61,7 +65,10 @@ export function limitIncompleteMessages(
 
 const nothing = Buffer.alloc(0);
 
-/** Counts the received bytes of a WebSocket message whose last fragment is incomplete. */
+/**
+ * Counts the received bytes of a WebSocket message whose last fragment is incomplete. On the way, unmasks frames in
+ * place and sets their mask to 0, which `ws` skips.
+ */
 export class IncompleteMessage {
   #bytes = 0;
   /** The start of a frame header that continues in the next chunk. */
@@ -70,12 +77,15 @@ export class IncompleteMessage {
   #left = 0;
   /** Whether the message has further frames after the current one. */
   #continues = false;
+  /** The mask for the next payload bytes; 0 if the frame is left as it is. */
+  #mask = 0;
 
   /** Returns the number of bytes so far, with headers and control frames; 0 between messages. */
   receive(chunk: Buffer): number {
     const all = this.#header.length === 0 ? chunk : Buffer.concat([this.#header, chunk]);
     this.#bytes += chunk.length;
     this.#header = nothing;
+    let view: DataView | undefined;
     let at = 0;
     while (at < all.length) {
       if (this.#left === 0) {
@@ -86,8 +96,15 @@ export class IncompleteMessage {
         }
         this.#startFrame(all, at);
         at += size;
+        // After a split header, `all` is only a copy of what `ws` reads.
+        const unmasks = this.#left >= unmaskedBytesMin && all === chunk;
+        this.#mask = unmasks ? takeMask(all, at - maskBytes) : 0;
       }
       const taken = Math.min(this.#left, all.length - at);
+      if (this.#mask !== 0) {
+        view ??= new DataView(all.buffer, all.byteOffset, all.length);
+        this.#mask = applyMask(view, at, at + taken, this.#mask);
+      }
       this.#left -= taken;
       at += taken;
       if (this.#left === 0 && !this.#continues) this.#bytes = all.length - at;
@@ -108,6 +125,13 @@ function headerBytes(bytes: Buffer, at: number): number {
   const length = (bytes[at + 1] ?? 127) & 0x7f;
   if (length < 126) return 2 + maskBytes;
   return (length === 126 ? 4 : 10) + maskBytes;
+}
+
+/** Returns the mask at `at`, and replaces it with 0. */
+function takeMask(bytes: Buffer, at: number): number {
+  const mask = bytes.readInt32BE(at);
+  bytes.writeInt32BE(0, at);
+  return mask;
 }
 
 function payloadBytes(bytes: Buffer, at: number): number {
