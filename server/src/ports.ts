@@ -55,10 +55,10 @@ export interface DiskFile {
   /**
    * Writes bytes and makes them durable, with the new size if the file grows. Faster than `write` and `sync`. Do not
    * retry after a failure, see {@link sync}.
-   * @param mayBlock permits to block the event loop, and to call `done` before the method returns if the write
-   * succeeds. Use it only if no other request waits.
+   * @param blockingMsMax permits a write that will probably be shorter to block the event loop, and to call `done` before
+   * the method returns if it succeeds. Default 0.
    */
-  writeDurable(offset: number, bytes: Uint8Array, done: Done, mayBlock?: boolean): void;
+  writeDurable(offset: number, bytes: Uint8Array, done: Done, blockingMsMax?: number): void;
   /**
    * Makes the size and all completed writes durable (fdatasync). Do not retry after a failure: it is then unknown
    * which writes are durable.

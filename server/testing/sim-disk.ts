@@ -291,9 +291,9 @@ export class SimDisk implements Disk {
         change();
         this.#write(name, inode, { offset, bytes }, done);
       },
-      writeDurable: (offset, bytes, done, mayBlock = false) => {
+      writeDurable: (offset, bytes, done, blockingMsMax = 0) => {
         change();
-        const blocks = mayBlock && this.#failures.length === 0 && this.#random.oneIn(2);
+        const blocks = blockingMsMax > 0 && this.#failures.length === 0 && this.#random.oneIn(2);
         const sync = (error?: Error): void => {
           if (error === undefined) this.#sync(name, inode, done, blocks);
           else done(error);

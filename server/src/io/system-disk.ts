@@ -174,13 +174,13 @@ class SystemFile implements DiskFile {
   }
 
   /** With O_DSYNC this is one call in the thread pool instead of two. */
-  writeDurable(offset: number, bytes: Uint8Array, done: Done, mayBlock = false): void {
+  writeDurable(offset: number, bytes: Uint8Array, done: Done, blockingMsMax = 0): void {
     if (this.#durable === undefined) {
       this.write(offset, bytes, (error) => (error === undefined ? this.sync(done) : done(error)));
       return;
     }
     const { descriptor, speed } = this.#durable;
-    const blocks = mayBlock && speed.mayBlock(bytes.length);
+    const blocks = speed.isWithin(blockingMsMax, bytes.length);
     const ended = speed.started(bytes.length);
     if (blocks) {
       this.#begin();

@@ -10,29 +10,29 @@ function writes(speed: WriteSpeed, clock: { ms: number }, count: number, tookMs:
   }
 }
 
-describe('a write may block the event loop', () => {
+describe('a write is expected to be fast', () => {
   it('only while recent writes were fast', () => {
     const clock = { ms: 0 };
     const speed = new WriteSpeed(() => clock.ms);
-    assert.equal(speed.mayBlock(100), false);
+    assert.equal(speed.isWithin(0.5, 100), false);
     writes(speed, clock, 50, 0.15);
-    assert.equal(speed.mayBlock(100), true);
+    assert.equal(speed.isWithin(0.5, 100), true);
     writes(speed, clock, 1, 20);
-    assert.equal(speed.mayBlock(100), false);
+    assert.equal(speed.isWithin(0.5, 100), false);
     writes(speed, clock, 10, 0.15);
-    assert.equal(speed.mayBlock(100), false);
+    assert.equal(speed.isWithin(0.5, 100), false);
     writes(speed, clock, 40, 0.15);
-    assert.equal(speed.mayBlock(100), true);
+    assert.equal(speed.isWithin(0.5, 100), true);
   });
 
   it('only if it is small', () => {
     const clock = { ms: 0 };
     const speed = new WriteSpeed(() => clock.ms);
     writes(speed, clock, 50, 0.15);
-    assert.equal(speed.mayBlock(1024 * 1024), false);
+    assert.equal(speed.isWithin(0.5, 1024 * 1024), false);
     const ended = speed.started(1024 * 1024);
     clock.ms += 100;
     ended();
-    assert.equal(speed.mayBlock(100), true);
+    assert.equal(speed.isWithin(0.5, 100), true);
   });
 });

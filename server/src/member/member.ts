@@ -16,6 +16,7 @@ import type { Wal } from '../storage/wal/wal.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { type BackgroundEvents, BackgroundTasks } from './background/background-tasks.ts';
 import { retainFrom } from './background/log-retention.ts';
+import { BlockingWrites } from './blocking-writes.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
 import { DiskLosses } from './disk-losses.ts';
 import { EventReports } from './event-reports.ts';
@@ -72,6 +73,7 @@ export class Member {
   readonly leadership: Leadership;
   readonly membership: MembershipKeeper;
   readonly losses = new DiskLosses();
+  readonly blockingWrites = new BlockingWrites();
   readonly #reports: EventReports;
   readonly #turns: Turns;
   readonly #paused: PausedWork;
@@ -231,6 +233,7 @@ export class Member {
   /** Calls back when the state of this member includes all writes that were acknowledged before this call. */
   readIndex(done: Parameters<Reads['add']>[1]): void {
     if (this.#state !== 'running') return done('server_stopped');
+    this.blockingWrites.read();
     this.reads.add(this.#tick + this.options.callTicks, done);
     this.wakeUp();
   }
@@ -320,6 +323,7 @@ export class Member {
     this.#tickDue = false;
     this.#tick++;
     this.links.tick();
+    this.blockingWrites.tick();
     this.#reports.logWriteTook(this.wal.takeSlowestMs());
     if (this.#joining.joined) {
       const seconds = Math.floor((this.#clock.wallMs() - timeTermsStartMs) / 1000);
@@ -384,7 +388,8 @@ export class Member {
     const isAlone = write.entries.length <= 1 && this.proposals.count <= 1;
     // The other members write at the same time.
     if (isAlone) this.links.flush();
-    this.#writes.write(write, isAlone);
+    const leadsOthers = this.raft.role === 'leader' && this.raft.membership.voters.length > 1;
+    this.#writes.write(write, isAlone ? this.blockingWrites.msMax(leadsOthers) : 0);
     if (this.joined) this.raft.persisted(this.#writes.durableBatch);
   }
 
@@ -459,7 +464,10 @@ export class Member {
   #received(messages: readonly Message[]): void {
     // A member that has not joined ignores messages; Raft sends them again.
     if (!this.joined) return;
-    for (const message of messages) this.#messages.push(message);
+    for (const message of messages) {
+      this.blockingWrites.received(message);
+      this.#messages.push(message);
+    }
     this.wakeUp();
   }
 
@@ -726,9 +734,9 @@ class DurableWrites {
 
   /**
    * Calls `onDurable` when the write is durable, unless it already is when this method returns.
-   * @param mayBlock see {@link DiskFile.writeDurable}.
+   * @param blockingMsMax see {@link DiskFile.writeDurable}.
    */
-  write(write: WriteBatch, mayBlock = false): void {
+  write(write: WriteBatch, blockingMsMax = 0): void {
     if (this.#held !== undefined) {
       this.#held.push(write);
       return;
@@ -740,7 +748,7 @@ class DurableWrites {
       this.#durableBatch = Math.max(this.#durableBatch, write.batch);
       if (hasReturned) this.#onDurable();
     };
-    this.#wal.append(write, durable, mayBlock);
+    this.#wal.append(write, durable, blockingMsMax);
     hasReturned = true;
   }
 

@@ -307,7 +307,8 @@ export class MemberStore implements Store {
 
   /** Resolves when the state of this member can be read with the given options. */
   async #readable({ serializable = false, minRevision = 0 }: RunOptions = {}): Promise<void> {
-    if (!serializable) await this.#linearizable();
+    if (serializable) this.#member.blockingWrites.read();
+    else await this.#linearizable();
     if (minRevision > 0) await this.waitForRevision(minRevision);
     if (this.#member.isCorrupt) throw new TableError('corrupt');
   }

@@ -9,7 +9,7 @@ export const storageBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${storage}/wal/wal.ts`,
-        find: 'active.file.writeDurable(offset, bytes, written, mayBlock);',
+        find: 'active.file.writeDurable(offset, bytes, written, blockingMsMax);',
         replace: 'active.file.write(offset, bytes, written);',
       },
     ],

@@ -1,6 +1,6 @@
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
-import { type Frame, type FrameTarget, readFrame, writeFrame } from '../frame.ts';
+import { type Frame, type FrameTarget, readFrame, viewOf, writeFrame } from '../frame.ts';
 import type { StorageIdentity } from '../identity.ts';
 
 /** The type of a log record. 0 is not used, so that zeros are never a valid record. */
@@ -44,6 +44,9 @@ export function checksumSeed(identity: StorageIdentity): number {
 
 export const batchRecordBytes = 40;
 const batchPayloadBytes = 16;
+/** Reused, because a new buffer for each write of the log takes longer than the rest of the record. */
+const batchPayload = new Uint8Array(batchPayloadBytes);
+const batchPayloadView = viewOf(batchPayload);
 
 export function writeBatchRecord(
   target: FrameTarget,
@@ -51,12 +54,10 @@ export function writeBatchRecord(
   batch: { readonly position: Position; readonly durable: Position },
   seed: number,
 ): number {
-  const payload = new Uint8Array(batchPayloadBytes);
-  const view = new DataView(payload.buffer);
-  view.setBigUint64(0, BigInt(batch.durable.sequence), true);
-  view.setBigUint64(8, BigInt(batch.durable.offset), true);
+  batchPayloadView.setBigUint64(0, BigInt(batch.durable.sequence), true);
+  batchPayloadView.setBigUint64(8, BigInt(batch.durable.offset), true);
   const { sequence, offset } = batch.position;
-  const frame = { kind: recordKind.batch, index: sequence, term: offset, payload };
+  const frame = { kind: recordKind.batch, index: sequence, term: offset, payload: batchPayload };
   return writeFrame(target, at, frame, seed);
 }
 
@@ -91,8 +92,12 @@ export function entryOf(frame: Frame): Entry | undefined {
   }
 }
 
-export function hardStateBytesOf(state: HardState): Uint8Array {
-  return encoder.encode(state.vote);
+/** Most writes have a hard state, for its commit index, but the vote rarely changes. */
+let lastVote = { vote: '', bytes: noBytes };
+
+export function hardStateBytesOf({ vote }: HardState): Uint8Array {
+  if (vote !== lastVote.vote) lastVote = { vote, bytes: encoder.encode(vote) };
+  return lastVote.bytes;
 }
 
 export function writeHardState(

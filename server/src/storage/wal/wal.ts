@@ -162,9 +162,9 @@ export class Wal {
   /**
    * Calls `durable` when `write` and all earlier writes are durable. After a failure, `durable` is never called;
    * `onFailure` reports the error.
-   * @param mayBlock see {@link DiskFile.writeDurable}.
+   * @param blockingMsMax see {@link DiskFile.writeDurable}.
    */
-  append(write: WalWrite, durable: () => void, mayBlock = false): void {
+  append(write: WalWrite, durable: () => void, blockingMsMax = 0): void {
     assert(this.#closing === undefined, 'the log is closed');
     if (this.#failure !== undefined) return;
     const seed = this.#seed;
@@ -189,7 +189,7 @@ export class Wal {
       return;
     }
     newest.onDurable.push(durable);
-    this.#startNext(mayBlock);
+    this.#startNext(blockingMsMax);
   }
 
   /** Deletes the segments that contain only entries up to `index`. */
@@ -233,7 +233,7 @@ export class Wal {
     return batch;
   }
 
-  #startNext(mayBlock = false): void {
+  #startNext(blockingMsMax = 0): void {
     const batch = this.#queue[0];
     if (batch === undefined || this.#inFlight !== undefined || this.#failure !== undefined) return;
     const { end, size } = this.#active;
@@ -241,10 +241,10 @@ export class Wal {
     if (!fits && !this.#startSegment()) return;
     this.#queue.shift();
     this.#inFlight = batch;
-    this.#write(batch, mayBlock);
+    this.#write(batch, blockingMsMax);
   }
 
-  #write(batch: Batch, mayBlock: boolean): void {
+  #write(batch: Batch, blockingMsMax: number): void {
     const active = this.#active;
     const { sequence } = active;
     const bytes = batch.finish(
@@ -275,7 +275,7 @@ export class Wal {
       if (error !== undefined) this.#failWith('writing', error);
       else this.#finish(batch);
     };
-    active.file.writeDurable(offset, bytes, written, mayBlock);
+    active.file.writeDurable(offset, bytes, written, blockingMsMax);
   }
 
   #finish(batch: Batch): void {
