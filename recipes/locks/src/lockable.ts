@@ -114,8 +114,9 @@ export abstract class Lockable<
       const found = triesFirst ? await takeIfFree(session, claims, call) : 'taken';
       const isFree = found !== 'taken' && found !== 'changed';
       const entries = isFree ? found : await QueueEntry.take(session, claims, call);
+      const waits = !isFree && (triesFirst || entries.some(({ hasTurn }) => !hasTurn));
       try {
-        if (!isFree) {
+        if (waits) {
           const turns = waitForTurns(claims, entries, { signal, onQueued });
           await untilTurnOrDeadlock(turns, { client, claims, entries, deadline });
         }

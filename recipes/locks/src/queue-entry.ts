@@ -84,6 +84,11 @@ export class QueueEntry {
     return this.rules.prefix + this.id;
   }
 
+  /** True if it is already known that no older key blocks this entry. */
+  get hasTurn(): boolean {
+    return this.#view !== undefined && this.#view.before === undefined;
+  }
+
   /** The operations that delete the entry. Use them in a transaction with {@link condition}. */
   get removal(): readonly Operation<readonly KeyValue[]>[] {
     return keysOf(this.rules, this.id).map((key) => op.delete(key).map(() => []));
@@ -117,20 +122,23 @@ export class QueueEntry {
     insteadOf?: QueueEntry,
   ): Promise<readonly QueueEntry[]> {
     return withNewIds(session, queues, async (ids) => {
+      const replaced = insteadOf === undefined ? [] : keysOf(insteadOf.rules, insteadOf.id);
+      const limit = 2 + replaced.length;
       const newest = queues.map(({ scope }) =>
         op
-          .range({ prefix: scope }, { sortTarget: 'create', sortOrder: 'descend', limit: 3 })
+          .range({ prefix: scope }, { sortTarget: 'create', sortOrder: 'descend', limit })
           .map(({ kvs }) => kvs),
       );
       const compare = insteadOf === undefined ? [] : [insteadOf.condition];
-      const writes = [...(insteadOf?.removal ?? []), ...putsOf(session, queues, ids, false)];
-      const success = [...writes, ...newest];
+      const puts = putsOf(session, queues, ids, false);
+      // The reads come first, so that the response for a free lock has no keys.
+      const success = [...newest, ...(insteadOf?.removal ?? []), ...puts];
       const reply = await session.client.txn({ compare, success }, call);
       if (!reply.succeeded) throw new LockLostError(`${insteadOf?.key} was deleted`);
       const { revision: token } = reply.header;
       return queues.map((rules, at) => {
-        const [id = '', kvs = []] = [ids[at], reply.results[writes.length + at]];
-        const others = kvs.filter(({ wireKey }) => wireKey !== rules.prefix + id);
+        const [id = '', kvs = []] = [ids[at], reply.results[at]];
+        const others = kvs.filter(({ wireKey }) => !replaced.some((key) => key === wireKey));
         return new QueueEntry({ session, rules, id, token }, firstView(rules, others, token));
       });
     });

@@ -12,11 +12,14 @@ interface Counted {
   wakeUps(): number;
   /** The number of requests with this method. */
   requests(method: string): number;
+  /** The number of received frames that contain a key. */
+  framesWithKeys(): number;
 }
 
 /** Returns a new client, with a counter for its frames. */
 async function counted(cluster: TestCluster, ttl = 10): Promise<Counted> {
   let wakeUps = 0;
+  let framesWithKeys = 0;
   const requests = new Map<string, number>();
   const { dial } = cluster.clientOptions();
   const client = cluster.client({
@@ -26,6 +29,7 @@ async function counted(cluster: TestCluster, ttl = 10): Promise<Counted> {
         closed: (end) => handler.closed(end),
         alive: () => handler.alive(),
         frame: (text) => {
+          if (text.includes('"key":')) framesWithKeys++;
           for (const { method, params } of messagesIn(text)) {
             if (method === 'watch.events') wakeUps += params?.watchIds?.length ?? 0;
           }
@@ -47,6 +51,7 @@ async function counted(cluster: TestCluster, ttl = 10): Promise<Counted> {
   return {
     session,
     wakeUps: () => wakeUps,
+    framesWithKeys: () => framesWithKeys,
     requests: (method) => requests.get(method) ?? 0,
   };
 }
@@ -61,6 +66,15 @@ function messagesIn(text: string): readonly Message[] {
   const frame: Message | readonly Message[] = JSON.parse(text);
   return Array.isArray(frame) ? frame : [frame as Message];
 }
+
+test('a free lock takes one request and its release another, and no response contains a key', async (t) => {
+  const { session, requests, framesWithKeys } = await counted(await startCluster(t, 1));
+  const lock = await new Mutex(session, 'free').acquire();
+  await lock.release();
+  const methods = ['kv.txn', 'kv.deleteRange', 'kv.range', 'watch.create'];
+  assert.deepEqual(methods.map(requests), [1, 1, 0, 0]);
+  assert.equal(framesWithKeys(), 0);
+});
 
 test('a release of a lock sends an event only to the next client in the queue', async (t) => {
   const cluster = await startCluster(t, 1);

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Session } from '@lockstep/client';
+import { leave, QueueEntry, type QueueRules } from '@lockstep/locks/queueing';
+import { startCluster } from '../../../test/support/contenders.ts';
+
+const rules: QueueRules = { prefix: 'q/', scope: 'q/', value: () => '', judge: () => 'blocks' };
+
+test('an entry that replaces another waits for all older entries, but not for the replaced one', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const session = await Session.open(cluster.client());
+  const take = async (insteadOf?: QueueEntry) =>
+    (await QueueEntry.take(session, [rules], {}, insteadOf))[0] ?? assert.fail();
+  const first = await take(await take());
+  assert.equal(first.hasTurn, true);
+
+  const second = await take();
+  const third = await take(await take());
+  let hasTurn = false;
+  const turn = third.waitForTurn({ signal: t.signal }).then(() => {
+    hasTurn = true;
+  });
+  await leave([second]);
+  await cluster.advance(1_000);
+  assert.equal(hasTurn, false);
+  await leave([first]);
+  await turn;
+});
