@@ -22,7 +22,7 @@ export function callUnary(
   block: Buffer,
   message: Uint8Array,
   { timeoutMs, answerBytesMax }: UnaryCallOptions,
-): Promise<Buffer> {
+): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const call = new UnaryCall(resolve, reject, answerBytesMax);
     const stream = connection.open(block, call);
@@ -36,14 +36,14 @@ export function callUnary(
 
 class UnaryCall implements StreamListener {
   stopTimer: Cancel | undefined;
-  readonly #resolve: (answer: Buffer) => void;
+  readonly #resolve: (answer: Uint8Array) => void;
   readonly #reject: (error: GrpcError) => void;
   readonly #reader: MessageReader;
   readonly #status = new CallStatus();
-  #answer: Buffer | undefined;
+  #answer: Uint8Array | undefined;
 
   constructor(
-    resolve: (answer: Buffer) => void,
+    resolve: (answer: Uint8Array) => void,
     reject: (error: GrpcError) => void,
     answerBytesMax: number,
   ) {
@@ -58,7 +58,7 @@ class UnaryCall implements StreamListener {
 
   data(bytes: Buffer, stream: ClientStream): void {
     // Copied, because the reader reuses its buffer.
-    for (const message of this.#messagesIn(bytes)) this.#answer = Buffer.from(message);
+    for (const message of this.#messagesIn(bytes)) this.#answer = new Uint8Array(message);
     stream.consumed(bytes.length);
   }
 

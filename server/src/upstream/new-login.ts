@@ -9,17 +9,11 @@ const loginsMax = 2;
  * is refused after any change of a user or role.
  * @param run sends the request with the token of its parameter.
  */
-export function withNewLogin<Answer>(
+export async function withNewLogin<Answer>(
   user: UpstreamUser | undefined,
   run: (user: UpstreamUser | undefined) => Promise<Answer>,
 ): Promise<Answer> {
-  return user?.logInAgain === undefined ? run(user) : runWithPassword(user, run);
-}
-
-async function runWithPassword<Answer>(
-  user: UpstreamUser,
-  run: (user: UpstreamUser) => Promise<Answer>,
-): Promise<Answer> {
+  if (user?.logInAgain === undefined) return run(user);
   for (let logins = 0; ; logins++) {
     try {
       return await run(withoutPassword(user));

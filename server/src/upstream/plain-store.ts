@@ -108,7 +108,8 @@ export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
     const type: Type = operation.type;
     const message = encodeOperation(operation, serializable);
     const answer = await this.#calls.callEncoded(KV.method[type], message, this.#user);
-    const reply = decodeReply(type, answer);
+    const { buffer, byteOffset, byteLength } = answer;
+    const reply = decodeReply(type, Buffer.from(buffer, byteOffset, byteLength));
     this.#calls.note(reply.stamp);
     return reply;
   }
