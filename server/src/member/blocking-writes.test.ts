@@ -11,7 +11,7 @@ const heartbeat = (round: number): Message => ({
   ...envelope,
 });
 
-test('a write may block for longer while nobody reads, but not at a leader of other members', () => {
+test('a write may block for 5 ms while no client reads, except at a leader with followers', () => {
   const writes = new BlockingWrites();
   assert.deepEqual([writes.msMax(false), writes.msMax(true)], [5, 0.5]);
   writes.read();
