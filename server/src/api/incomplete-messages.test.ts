@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
 import { fuzz } from '../../../test/support/fuzz.ts';
-import { IncompleteMessage, limitIncompleteMessages } from './incomplete-messages.ts';
+import { FrameScanner, limitIncompleteMessages } from './incomplete-messages.ts';
 import { ReceivedBytes } from './received-bytes.ts';
 
 /** Returns a client's frame with the mask 0. */
@@ -24,7 +24,7 @@ for (const size of [1, 3, 64, 1_000_000]) {
     const fragmented = [frame(firstPart, 200), frame(ping, 9), frame(lastPart, 0)];
     const whole = [frame(text, 5), frame(ping, 0), Buffer.concat(fragmented), frame(text, 300)];
     const all = Buffer.concat([...whole, frame(firstPart, 7)]);
-    const message = new IncompleteMessage();
+    const scanner = new FrameScanner();
     for (let at = 0; at < all.length; at += size) {
       const end = Math.min(at + size, all.length);
       let start = 0;
@@ -32,7 +32,7 @@ for (const size of [1, 3, 64, 1_000_000]) {
         if (start + length > end) break;
         start += length;
       }
-      assert.equal(message.receive(all.subarray(at, end)), end - start);
+      assert.equal(scanner.receive(all.subarray(at, end)), end - start);
     }
   });
 }
@@ -49,7 +49,7 @@ function maskedFrame(payload: Buffer, opcode: number, fin: boolean): Buffer {
 test('a large frame is unmasked in place', () => {
   const payload = Buffer.alloc(1_001, 'abcde');
   const chunk = maskedFrame(payload, 2, true);
-  new IncompleteMessage().receive(chunk);
+  new FrameScanner().receive(chunk);
   assert.deepEqual(chunk.subarray(4), Buffer.concat([Buffer.alloc(4), payload]));
 });
 
@@ -66,10 +66,10 @@ test('ws reads the same messages after unmasking, wherever fragments and chunks 
     const received: Buffer[] = [];
     const receiver = new Receiver({ isServer: true });
     receiver.on('message', (data: Buffer) => received.push(data));
-    const message = new IncompleteMessage();
+    const scanner = new FrameScanner();
     for (let at = 0, count = 0; at < all.length; count++) {
       const chunk = all.subarray(at, at + (chunkSizes[count % chunkSizes.length] ?? 1));
-      message.receive(chunk);
+      scanner.receive(chunk);
       receiver.write(chunk);
       at += chunk.length;
     }

@@ -28,7 +28,7 @@ export function limitIncompleteMessages(
   socket: Duplex,
   { unfinished, requestMs }: IncompleteMessageLimits,
 ): void {
-  const message = new IncompleteMessage();
+  const scanner = new FrameScanner();
   let held = 0;
   let timer: NodeJS.Timeout | undefined;
   const refuse = (reason: string): void => {
@@ -44,7 +44,7 @@ export function limitIncompleteMessages(
   };
   // Before the listener of `ws`, which must find the chunk unmasked.
   socket.prependListener('data', (chunk: Buffer) => {
-    const bytes = message.receive(chunk);
+    const bytes = scanner.receive(chunk);
     if (bytes === 0 && held === 0) return;
     unfinished.release(held);
     held = unfinished.hold(bytes) ? bytes : 0;
@@ -66,10 +66,10 @@ export function limitIncompleteMessages(
 const nothing = Buffer.alloc(0);
 
 /**
- * Counts the received bytes of a WebSocket message whose last fragment is incomplete. On the way, unmasks frames in
- * place and sets their mask to 0, which `ws` skips.
+ * Follows the frames of a WebSocket before `ws` reads them. Counts the received bytes of an incomplete message, and
+ * unmasks large frames in place: their mask becomes 0, which `ws` skips.
  */
-export class IncompleteMessage {
+export class FrameScanner {
   #bytes = 0;
   /** The start of a frame header that continues in the next chunk. */
   #header = nothing;
