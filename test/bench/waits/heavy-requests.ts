@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import { at } from '../clusters.ts';
 import { keyName } from '../one-member.ts';
+import { median } from '../statistics.ts';
 import { type BurdenRow, tally } from './burden-row.ts';
 import { call, post } from './call.ts';
 import { largeRange, newConnectionMs, openWebSocket, putLargeValues } from './connections.ts';
@@ -122,9 +123,9 @@ const longReads: BurdenRow = {
     const probes: Promise<number>[] = [];
     do probes.push(newConnectionMs(leader));
     while ((await Promise.race([outcome, sleep(probeEveryMs)])) === undefined);
-    const waitsMs = (await Promise.all(probes)).sort((a, b) => a - b).map(Math.round);
+    const waitsMs = await Promise.all(probes);
     for (const socket of sockets) socket.terminate();
-    const waited = `${waitsMs[waitsMs.length >> 1]} ms, at most ${waitsMs.at(-1)} ms`;
+    const waited = `${median(waitsMs).toFixed()} ms, at most ${Math.max(...waitsMs).toFixed()} ms`;
     return { result: `${(await outcome).result}; new connections waited ${waited}` };
   },
 };
