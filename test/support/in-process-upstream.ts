@@ -72,9 +72,9 @@ export class InProcessUpstream implements Upstream {
     }
   }
 
-  async callEncoded(method: DescMethod, message: Uint8Array): Promise<Uint8Array> {
+  async callEncoded(method: DescMethod, message: Uint8Array): Promise<Buffer> {
     const answer = await this.call(method, fromBinary(method.input, message), undefined);
-    return toBinary(method.output, answer);
+    return Buffer.from(toBinary(method.output, answer));
   }
 
   note(): void {}

@@ -22,7 +22,7 @@ export function callUnary(
   block: Buffer,
   message: Uint8Array,
   { timeoutMs, answerBytesMax }: UnaryCallOptions,
-): Promise<Uint8Array> {
+): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const call = new UnaryCall(resolve, reject, answerBytesMax);
     const stream = connection.open(block, call);
@@ -36,14 +36,14 @@ export function callUnary(
 
 class UnaryCall implements StreamListener {
   stopTimer: Cancel | undefined;
-  readonly #resolve: (answer: Uint8Array) => void;
+  readonly #resolve: (answer: Buffer) => void;
   readonly #reject: (error: GrpcError) => void;
   readonly #reader: MessageReader;
   readonly #status = new CallStatus();
-  #answer: Uint8Array | undefined;
+  #answer: Buffer | undefined;
 
   constructor(
-    resolve: (answer: Uint8Array) => void,
+    resolve: (answer: Buffer) => void,
     reject: (error: GrpcError) => void,
     answerBytesMax: number,
   ) {
@@ -58,7 +58,7 @@ class UnaryCall implements StreamListener {
 
   data(bytes: Buffer, stream: ClientStream): void {
     // Copied, because the reader reuses its buffer.
-    for (const message of this.#messagesIn(bytes)) this.#answer = new Uint8Array(message);
+    for (const message of this.#messagesIn(bytes)) this.#answer = Buffer.from(message);
     stream.consumed(bytes.length);
   }
 

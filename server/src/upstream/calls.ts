@@ -50,7 +50,7 @@ export interface Upstream extends UpstreamCalls {
     method: DescMethod,
     message: Uint8Array,
     user: UpstreamUser | undefined,
-  ): Promise<Uint8Array>;
+  ): Promise<Buffer>;
   /** Must be called with the stamp of each response to {@link callEncoded}. */
   note(stamp: Stamp): void;
   /** Returns the current revision of the connected member. Concurrent callers share a request. */

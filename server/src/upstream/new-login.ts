@@ -9,11 +9,17 @@ const loginsMax = 2;
  * is refused after any change of a user or role.
  * @param run sends the request with the token of its parameter.
  */
-export async function withNewLogin<Answer>(
+export function withNewLogin<Answer>(
   user: UpstreamUser | undefined,
   run: (user: UpstreamUser | undefined) => Promise<Answer>,
 ): Promise<Answer> {
-  if (user?.logInAgain === undefined) return run(user);
+  return user?.logInAgain === undefined ? run(user) : runWithPassword(user, run);
+}
+
+async function runWithPassword<Answer>(
+  user: UpstreamUser,
+  run: (user: UpstreamUser) => Promise<Answer>,
+): Promise<Answer> {
   for (let logins = 0; ; logins++) {
     try {
       return await run(withoutPassword(user));

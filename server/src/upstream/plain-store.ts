@@ -108,8 +108,7 @@ export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
     const type: Type = operation.type;
     const message = encodeOperation(operation, serializable);
     const answer = await this.#calls.callEncoded(KV.method[type], message, this.#user);
-    const { buffer, byteOffset, byteLength } = answer;
-    const reply = decodeReply(type, Buffer.from(buffer, byteOffset, byteLength));
+    const reply = decodeReply(type, answer);
     this.#calls.note(reply.stamp);
     return reply;
   }
