@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
 import { fuzz } from '../../../test/support/fuzz.ts';
@@ -80,20 +81,30 @@ test('ws reads the same messages after unmasking, wherever fragments and chunks 
   });
 });
 
-/** Starts a server with these limits, and returns a client of it. */
-async function connected(
-  t: { after(run: () => void): void },
-  limits: Parameters<typeof limitIncompleteMessages>[2],
-): Promise<WebSocket> {
+async function listening(t: TestContext): Promise<WebSocketServer> {
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1' });
   t.after(() => server.close());
+  await once(server, 'listening');
+  return server;
+}
+
+function clientOf(t: TestContext, server: WebSocketServer): WebSocket {
+  const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  t.after(() => client.terminate());
+  return client;
+}
+
+/** Starts a server with these limits, and returns a client of it. */
+async function connected(
+  t: TestContext,
+  limits: Parameters<typeof limitIncompleteMessages>[2],
+): Promise<WebSocket> {
+  const server = await listening(t);
   server.on('connection', (webSocket, { socket }) => {
     limitIncompleteMessages(webSocket, socket, limits);
     webSocket.on('message', () => webSocket.send('received'));
   });
-  await once(server, 'listening');
-  const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  t.after(() => client.terminate());
+  const client = clientOf(t, server);
   await once(client, 'open');
   return client;
 }
@@ -116,5 +127,31 @@ test('a client is disconnected if its message stays incomplete', async (t) => {
   const client = await connected(t, { unfinished, requestMs: 1 });
   client.send('x', { fin: false });
   await once(client, 'close');
+  assert.equal(unfinished.bytes, 0);
+});
+
+test('ws gets no half-masked message from the unread bytes of a closed socket', async (t) => {
+  const server = await listening(t);
+  const client = clientOf(t, server);
+  const [[webSocket, { socket }], [{ socket: sender }]] = await Promise.all([
+    once(server, 'connection'),
+    once(client, 'upgrade'),
+  ]);
+  const unfinished = new ReceivedBytes(10_000);
+  limitIncompleteMessages(webSocket, socket, { unfinished, requestMs: 60_000 });
+  const received: Buffer[] = [];
+  webSocket.on('message', (data: Buffer) => received.push(data));
+  const bytes = maskedFrame(Buffer.alloc(1_001, 'abcde'), 2, true);
+  const [start, rest] = [bytes.subarray(0, 500), bytes.subarray(500)];
+
+  sender.write(start);
+  await once(socket, 'data');
+  webSocket.pause();
+  sender.write(rest);
+  while (socket.readableLength < rest.length) await sleep(1);
+  webSocket.terminate();
+  await once(webSocket, 'close');
+
+  assert.deepEqual(received, []);
   assert.equal(unfinished.bytes, 0);
 });

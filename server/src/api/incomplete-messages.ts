@@ -56,6 +56,9 @@ export function limitIncompleteMessages(
     if (bytes === 0) return;
     timer = setTimeout(refuse, requestMs, 'the message timed out before it was complete');
   });
+  // Drops the unread bytes of a closed socket, which `ws` would read without a `data` event: they may continue a frame
+  // whose mask is gone.
+  socket.prependListener('close', () => socket.read(socket.readableLength));
   webSocket.on('close', () => {
     clearTimeout(timer);
     unfinished.release(held);
