@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
 import { fuzz } from '../../../test/support/fuzz.ts';
@@ -147,8 +146,7 @@ test('ws gets no half-masked message from the unread bytes of a closed socket', 
   sender.write(start);
   await once(socket, 'data');
   webSocket.pause();
-  sender.write(rest);
-  while (socket.readableLength < rest.length) await sleep(1);
+  socket.push(rest);
   webSocket.terminate();
   await once(webSocket, 'close');
 
