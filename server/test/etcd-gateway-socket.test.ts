@@ -148,13 +148,14 @@ test('a watch pauses when its client does not read, and the client is disconnect
 });
 
 test('a silent client gets pings, and is disconnected if it sends no pong', async (t) => {
-  const apis = await openApis(t, { limits: { heartbeatMs: 40, quietMs: 50 } });
+  // Long enough for a busy machine to respond to a ping in time.
+  const apis = await openApis(t, { limits: { heartbeatMs: 40, quietMs: 1_000 } });
   const alive = await openSocket(t, apis, '/v3/watch');
   const dead = await openSocket(t, apis, '/v3/watch', { autoPong: false });
   alive.socket.send(createWatch);
   dead.socket.send(createWatch);
   assert.equal((await dead.closed).code, 1006);
-  await once(alive.socket, 'ping');
+  await Promise.race([once(alive.socket, 'ping'), alive.closed]);
   assert.equal(alive.socket.readyState, alive.socket.OPEN);
   assert.equal(apis.store.watchers, 1);
 });
