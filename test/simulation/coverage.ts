@@ -71,6 +71,7 @@ export const mustReach = [
   'member refused its damaged disk',
   'disk lost',
   'disk set back',
+  'leader sent entries again that a disk had lost',
   'member with an empty disk refused',
   'member replaced',
   'entry of an old term replicated and replaced',
@@ -98,6 +99,7 @@ export class Coverage {
     if (event === 'snapshot_sent') this.reach('snapshot sent');
     if (event === 'snapshot_installed') this.reach('snapshot installed');
     if (event === 'snapshot_saved') this.reach('snapshot saved to disk');
+    if (event === 'entries_lost') this.reach('leader sent entries again that a disk had lost');
     if (event === 'proposed_again') this.reach('proposal made again after a leader change');
   }
 

@@ -7,6 +7,7 @@ import type { SimHost } from './sim-host.ts';
 /** With more disks lost, a cluster of three would have no majority with its data. */
 const lostMax = 1;
 const operatorMs = 400;
+const againMs = 100;
 
 /**
  * Injects disk faults: a failed sync, a full disk, flipped bits, a lost disk. A process stops at a failed sync or a
@@ -17,6 +18,7 @@ export class DiskFaults {
   readonly #random: Random;
   readonly #coverage: Coverage;
   #replacements = 0;
+  #isHealed = false;
 
   constructor(cluster: SimCluster, random: Random, coverage: Coverage) {
     this.#cluster = cluster;
@@ -86,20 +88,33 @@ export class DiskFaults {
   }
 
   /**
-   * Sets a disk back to an earlier state. The other members have all entries, so no write may be lost. The world `disks`
-   * also erases the ends of logs.
+   * Sets a disk back to an earlier state. The other members have all entries, so no write may be lost. Among other faults
+   * that is seldom so at a given moment, so both steps wait for one. The world `disks` also erases the ends of logs.
    */
   setBack(host: SimHost): void {
-    if (!this.#mayLose(host)) return;
-    const { disk } = host;
-    const earlier = disk.copy();
-    this.#cluster.time.after(200 + this.#random.below(4_000), () => {
-      if (host.disk !== disk || !this.#mayLose(host) || !this.#isSpare(host)) return;
-      const index = host.member?.raft.lastIndex ?? 0;
-      this.#cluster.crash(host);
-      disk.setBack(earlier);
-      this.#cluster.setBack(host, index);
-      this.#coverage.reach('disk set back');
+    const mayLose = (): boolean => this.#mayLose(host);
+    this.#when(0, mayLose, () => {
+      const { disk } = host;
+      const earlier = disk.copy();
+      const isPossible = (): boolean => host.disk === disk && mayLose() && this.#isSpare(host);
+      this.#when(200 + this.#random.below(4_000), isPossible, () => {
+        const index = host.member?.raft.lastIndex ?? 0;
+        this.#cluster.crash(host);
+        disk.setBack(earlier);
+        this.#cluster.setBack(host, index);
+        this.#coverage.reach('disk set back');
+        // A later start often meets another leader, which knows nothing of the entries that the member had.
+        if (!this.#random.oneIn(3)) this.#cluster.start(host);
+      });
+    });
+  }
+
+  /** Runs `act` at the first moment after a delay at which it is possible, unless the faults end before. */
+  #when(afterMs: number, isPossible: () => boolean, act: () => void): void {
+    this.#cluster.time.after(afterMs, () => {
+      if (this.#isHealed) return;
+      if (isPossible()) act();
+      else this.#when(againMs, isPossible, act);
     });
   }
 
@@ -114,6 +129,7 @@ export class DiskFaults {
   }
 
   heal(): void {
+    this.#isHealed = true;
     for (const { disk } of this.#cluster.hosts) disk.capacityBytes = Number.POSITIVE_INFINITY;
   }
 

@@ -61,7 +61,7 @@ export const stateBugs: readonly PlantedBug[] = [
       {
         file: `${mvcc}/txn.ts`,
         find: 'const nested = path.nested[child++] as Path;',
-        replace: 'const nested = yield* pathOf(txn, operation.request);',
+        replace: 'const nested = yield* pathOf(txn, operation.request, new KeyLimit(Infinity));',
       },
     ],
     effect: 'The conditions of a nested transaction see writes of the outer one.',
