@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import test from 'node:test';
 import { promisify } from 'node:util';
+import { isUnaryMethodName, methodNames } from '@lockstep/client/protocol';
 import { connect, http, type OpenApis, open, openApis } from '../../test/support/apis.ts';
 import { blocksOf, eventsOf } from '../../test/support/event-stream.ts';
 
@@ -17,6 +18,10 @@ test('[W-50] every unary method is a POST with its parameters as the body', asyn
   assert.equal((await post('kv.deleteRange', '{"prefix":""}')).json.deleted, 1);
   assert.equal((await post('cluster.members')).json.members[0].name, 'a');
   assert.equal((await post('maintenance.status', '')).json.version, '1.2.3');
+  for (const method of methodNames.filter(isUnaryMethodName)) {
+    const { error } = (await post(method, '{"noSuchParam":1}')).json;
+    assert.deepEqual([method, error.data.code], [method, 'invalid_params']);
+  }
 });
 
 test('[W-50] streaming methods, unknown methods and other HTTP verbs are refused', async (t) => {

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import test, { type TestContext } from 'node:test';
+import { methodNames, paramNames } from '@lockstep/client/protocol';
 import { connect, type OpenApis, openApis, type WireClient } from '../../test/support/apis.ts';
 
 async function pair(t: TestContext): Promise<{ open: OpenApis; client: WireClient }> {
@@ -80,11 +81,15 @@ test('[W-22] every method with a selector refuses an empty key', async (t) => {
   const params = {
     'kv.range': {},
     'kv.scan': {},
+    'kv.history': {},
+    'kv.recall': { revision: 1 },
     'kv.deleteRange': {},
     'watch.create': {},
     'auth.roleGrantPermission': { role: 'a', permission: 'read' },
     'auth.roleRevokePermission': { role: 'a' },
   };
+  const withSelector = methodNames.filter((method) => paramNames(method).includes('prefix'));
+  assert.deepEqual(Object.keys(params).toSorted(), withSelector.toSorted());
   for (const [method, others] of Object.entries(params)) {
     const { data } = await client.refusal(method, { ...others, key: '' });
     assert.equal(data.code, 'empty_key', method);

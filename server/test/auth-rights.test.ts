@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type {
-  TxnOperation,
-  TxnParams,
-  UnaryMethodName,
-  WatchEndReason,
+import {
+  isUnaryMethodName,
+  methodNames,
+  type TxnOperation,
+  type TxnParams,
+  type UnaryMethodName,
+  type WatchEndReason,
 } from '@lockstep/client/protocol';
 import { AuthRig } from '../../test/support/auth-rig.ts';
 import { anyone, type Caller } from '../src/service/caller.ts';
@@ -14,6 +16,8 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'kv.put': { key: 'a', value: '' },
   'kv.deleteRange': { key: 'a' },
   'kv.scan': { prefix: '' },
+  'kv.history': { key: 'a' },
+  'kv.recall': { key: 'a', revision: 1 },
   'kv.txn': {},
   'kv.compact': { revision: 1 },
   'lease.grant': { ttl: 5 },
@@ -56,7 +60,11 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'auth.roleList': {},
 };
 
-const methods = Object.keys(everyCall) as UnaryMethodName[];
+const methods = methodNames.filter(isUnaryMethodName);
+
+test('everyCall has an entry for every unary method', () => {
+  assert.deepEqual(Object.keys(everyCall), methods);
+});
 
 describe('[W-100] while auth is enabled', () => {
   test('an anonymous caller may only log in and read the status', async () => {

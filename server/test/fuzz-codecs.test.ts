@@ -11,7 +11,7 @@ import {
 import { envelopes, frames, replies } from '../../test/support/fuzz-values.ts';
 import { DecodeError, Reader, Writer } from '../src/core/base/codec.ts';
 import { ClusterVersionError, thisBuild } from '../src/core/cluster/cluster-version.ts';
-import type { Command } from '../src/core/commands/command.ts';
+import { type Command, commands } from '../src/core/commands/command.ts';
 import { decodeCommand, encodeCommand } from '../src/core/commands/command-codec.ts';
 import { readReply, writeReply } from '../src/core/commands/reply-codec.ts';
 import { Machine } from '../src/core/machine.ts';
@@ -57,6 +57,13 @@ const codecs = [
     decode: decodeFrame,
   }),
 ];
+
+test('the generator of commands has every kind of command', () => {
+  const generated = fc
+    .sample(envelopes, { seed: 1, numRuns: 1_000 })
+    .map(({ command }) => command.type);
+  assert.deepEqual([...new Set(generated)].toSorted(), Object.keys(commands).toSorted());
+});
 
 const noise = fc.uint8Array({ maxLength: 200 });
 const changes = fc.array(byteMutations, { minLength: 1, maxLength: 4 });

@@ -149,7 +149,9 @@ export class TestCluster implements AsyncDisposable {
    * Returns the options that connect a client to this cluster. Use them for code under test that creates and
    * closes its own clients.
    */
-  clientOptions(): ClientOptions & Required<Pick<ClientOptions, 'endpoints' | 'dial' | 'clock'>> {
+  clientOptions(): ClientOptions & {
+    readonly [Name in 'endpoints' | 'dial' | 'clock']: NonNullable<ClientOptions[Name]>;
+  } {
     return { endpoints: this.endpoints, dial: this.#network.dial, clock: this.#newClock() };
   }
 

@@ -2,6 +2,9 @@ import type { MethodName, ParamsOf } from '@lockstep/client/protocol';
 
 type Samples = { readonly [Name in MethodName]: readonly ParamsOf<Name>[] };
 
+/** Has the form of a bcrypt hash. */
+const passwordHash = `$2a$04$${'a'.repeat(53)}`;
+
 /** Valid parameters of every method; together they contain every field. */
 export const samples: Samples = {
   'kv.range': [
@@ -19,11 +22,11 @@ export const samples: Samples = {
   ],
   'kv.deleteRange': [
     { prefix: 'a', prevKv: true },
-    { key: 'b', rangeEnd: 'c' },
+    { key: 'b', rangeEnd: 'c', once: { clientId: '1', sequence: 3, ackedBelow: 1 } },
   ],
   'kv.scan': [
     { prefix: '', limit: 1, keysOnly: true },
-    { key: 'a', rangeEnd: '\0', after: 'a' },
+    { key: 'a', rangeEnd: '\0', after: 'a', revision: 1, serializable: true, minRevision: 1 },
   ],
   'kv.history': [
     { prefix: '', limit: 1, keysOnly: true },
@@ -49,9 +52,16 @@ export const samples: Samples = {
       once: { clientId: '1', sequence: 2, ackedBelow: 1 },
     },
   ],
-  'kv.compact': [{ revision: 2 }, { revision: 3, physical: true }, { revision: 9, advance: true }],
-  'lease.grant': [{ ttl: 60, id: '7' }, { ttl: 2 }],
-  'lease.revoke': [{ id: '7' }],
+  'kv.compact': [
+    { revision: 2, once: { clientId: '1', sequence: 4, ackedBelow: 1 } },
+    { revision: 3, physical: true },
+    { revision: 9, advance: true },
+  ],
+  'lease.grant': [
+    { ttl: 60, id: '7' },
+    { ttl: 2, once: { clientId: '1', sequence: 5, ackedBelow: 1 } },
+  ],
+  'lease.revoke': [{ id: '7' }, { id: '8', once: { clientId: '1', sequence: 6, ackedBelow: 1 } }],
   'lease.keepAlive': [{ id: '7' }],
   'lease.timeToLive': [{ id: '7', keys: true }],
   'lease.list': [{}],
@@ -60,6 +70,7 @@ export const samples: Samples = {
     { prefix: '', startRevision: 1, watchId: 5, prevKv: true, fragment: true },
     { ranges: [{ key: 'a' }, { key: 'b', rangeEnd: 'c' }, { prefix: 'd' }], credits: 1 },
     { key: 'a', noPut: true, noDelete: true, keysOnly: true, progressNotify: true, minRevision: 1 },
+    { key: 'a', rangeEnd: 'c' },
   ],
   'watch.cancel': [{ watchId: 5 }],
   'watch.credit': [{ watchId: 5, credits: 2 }],
@@ -86,9 +97,13 @@ export const samples: Samples = {
   'auth.userAdd': [
     { name: 'ada', password: 'p' },
     { name: 'bob', noPassword: true },
+    { name: 'eve', passwordHash },
   ],
   'auth.userDelete': [{ name: 'bob' }],
-  'auth.userChangePassword': [{ name: 'ada', password: 'q' }],
+  'auth.userChangePassword': [
+    { name: 'ada', password: 'q' },
+    { name: 'eve', passwordHash },
+  ],
   'auth.userGrantRole': [{ name: 'ada', role: 'ops' }],
   'auth.userRevokeRole': [{ name: 'ada', role: 'ops' }],
   'auth.userGet': [{ name: 'ada' }],
@@ -99,7 +114,10 @@ export const samples: Samples = {
     { role: 'ops', permission: 'read', key: 'a', rangeEnd: 'c' },
     { role: 'ops', permission: 'readwrite', prefix: 'b/' },
   ],
-  'auth.roleRevokePermission': [{ role: 'ops', key: 'a', rangeEnd: 'c' }],
+  'auth.roleRevokePermission': [
+    { role: 'ops', key: 'a', rangeEnd: 'c' },
+    { role: 'ops', prefix: 'b/' },
+  ],
   'auth.roleGet': [{ role: 'ops' }],
   'auth.roleList': [{}],
 };

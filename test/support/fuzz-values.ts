@@ -162,6 +162,8 @@ export const commands: fc.Arbitrary<Command> = fc.oneof(
       record({ memberId: text, alarm: fc.oneof(alarm, fc.constant('' as const)) }),
     ),
   },
+  tagged('raiseClusterVersion', record({ version: number })),
+  tagged('beginHistory', nothing),
   tagged('hashCheck', nothing),
   tagged('hashReport', record({ memberId: text, check: number, hash: number })),
   tagged(
