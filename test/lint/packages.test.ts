@@ -24,7 +24,7 @@ const manifests = new Map(
   files
     .filter((file) => /(^|\/)package\.json$/.test(file))
     // The tools of other projects, for one test.
-    .filter((file) => file !== 'test/system/toolchains/package.json')
+    .filter((file) => !file.startsWith('test/system/'))
     .map((file) => [file.replace(/\/?package\.json$/, ''), JSON.parse(read(file)) as Manifest]),
 );
 

@@ -20,7 +20,8 @@ export const dialNode: Dial = (url, handler, tls) => {
     maxPayload: frameBytesMax,
     ...(tls && secureOptions(tls)),
   });
-  let stream: Socket | undefined;
+  // Bun replaces `ws` with a WebSocket of its own, which has no stream.
+  let stream: Socket | null = null;
   let problem: string | undefined;
   let done = false;
   let hasAnswered = false;
@@ -63,7 +64,9 @@ export const dialNode: Dial = (url, handler, tls) => {
   return {
     send(frames) {
       // The 'close' event reports an error to all calls in flight.
-      if (socket.readyState === WebSocket.OPEN) stream?.write(textFrames(frames));
+      if (socket.readyState !== WebSocket.OPEN) return;
+      if (stream) stream.write(textFrames(frames));
+      else for (const frame of frames) socket.send(frame);
     },
     close(isCancelled = false) {
       if (!done && !hasAnswered && !isCancelled) route.failed();

@@ -1,0 +1,50 @@
+/** Installs the runtimes below this folder, once: Node from conda-forge, and the others from the packages of their makers. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { run } from '../../support/installed-package.ts';
+
+const modules = join(import.meta.dirname, 'node_modules');
+const nodeVersions = { 20: '20.20.2', 24: '24.16.0' } as const;
+
+type Major = keyof typeof nodeVersions;
+
+const isThisNode = (major: Major): boolean => process.versions.node.startsWith(`${major}.`);
+
+/** Returns the reason why this Node cannot be tested, or false. */
+export function noNode(major: Major): string | false {
+  const canInstall = spawnSync('micromamba', ['--version']).status === 0;
+  return isThisNode(major) || canInstall ? false : `Node ${major} needs micromamba`;
+}
+
+/** Returns the path of a Node. */
+export async function installNode(major: Major): Promise<string> {
+  if (isThisNode(major)) return process.execPath;
+  const folder = join(
+    import.meta.dirname,
+    `../../../node_modules/.cache/node-${nodeVersions[major]}`,
+  );
+  const node = join(folder, 'bin/node');
+  const what = ['--override-channels', '--channel', 'conda-forge', `nodejs=${nodeVersions[major]}`];
+  if (!existsSync(node)) await run('micromamba', ['create', '--yes', '--prefix', folder, ...what]);
+  return node;
+}
+
+const places = {
+  bun: ['@oven', 'bin/bun'],
+  deno: ['@deno', 'deno'],
+  workerd: ['@cloudflare', 'bin/workerd'],
+} as const;
+
+let installing: Promise<unknown> | undefined;
+
+/** Returns the path of a runtime. npm installs only the package for this machine in the scope of its maker. */
+export async function installPackage(name: keyof typeof places): Promise<string> {
+  if (!existsSync(join(modules, '.package-lock.json'))) {
+    installing ??= run('npm', ['ci', '--ignore-scripts'], { cwd: import.meta.dirname });
+    await installing;
+  }
+  const [scope, file] = places[name];
+  const [own = ''] = readdirSync(join(modules, scope)).sort();
+  return join(modules, scope, own, file);
+}
