@@ -3,19 +3,12 @@ import http from 'node:http';
 import https from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { createAuthority, issue } from '../../cli/src/certificates/certificate.ts';
+import { freePorts, until } from '../support/processes.ts';
+import { Server } from '../support/server.ts';
 import type { Cluster, Endpoint, SystemName } from './model.ts';
-import {
-  freePorts,
-  removeDirectory,
-  type ServerProcess,
-  scratchDirectory,
-  startServer,
-} from './processes.ts';
+import { removeDirectory, scratchDirectory } from './processes.ts';
 
-const startTimeoutMs = 30_000;
-const pollMs = 50;
 /** Prevents a server that does not respond from blocking the benchmark. */
 const postTimeoutMs = 10_000;
 const host = '127.0.0.1';
@@ -66,8 +59,7 @@ export async function startCluster(
   const processes = plans.map((plan) => {
     const member = { ...plan, ...(tls === undefined ? {} : { tls }) };
     mkdirSync(member.directory);
-    const [program, ...args] = system.command(member, plans);
-    return startServer(program, args, `${member.directory}.log`);
+    return serverOf(system, member, plans, tls?.ca);
   });
   const stop = async (): Promise<void> => {
     await Promise.all(processes.map((each) => each.stop()));
@@ -76,11 +68,12 @@ export async function startCluster(
   try {
     const trust = tls === undefined ? {} : { ca: tls.ca };
     const addresses = plans.map(({ clientPort }) => ({ host, port: clientPort, ...trust }));
-    const endpoints = await leaderFirst(system, addresses, processes);
+    await Promise.all(processes.map((each) => each.run()));
+    const endpoints = await leaderFirst(system, addresses);
     return {
       system: system.name,
       endpoints,
-      pids: processes.map((each) => each.pid),
+      pids: processes.map((each) => each.program.pid),
       fill: (keys, value) => fill(system, endpoints[0], keys, value),
       revision: async () => (await system.status(endpoints[0])).revision,
       stop,
@@ -89,6 +82,20 @@ export async function startCluster(
     await stop();
     throw error;
   }
+}
+
+/** Returns a member that is not started yet. It is ready when it knows a leader. */
+export function serverOf(
+  system: System,
+  member: MemberPlan,
+  all: readonly MemberPlan[],
+  ca?: string,
+): Server {
+  const [executable, ...args] = system.command(member, all);
+  const endpoint = { host, port: member.clientPort, ...(ca === undefined ? {} : { ca }) };
+  const isReady = async (): Promise<boolean> => (await system.status(endpoint)).hasLeader;
+  const name = `${system.name} ${member.name}`;
+  return new Server({ name, address: `${host}:${endpoint.port}`, executable, args, isReady });
 }
 
 async function planMembers(count: number, directory: string): Promise<MemberPlan[]> {
@@ -121,33 +128,19 @@ function createCertificate(directory: string): {
   return { ca: authority.cert, certFile, keyFile };
 }
 
-/** Waits until every member responds and exactly one is the leader. Returns the endpoints with the leader first. */
-async function leaderFirst(
+/** Returns the endpoints with the leader first. */
+function leaderFirst(
   system: System,
   endpoints: readonly Endpoint[],
-  processes: readonly ServerProcess[],
 ): Promise<[Endpoint, ...Endpoint[]]> {
-  const giveUpAt = performance.now() + startTimeoutMs;
-  let last = 'no member responded';
-  while (performance.now() < giveUpAt) {
-    const dead = processes.find((each) => each.exited());
-    if (dead !== undefined) {
-      throw new Error(`a ${system.name} member exited while starting:\n${dead.logTail()}`);
-    }
-    try {
+  return until<[Endpoint, ...Endpoint[]]>(
+    `the cluster of ${system.name} has a leader`,
+    async () => {
       const statuses = await Promise.all(endpoints.map((each) => system.status(each)));
       const leader = endpoints.find((_, index) => statuses[index]?.isLeader === true);
-      if (leader !== undefined && statuses.every((status) => status.hasLeader)) {
-        return [leader, ...endpoints.filter((each) => each !== leader)];
-      }
-      last = 'the cluster has no leader';
-    } catch (error) {
-      last = String(error);
-    }
-    await sleep(pollMs);
-  }
-  const log = processes[0]?.logTail() ?? '';
-  throw new Error(`no ${system.name} cluster within ${startTimeoutMs / 1000} s (${last}):\n${log}`);
+      return leader && [leader, ...endpoints.filter((each) => each !== leader)];
+    },
+  );
 }
 
 /** Writes many keys, with several transactions at the same time. */

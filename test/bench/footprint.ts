@@ -10,7 +10,7 @@ import { Client, Maintenance, Session } from '@lockstep/client';
 import { startDriver } from './driver-process.ts';
 import { EtcdConnection } from './etcd-connection.ts';
 import { lockstep } from './lockstep.ts';
-import { answering, launch, type OneMember, startOne } from './one-member.ts';
+import { answering, type OneMember, startOne } from './one-member.ts';
 import { cleanUp, cpuSeconds, removeDirectory, residentMebibytes } from './processes.ts';
 import { formatColumns } from './table.ts';
 import { usualValueBytes } from './workload.ts';
@@ -41,7 +41,7 @@ function clientOf({ endpoint: { host, port } }: OneMember): Client {
 }
 
 function peakBytes({ server }: OneMember): number {
-  const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
+  const status = readFileSync(`/proc/${server.program.pid}/status`, 'utf8');
   return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1]) * 1024;
 }
 
@@ -52,9 +52,9 @@ function diskBytes(directory: string): number {
 }
 
 async function cpuOf({ server }: OneMember, work: () => Promise<unknown>): Promise<number> {
-  const before = cpuSeconds([server.pid]);
+  const before = cpuSeconds([server.program.pid]);
   await work();
-  return cpuSeconds([server.pid]) - before;
+  return cpuSeconds([server.program.pid]) - before;
 }
 
 async function idleShare(member: OneMember): Promise<string> {
@@ -112,9 +112,9 @@ async function measureKeys(keys: number): Promise<Column> {
   column['memory after the puts'] = mebibytes(peakBytes(member));
   column['disk after the puts'] = mebibytes(diskBytes(member.plan.directory));
   await member.server.stop();
-  member.server = launch(system, member.plan);
+  member.server.start();
   await answering(system, member);
-  column['CPU of a restart'] = `${cpuSeconds([member.server.pid]).toFixed(1)} s`;
+  column['CPU of a restart'] = `${cpuSeconds([member.server.program.pid]).toFixed(1)} s`;
   await remove(member);
   return column;
 }
@@ -122,7 +122,7 @@ async function measureKeys(keys: number): Promise<Column> {
 /** Each client has a connection, a session and a watch. */
 async function measureClients(count: number): Promise<Column> {
   const member = await startOne(system);
-  const resident = (): number => residentMebibytes([member.server.pid]) * mebibyte;
+  const resident = (): number => residentMebibytes([member.server.program.pid]) * mebibyte;
   const column: Column = {
     clients: count.toLocaleString('en-US'),
     'memory without them': mebibytes(resident()),

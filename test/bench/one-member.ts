@@ -3,9 +3,11 @@ import { mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type MemberPlan, fill as putAll, type System } from './clusters.ts';
+import { freePorts } from '../support/processes.ts';
+import type { Server } from '../support/server.ts';
+import { type MemberPlan, fill as putAll, type System, serverOf } from './clusters.ts';
 import type { Endpoint } from './model.ts';
-import { freePorts, type ServerProcess, scratchDirectory, startServer } from './processes.ts';
+import { scratchDirectory } from './processes.ts';
 
 export const value = 'v'.repeat(256);
 export const keyName = (at: number): string => `key-${String(at).padStart(12, '0')}`;
@@ -13,7 +15,7 @@ export const keyName = (at: number): string => `key-${String(at).padStart(12, '0
 export interface OneMember {
   readonly endpoint: Endpoint;
   readonly plan: MemberPlan;
-  server: ServerProcess;
+  readonly server: Server;
 }
 
 export async function startOne(system: System): Promise<OneMember> {
@@ -22,16 +24,13 @@ export async function startOne(system: System): Promise<OneMember> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const plan = { name: 'a', directory, clientPort, peerPort };
   const endpoint = { host: '127.0.0.1', port: clientPort };
-  const member = { endpoint, plan, server: launch(system, plan) };
+  const member = { endpoint, plan, server: serverOf(system, plan, [plan]) };
+  member.server.start();
   await answering(system, member);
   return member;
 }
 
-export function launch(system: System, plan: MemberPlan): ServerProcess {
-  const [program, ...args] = system.command(plan, [plan]);
-  return startServer(program, args, `${plan.directory}.log`);
-}
-
+/** Resolves when the member has accepted a write. Has no time limit, because the benchmark measures this time. */
 export async function answering(system: System, { endpoint, server }: OneMember): Promise<void> {
   for (;;) {
     const answered = await system.put(endpoint, ['probe'], '1').then(
@@ -39,7 +38,7 @@ export async function answering(system: System, { endpoint, server }: OneMember)
       () => false,
     );
     if (answered) return;
-    if (server.exited()) throw new Error(`${system.name} exited:\n${server.logTail()}`);
+    if (!server.isRunning) throw new Error(server.describe());
     await sleep(20);
   }
 }

@@ -1,13 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statfsSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import type { ChildProcess } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
-const stopPatienceMs = 10_000;
 /** Linux reports CPU time in /proc in units of 1/100 s on all architectures of Node (USER_HZ). */
 const ticksPerSecond = 100;
 const tmpfsMagic = 0x01021994;
-const logTailCharacters = 2_000;
 
 const live = new Set<ChildProcess>();
 const directories = new Set<string>();
@@ -58,69 +55,6 @@ export function removeDirectory(directory: string): void {
 /** Returns whether a directory is in memory, where fsync costs nothing and a comparison is meaningless. */
 export function isMemoryFileSystem(directory: string): boolean {
   return statfsSync(directory).type === tmpfsMagic;
-}
-
-export interface ServerProcess {
-  readonly pid: number;
-  logTail(): string;
-  exited(): boolean;
-  /** Sends SIGTERM, and SIGKILL if the process does not exit. */
-  stop(): Promise<void>;
-  /** Sends SIGKILL. */
-  kill(): Promise<void>;
-}
-
-export function startServer(
-  command: string,
-  args: readonly string[],
-  logFile: string,
-): ServerProcess {
-  const log = openSync(logFile, 'a');
-  const child = spawn(command, args, { stdio: ['ignore', log, log] });
-  closeSync(log);
-  adopt(child);
-  let gone = false;
-  const exit = new Promise<void>((resolve) => {
-    const done = (): void => {
-      gone = true;
-      resolve();
-    };
-    child.once('exit', done);
-    child.once('error', done);
-  });
-  return {
-    pid: child.pid ?? -1,
-    logTail: () => readFileSync(logFile, 'utf8').slice(-logTailCharacters),
-    exited: () => gone,
-    async stop() {
-      child.kill('SIGTERM');
-      const timer = setTimeout(() => child.kill('SIGKILL'), stopPatienceMs);
-      await exit;
-      clearTimeout(timer);
-    },
-    async kill() {
-      child.kill('SIGKILL');
-      await exit;
-    },
-  };
-}
-
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports = await Promise.all(
-    servers.map(
-      (server) =>
-        new Promise<number>((resolve, reject) => {
-          server.once('error', reject);
-          server.listen(0, '127.0.0.1', () => {
-            // The address is a string only for pipes.
-            resolve((server.address() as AddressInfo).port);
-          });
-        }),
-    ),
-  );
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 /** Returns the CPU seconds (user and system) of processes and their running descendants. */

@@ -12,7 +12,7 @@ import { etcd } from './etcd.ts';
 import { EtcdConnection } from './etcd-connection.ts';
 import { lockstep } from './lockstep.ts';
 import { protocolOf } from './model.ts';
-import { answering, launch, type OneMember, startOne } from './one-member.ts';
+import { answering, type OneMember, startOne } from './one-member.ts';
 import { cleanUp, cpuSeconds, removeDirectory, residentMebibytes } from './processes.ts';
 import { formatColumns } from './table.ts';
 import { usualValueBytes } from './workload.ts';
@@ -70,7 +70,7 @@ async function timed(run: () => Promise<unknown>): Promise<number> {
 
 async function residentBytes({ server }: OneMember): Promise<number> {
   await sleep(5_000);
-  return residentMebibytes([server.pid]) * 1024 * 1024;
+  return residentMebibytes([server.program.pid]) * 1024 * 1024;
 }
 
 /** Overwrites keys with single puts. */
@@ -102,10 +102,10 @@ async function measure(system: System, keys: number): Promise<string[]> {
   connection.close();
   await member.server.stop();
   const restartSeconds = await timed(async () => {
-    member.server = launch(system, member.plan);
+    member.server.start();
     await answering(system, member);
   });
-  const restartCpuSeconds = cpuSeconds([member.server.pid]);
+  const restartCpuSeconds = cpuSeconds([member.server.program.pid]);
   const restarted = await residentBytes(member);
   const puts = await putRate(system, member, keys);
   await member.server.stop();

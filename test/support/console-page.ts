@@ -1,10 +1,12 @@
 /** A member and a browser for the tests of the console. */
+
 import assert from 'node:assert/strict';
 import { after, before, type TestContext } from 'node:test';
 import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { openBrowser, record } from './browser.ts';
-import { freePortRun, Program, temporaryDirectory } from './processes.ts';
+import { freePortRun, temporaryDirectory } from './processes.ts';
+import { Server } from './server.ts';
 
 export interface PageOptions {
   /** The errors that the page may log. */
@@ -19,9 +21,7 @@ export class ConsoleSuite {
   started: Promise<void> | undefined;
   client!: Client;
   #browser!: BrowserContext;
-  #member: Program | undefined;
-  #port = 0;
-  readonly #dataDir = temporaryDirectory();
+  #member!: Server;
 
   constructor() {
     before(() => {
@@ -36,27 +36,29 @@ export class ConsoleSuite {
   }
 
   get address(): string {
-    return `127.0.0.1:${this.#port}`;
+    return this.#member.address;
   }
 
   async #start(): Promise<void> {
-    this.#port = await freePortRun(2);
+    const port = await freePortRun(2);
+    const address = `127.0.0.1:${port}`;
+    const addresses = ['--listen', address, '--peer-listen', `127.0.0.1:${port + 1}`];
+    this.#member = new Server({
+      ...{ name: 'the member', address },
+      args: ['serve', ...addresses, '--data-dir', temporaryDirectory()],
+      variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
+    });
     [this.#browser] = await Promise.all([openBrowser(), this.serve()]);
     this.#browser.setDefaultTimeout(20_000);
     this.client = new Client({ endpoints: this.address, callTimeoutMs: 20_000 });
   }
 
-  async serve(): Promise<void> {
-    const addresses = ['--listen', this.address, '--peer-listen', `127.0.0.1:${this.#port + 1}`];
-    this.#member = new Program(['serve', ...addresses, '--data-dir', this.#dataDir], {
-      variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
-    });
-    await this.#member.serving;
+  serve(): Promise<void> {
+    return this.#member.run();
   }
 
   async kill(): Promise<void> {
-    this.#member?.kill('SIGKILL');
-    await this.#member?.exited;
+    await this.#member?.kill();
   }
 
   async put(values: Readonly<Record<string, string>>): Promise<void> {

@@ -1,18 +1,25 @@
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { atExit, freePorts, http, until } from './processes.ts';
+import type { Network } from './network.ts';
+import { freePorts } from './processes.ts';
+import { respondsOk, Server } from './server.ts';
 
 const execute = promisify(execFile);
-const logCharacters = 3_000;
+
+/** The reason to skip tests that need etcd, or false. */
+export const noEtcd =
+  spawnSync('etcd', ['--version']).status === 0
+    ? false
+    : "etcd is missing; install Debian's package etcd-server";
 
 export interface EtcdOptions {
-  readonly flags?: readonly string[];
+  readonly flags?: readonly string[] | undefined;
   /** host:port of the health check, for a member that requires client certificates. */
   readonly health?: string;
-  /** Returns the addresses at which the members reach each other, such as those of proxies before the peer ports. */
-  readonly advertisePeers?: (peers: readonly string[]) => Promise<readonly string[]>;
+  /** If set, the members reach each other through it. */
+  readonly network?: Network | undefined;
 }
 
 interface EtcdPlan extends EtcdOptions {
@@ -24,105 +31,51 @@ interface EtcdPlan extends EtcdOptions {
   readonly initialCluster: string;
 }
 
-export class EtcdProcess {
-  /** host:port for clients. */
-  readonly address: string;
-  readonly #plan: EtcdPlan;
-  #child: ChildProcess | undefined;
-  #log = '';
-  #ended: string | undefined = 'etcd was not started';
+/** Plans the members a, b, c ... of a new cluster with free ports, without starting them. */
+export async function planEtcd(
+  directory: string,
+  count: number,
+  options: EtcdOptions = {},
+): Promise<EtcdProcess[]> {
+  const plans: Omit<EtcdPlan, 'initialCluster'>[] = [];
+  for (let at = 0; at < count; at++) {
+    const name = String.fromCharCode(97 + at);
+    const [client = '', peer = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const peerAdvertise = (await options.network?.add(name, peer, 'others')) ?? peer;
+    plans.push({ name, directory: join(directory, name), client, peer, peerAdvertise, ...options });
+  }
+  const initialCluster = plans.map((plan) => `${plan.name}=http://${plan.peerAdvertise}`).join();
+  return plans.map((plan) => new EtcdProcess({ ...plan, initialCluster }));
+}
 
-  private constructor(plan: EtcdPlan) {
+export class EtcdProcess extends Server {
+  readonly #plan: EtcdPlan;
+
+  constructor(plan: EtcdPlan) {
+    const { name, directory, client, peer, initialCluster, health, flags = [] } = plan;
+    const clientUrl = `${health === undefined ? 'http' : 'https'}://${client}`;
+    const args = [
+      ...['--name', name, '--data-dir', directory, '--initial-cluster', initialCluster],
+      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
+      ...['--listen-peer-urls', `http://${peer}`],
+      ...['--initial-advertise-peer-urls', `http://${plan.peerAdvertise}`],
+      // The shortest interval that etcd accepts, because tests wait for these notifications.
+      ...['--experimental-watch-progress-notify-interval', '100ms'],
+      ...['--logger', 'zap', '--log-level', 'error'],
+      ...(health === undefined ? [] : ['--listen-metrics-urls', `http://${health}`]),
+      ...flags,
+    ];
+    const isReady = (): Promise<boolean> => respondsOk(health ?? client, '/health');
+    super({ name, address: client, executable: 'etcd', args, isReady });
     this.#plan = plan;
-    this.address = plan.client;
-    atExit(() => this.#child?.kill('SIGKILL'));
   }
 
   /** Starts a cluster of one member. @throws {Error} if etcd is not installed or does not start. */
   static async start(directory: string, options: EtcdOptions = {}): Promise<EtcdProcess> {
-    const [etcd] = await EtcdProcess.startCluster(directory, 1, options);
+    const [etcd] = await planEtcd(directory, 1, options);
     if (etcd === undefined) throw new Error('no member was planned');
+    await etcd.run();
     return etcd;
-  }
-
-  /** Starts the members of a new cluster. @throws {Error} if etcd is not installed or does not start. */
-  static async startCluster(
-    directory: string,
-    count: number,
-    options: EtcdOptions = {},
-  ): Promise<EtcdProcess[]> {
-    const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
-    const names = Array.from({ length: count }, (_, at) => String.fromCharCode(97 + at));
-    const peers = names.map((_, at) => addresses[2 * at + 1] ?? '');
-    const advertised = (await options.advertisePeers?.(peers)) ?? peers;
-    const initialCluster = names.map((name, at) => `${name}=http://${advertised[at]}`).join(',');
-    const members = names.map(
-      (name, at) =>
-        new EtcdProcess({
-          name,
-          directory: join(directory, name),
-          client: addresses[2 * at] ?? '',
-          peer: peers[at] ?? '',
-          peerAdvertise: advertised[at] ?? '',
-          initialCluster,
-          ...options,
-        }),
-    );
-    await Promise.all(members.map((member) => member.run()));
-    return members;
-  }
-
-  /** Starts the member with its existing files, also after a kill. @throws {Error} if it does not start. */
-  async run(): Promise<void> {
-    const { name, directory, client, peer, initialCluster, health, flags = [] } = this.#plan;
-    const scheme = health === undefined ? 'http' : 'https';
-    const clientUrl = `${scheme}://${client}`;
-    const peerAdvertiseUrl = `http://${this.#plan.peerAdvertise}`;
-    const child = spawn(
-      'etcd',
-      [
-        ...['--name', name, '--data-dir', directory, '--initial-cluster', initialCluster],
-        ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
-        ...['--listen-peer-urls', `http://${peer}`],
-        ...['--initial-advertise-peer-urls', peerAdvertiseUrl],
-        // The shortest interval that etcd accepts, because tests wait for these notifications.
-        ...['--experimental-watch-progress-notify-interval', '100ms'],
-        ...['--logger', 'zap', '--log-level', 'error'],
-        ...(health === undefined ? [] : ['--listen-metrics-urls', `http://${health}`]),
-        ...flags,
-      ],
-      { stdio: ['ignore', 'pipe', 'pipe'] },
-    );
-    this.#child = child;
-    this.#ended = undefined;
-    for (const output of [child.stdout, child.stderr]) {
-      output?.setEncoding('utf8').on('data', (text: string) => {
-        this.#log = (this.#log + text).slice(-logCharacters);
-      });
-    }
-    child.once('error', (error) => {
-      this.#ended = `cannot run etcd (${error.message}); install Debian's package etcd-server`;
-    });
-    child.once('exit', (code, signal) => {
-      this.#ended = `etcd exited with ${signal ?? code}`;
-    });
-    await this.healthy();
-  }
-
-  /** Resolves when the member has a leader. @throws {Error} if it ends or times out. */
-  async healthy(): Promise<void> {
-    const { health, client } = this.#plan;
-    const isUp = async (): Promise<boolean> =>
-      this.#ended !== undefined || (await http(health ?? client, '/health')).status === 200;
-    await until('etcd is healthy', isUp, this);
-    if (this.#ended !== undefined) throw new Error(this.describe());
-  }
-
-  describe = (): string => `${this.#ended ?? 'etcd runs'}\n${this.#log}`;
-
-  /** Pauses the process without closing its connections (SIGSTOP), or resumes it. */
-  pause(isPaused: boolean): void {
-    this.#child?.kill(isPaused ? 'SIGSTOP' : 'SIGCONT');
   }
 
   /** Saves a snapshot of the member to a new file. Returns its revision. */
@@ -150,13 +103,5 @@ export class EtcdProcess {
     await execute(hasUtility ? 'etcdutl' : 'etcdctl', args, {
       env: { ...process.env, ETCDCTL_API: '3' },
     });
-  }
-
-  async kill(): Promise<void> {
-    const child = this.#child;
-    if (child === undefined || this.#ended !== undefined) return;
-    const exited = new Promise((resolve) => child.once('exit', resolve));
-    child.kill('SIGKILL');
-    await exited;
   }
 }

@@ -1,55 +1,61 @@
 import { KV, Watch } from '../../server/src/api/etcd/gen/rpc_pb.ts';
 import { EtcdClient, type EtcdUser } from '../../server/src/etcd-client/etcd-client.ts';
+import type { Keys, Pair } from './checkers/history.ts';
 
-export interface StoredValue {
+export interface StoredEvent {
+  readonly revision: number;
+  readonly key: string;
+  /** Empty for a delete. */
   readonly value: string;
-  /** The number of writes since the key was created. */
-  readonly version: number;
 }
 
-/** Reads keys with a prefix directly from a member of etcd, without a gateway. */
-export class EtcdReader {
+/** Reads a range of keys directly from a member of etcd, without a gateway. */
+export class EtcdReader implements Disposable {
   readonly #client: EtcdClient;
   readonly #range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 
-  /** @param prefix ends with a slash. */
-  constructor(address: string, prefix: `${string}/`, user?: EtcdUser) {
+  constructor(address: string, { key, rangeEnd = '' }: Keys, user?: EtcdUser) {
     this.#client = new EtcdClient({ endpoints: [address], user, callTimeoutMs: 20_000 });
-    const rangeEnd = `${prefix.slice(0, -1)}0`;
-    this.#range = { key: Buffer.from(prefix), rangeEnd: Buffer.from(rangeEnd) };
+    this.#range = { key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
   }
 
-  async values(): Promise<Map<string, StoredValue>> {
-    const { kvs } = await this.#client.call(KV.method.range, this.#range);
-    return new Map(
-      kvs.map(({ key, value, version }) => [
-        textOf(key),
-        { value: textOf(value), version: Number(version) },
-      ]),
-    );
+  /** Returns the keys without their leases, and the revision of the store. */
+  async read(): Promise<{ readonly revision: number; readonly pairs: Pair[] }> {
+    const { header, kvs } = await this.#client.call(KV.method.range, this.#range);
+    const pairs = kvs.map((kv) => ({
+      ...{ key: textOf(kv.key), value: textOf(kv.value) },
+      ...{ createRevision: Number(kv.createRevision), modRevision: Number(kv.modRevision) },
+      version: Number(kv.version),
+    }));
+    return { revision: Number(header?.revision), pairs };
   }
 
-  /** Returns all events up to a revision of one of them, as `revision key=value`; deletes have no value. */
-  async history(until: number): Promise<string[]> {
+  /** Returns all events up to the revision of one of them. */
+  async history(until: number): Promise<StoredEvent[]> {
     const watch = await this.#client.open(Watch.method.watch);
     const value = { ...this.#range, startRevision: 1n };
     watch.send({ requestUnion: { case: 'createRequest', value } });
-    const history: string[] = [];
+    const history: StoredEvent[] = [];
     for await (const { events } of watch.answers()) {
       for (const { kv } of events) {
         if (kv === undefined) continue;
-        history.push(`${kv.modRevision} ${textOf(kv.key)}=${textOf(kv.value)}`);
-        if (Number(kv.modRevision) === until) return history;
+        history.push({
+          revision: Number(kv.modRevision),
+          key: textOf(kv.key),
+          value: textOf(kv.value),
+        });
       }
+      if ((history.at(-1)?.revision ?? 0) >= until)
+        return history.filter(({ revision }) => revision <= until);
     }
     throw new Error(`the watch of etcd ended before revision ${until}`);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#client.close();
   }
 }
 
 function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString();
+  return Buffer.from(bytes).toString('latin1');
 }

@@ -3,13 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Auth, Client } from '@lockstep/client';
 import { receiptPrefix } from '../../server/src/upstream/once/user-keys.ts';
-import { EtcdProcess } from './etcd-process.ts';
-import { gatewaysTo } from './gateways.ts';
-import { temporaryDirectory } from './processes.ts';
-
-interface TestLike {
-  after(run: () => Promise<void>): void;
-}
+import { startGateways } from './gateways.ts';
+import { type TestLike, temporaryDirectory } from './processes.ts';
 
 export interface GatewaysWithUsers {
   readonly endpoints: readonly string[];
@@ -27,9 +22,7 @@ export async function startWithUsers(
   t: TestLike,
   { flags = [], gateways = 1 }: { readonly flags?: readonly string[]; readonly gateways?: number },
 ): Promise<GatewaysWithUsers> {
-  const etcd = await EtcdProcess.start(temporaryDirectory(), { flags });
-  t.after(() => etcd.kill());
-  const { endpoints } = await gatewaysTo(t, [`http://${etcd.address}`], gateways);
+  const { endpoints } = await startGateways(t, { flags, gateways });
   await using anonymous = new Client({ endpoints });
   const auth = new Auth(anonymous);
   await auth.addUser(root.name, root.password);

@@ -1,80 +1,52 @@
-import { EtcdProcess } from './etcd-process.ts';
-import {
-  freePorts,
-  http,
-  Program,
-  type ProgramOptions,
-  temporaryDirectory,
-  until,
-} from './processes.ts';
+import { Deployment } from './deployment.ts';
+import { type EtcdOptions, type EtcdProcess, planEtcd } from './etcd-process.ts';
+import { freePorts, type ProgramOptions, type TestLike, temporaryDirectory } from './processes.ts';
 import { type RealCluster, smallFiles, startCluster } from './real-cluster.ts';
+import { Server } from './server.ts';
 
-/** A gateway that can be killed and started again at the same address. */
-export class GatewayProcess {
-  readonly address: string;
-  readonly #args: readonly string[];
-  readonly #options: ProgramOptions;
-  #program: Program | undefined;
-
+export class GatewayProcess extends Server {
   constructor(
     address: string,
     upstream: readonly string[],
     flags: readonly string[] = [],
-    options: ProgramOptions = {},
+    options: ProgramOptions & { readonly name?: string } = {},
   ) {
-    this.address = address;
-    this.#options = options;
-    this.#args = ['serve', '--listen', address, '--upstream', upstream.join(','), ...flags];
-  }
-
-  get program(): Program {
-    if (this.#program === undefined) throw new Error(`the gateway at ${this.address} never ran`);
-    return this.#program;
-  }
-
-  start(): void {
-    this.#program = new Program(this.#args, this.#options);
-  }
-
-  describe = (): string => this.program.describe();
-
-  async ready(): Promise<void> {
-    const isReady = async (): Promise<boolean> => {
-      if (this.program.exit !== undefined) throw new Error(this.describe());
-      return (await http(this.address, '/readyz', { timeoutMs: 6_000 })).status === 200;
-    };
-    await until(`the gateway at ${this.address} is ready`, isReady, this);
-  }
-
-  async kill(): Promise<void> {
-    if (this.#program === undefined || this.#program.exit !== undefined) return;
-    this.#program.kill('SIGKILL');
-    await this.#program.ended();
+    const args = ['serve', '--listen', address, '--upstream', upstream.join(','), ...flags];
+    super({ name: `the gateway at ${address}`, address, args, ...options });
   }
 }
 
-interface TestLike {
-  after(run: () => Promise<void>): void;
+export interface GatewaysOptions extends Pick<EtcdOptions, 'flags' | 'network'> {
+  /** Of etcd, to which the flags also apply. */
+  readonly members?: number;
+  readonly gateways?: number;
 }
 
-export interface EtcdWithGateways {
-  readonly etcd: readonly EtcdProcess[];
-  readonly gateways: readonly GatewayProcess[];
-  /** host:port of each gateway. */
-  readonly endpoints: readonly string[];
+/** Plans a real etcd and gateways before it, without starting them. */
+export async function planGateways(options: GatewaysOptions): Promise<Deployment<EtcdProcess>> {
+  const { members = 1, gateways: count = 2, flags, network } = options;
+  const etcd = await planEtcd(temporaryDirectory(), members, { flags, network });
+  const upstream: string[] = [];
+  for (const { name, address } of etcd) {
+    upstream.push(`http://${(await network?.add(name, address, 'others')) ?? address}`);
+  }
+  const gateways = (await freePorts(count)).map(
+    (port, at) =>
+      new GatewayProcess(`127.0.0.1:${port}`, upstream, [], { name: `gateway ${at + 1}` }),
+  );
+  for (const { name, address } of gateways) await network?.add(name, address, 'clients');
+  return new Deployment(etcd, gateways, network);
 }
 
-/** Starts a real etcd and gateways in front of it, which are killed after the test. */
+/** Starts a real etcd and gateways before it, which are killed after the test. */
 export async function startGateways(
   t: TestLike,
-  { members = 1, gateways: count = 2 }: { readonly members?: number; readonly gateways?: number },
-): Promise<EtcdWithGateways> {
-  const etcd = await EtcdProcess.startCluster(temporaryDirectory(), members);
-  t.after(async () => {
-    await Promise.all(etcd.map((member) => member.kill()));
-  });
-  const upstream = etcd.map(({ address }) => `http://${address}`);
-  return { etcd, ...(await gatewaysTo(t, upstream, count)) };
+  options: GatewaysOptions,
+): Promise<Deployment<EtcdProcess>> {
+  const deployment = await planGateways(options);
+  t.after(() => deployment.kill());
+  await deployment.start();
+  return deployment;
 }
 
 export interface LockstepWithGateways {
@@ -118,7 +90,6 @@ export async function gatewaysTo(
   t.after(async () => {
     await Promise.all(gateways.map((gateway) => gateway.kill()));
   });
-  for (const gateway of gateways) gateway.start();
-  await Promise.all(gateways.map((gateway) => gateway.ready()));
+  await Promise.all(gateways.map((gateway) => gateway.run()));
   return { gateways, endpoints };
 }

@@ -1,6 +1,6 @@
 /** Projects outside the repository in which the package `lockstep` is installed, as users have them. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -25,6 +25,30 @@ export async function projectWith(
   const project = temporaryDirectory();
   write(project, { 'package.json': '{}', ...files });
   await run('npm', ['install', '--no-audit', '--no-fund', source], { cwd: project });
+  return project;
+}
+
+/**
+ * Creates a project with the tarballs of some folders of the repository, and with their dependencies as the
+ * repository has locked them. Needs no registry.
+ */
+export async function projectWithPacked(folders: readonly string[]): Promise<string> {
+  const project = temporaryDirectory();
+  const modules = join(project, 'node_modules');
+  for (const folder of folders) {
+    const flags = ['--json', '--ignore-scripts', '--pack-destination', project];
+    const { stdout } = await run('npm', ['pack', ...flags], { cwd: join(root, folder) });
+    const [{ name, filename }] = JSON.parse(stdout);
+    const own = join(modules, name);
+    mkdirSync(own, { recursive: true });
+    await run('tar', ['-xzf', join(project, filename), '-C', own, '--strip-components=1']);
+    const { dependencies } = JSON.parse(readFileSync(join(own, 'package.json'), 'utf8'));
+    for (const other of Object.keys(dependencies)) {
+      cpSync(join(root, 'node_modules', other), join(modules, other), { recursive: true });
+    }
+  }
+  symlinkSync(join(root, 'node_modules/@types'), join(modules, '@types'));
+  write(project, { 'package.json': '{ "type": "module" }' });
   return project;
 }
 

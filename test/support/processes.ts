@@ -1,7 +1,4 @@
-/**
- * Real `lockstep` processes for the end-to-end tests. Members have their own ports and directories, can be stopped,
- * killed, paused and restarted, and are killed after the test.
- */
+/** Real processes for the end-to-end tests, with their directories and ports. They end with the test's process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { accessSync, constants, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -29,6 +26,11 @@ process.once('exit', () => {
 /** In milliseconds of the monotonic clock, which all processes of the machine share. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
+}
+
+/** A test, or something else that runs functions at its end. */
+export interface TestLike {
+  after(run: () => Promise<void>): void;
 }
 
 export function atExit(undo: () => void): void {
@@ -59,7 +61,11 @@ function memoryDisk(): string {
 
 export interface ProgramOptions {
   /** The Node program to run; by default the built `lockstep` command. */
-  readonly command?: string;
+  readonly command?: string | undefined;
+  /** Another program than Node, such as `etcd`. It replaces `command`. */
+  readonly executable?: string;
+  /** By default the user of this process. */
+  readonly owner?: { readonly uid?: number; readonly gid?: number };
   /** Standard input; empty by default. */
   readonly input?: string;
   /** The working directory; by default the directory of this process. */
@@ -83,26 +89,30 @@ export class Program {
   /** For `serve`: resolves when clients can connect, and rejects if the process exits before. */
   readonly serving: Promise<void>;
   readonly #child: ChildProcess;
-  readonly #args: readonly string[];
+  readonly #line: string;
   #stdout = '';
   #stderr = '';
   #exit: Exit | undefined;
 
   constructor(args: readonly string[], options: ProgramOptions = {}) {
-    this.#args = args;
+    const { command = builtCommand, executable, openFilesMax } = options;
+    const { outputMax = outputMaxDefault } = options;
+    this.#line = [executable ?? 'lockstep', ...args].join(' ');
     // A member stops when the IPC channel to its parent closes, so it is never left behind by a killed test.
-    const channel = args[0] === 'serve' ? (['ipc'] as const) : [];
-    const { command = builtCommand, openFilesMax, outputMax = outputMaxDefault } = options;
+    const channel = executable === undefined && args[0] === 'serve' ? (['ipc'] as const) : [];
     const limit = openFilesMax === undefined ? '' : `ulimit -n ${openFilesMax} && `;
     const script = `${limit}exec "$0" "$@" ${options.redirection ?? ''}`;
     const needsShell = openFilesMax !== undefined || options.redirection !== undefined;
-    const [program, before] = needsShell
-      ? ['/bin/sh', ['-c', script, process.execPath]]
-      : [process.execPath, []];
-    const child = spawn(program, [...before, command, ...args], {
+    const [program = '', ...words] = [
+      ...(needsShell ? ['/bin/sh', '-c', script] : []),
+      ...(executable === undefined ? [process.execPath, command] : [executable]),
+      ...args,
+    ];
+    const child = spawn(program, words, {
       env: { ...environment(), ...options.variables },
       cwd: options.directory,
       stdio: ['pipe', 'pipe', 'pipe', ...channel],
+      ...options.owner,
     });
     this.#child = child;
     live.add(child);
@@ -115,7 +125,10 @@ export class Program {
       this.#stderr = (this.#stderr + text).slice(-outputMax);
     });
     this.exited = new Promise((resolve, reject) => {
-      child.once('error', reject);
+      child.once('error', (error) => {
+        this.#stderr += error.message;
+        reject(error);
+      });
       child.once('close', (code, signal) => {
         live.delete(child);
         this.#exit = { code, signal };
@@ -149,7 +162,7 @@ export class Program {
   describe(): string {
     const how = this.#exit === undefined ? 'running' : JSON.stringify(this.#exit);
     const [out, err] = [this.#stdout, this.#stderr].map((text) => text.slice(-logTailCharacters));
-    return `lockstep ${this.#args.join(' ')} (${how})\n-- stdout:\n${out}\n-- stderr:\n${err}`;
+    return `${this.#line} (${how})\n-- stdout:\n${out}\n-- stderr:\n${err}`;
   }
 
   kill(signal: NodeJS.Signals): void {

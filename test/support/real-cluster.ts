@@ -1,15 +1,9 @@
-import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { StatusResult } from '@lockstep/client/protocol';
-import {
-  type Exit,
-  freePorts,
-  http,
-  Program,
-  statusOf,
-  temporaryDirectory,
-  until,
-} from './processes.ts';
+import { Deployment } from './deployment.ts';
+import { Network } from './network.ts';
+import { freePorts, statusOf, type TestLike, temporaryDirectory, until } from './processes.ts';
+import { Server } from './server.ts';
 
 /** Small files, so that members start quickly and short tests use several files. */
 export const smallFiles = [
@@ -59,74 +53,35 @@ export function serveArguments(plan: MemberPlan): string[] {
   ];
 }
 
-/** A member that can be restarted. */
-export class MemberProcess {
+/** Returns plans in which clients and members reach each other only through the network. */
+export async function behind(
+  network: Network,
+  plans: readonly MemberPlan[],
+): Promise<MemberPlan[]> {
+  const peers: string[] = [];
+  const changed: MemberPlan[] = [];
+  for (const plan of plans) {
+    const client = await network.add(plan.name, plan.clientAddress, 'clients');
+    const peer = await network.add(plan.name, plan.peerAddress, 'members');
+    peers.push(`${plan.name}=${peer}`);
+    changed.push({
+      ...plan,
+      flags: [...plan.flags, '--advertise', client, '--peer-advertise', peer],
+    });
+  }
+  return changed.map((plan) => ({ ...plan, initialCluster: peers.join() }));
+}
+
+export class MemberProcess extends Server {
   readonly plan: MemberPlan;
-  #program: Program | undefined;
 
   constructor(plan: MemberPlan) {
+    super({ ...plan, address: plan.clientAddress, args: serveArguments(plan) });
     this.plan = plan;
-  }
-
-  get name(): string {
-    return this.plan.name;
-  }
-
-  /** host:port for clients. */
-  get address(): string {
-    return this.plan.clientAddress;
-  }
-
-  /** The current or last process. */
-  get program(): Program {
-    assert(this.#program !== undefined, `member ${this.name} was never started`);
-    return this.#program;
-  }
-
-  get isRunning(): boolean {
-    return this.#program !== undefined && this.#program.exit === undefined;
-  }
-
-  /** @param command the Node program for this start; by default the program of the plan. */
-  start(command = this.plan.command): void {
-    assert(!this.isRunning, `member ${this.name} is already running`);
-    const { variables = {} } = this.plan;
-    const options = { variables, ...(command === undefined ? {} : { command }) };
-    this.#program = new Program(serveArguments(this.plan), options);
-  }
-
-  describe = (): string => this.#program?.describe() ?? `member ${this.name} was not started`;
-
-  /**
-   * Resolves when the member has reached a quorum. @throws Error with the member's output if it exits or times out.
-   */
-  async ready(): Promise<void> {
-    let ended = false;
-    await until(
-      `member ${this.name} is ready`,
-      async () => {
-        ended = !this.isRunning;
-        return ended || (await http(this.address, '/readyz', { timeoutMs: 6_000 })).status === 200;
-      },
-      this,
-    );
-    assert(!ended, `member ${this.name} ended: ${this.describe()}`);
   }
 
   status(): Promise<StatusResult> {
     return statusOf(this.address);
-  }
-
-  async kill(): Promise<void> {
-    if (!this.isRunning) return;
-    this.program.kill('SIGKILL');
-    await this.program.ended();
-  }
-
-  /** Sends SIGTERM, like a service manager. */
-  async stop(): Promise<Exit> {
-    this.program.kill('SIGTERM');
-    return this.program.ended();
   }
 }
 
@@ -135,27 +90,14 @@ export interface LeaderView {
   readonly term: number;
 }
 
-/** The members of one cluster on this machine. */
-export class RealCluster {
-  readonly members: readonly MemberProcess[];
-
+/** Members of Lockstep. */
+export class RealCluster extends Deployment<MemberProcess> {
   /** @param plans plans of new members, or existing members. */
-  constructor(plans: readonly (MemberPlan | MemberProcess)[]) {
-    this.members = plans.map((plan) =>
+  constructor(plans: readonly (MemberPlan | MemberProcess)[], network?: Network) {
+    const members = plans.map((plan) =>
       plan instanceof MemberProcess ? plan : new MemberProcess(plan),
     );
-  }
-
-  get endpoints(): string[] {
-    return this.members.map(({ address }) => address);
-  }
-
-  describe = (): string => this.members.map((member) => member.describe()).join('\n\n');
-
-  /** Starts all members and waits until they have reached a quorum. */
-  async start(command?: string): Promise<void> {
-    for (const member of this.members) member.start(command);
-    await Promise.all(this.members.map((member) => member.ready()));
+    super(members, [], network);
   }
 
   /** Resolves when `voters` (by default all running members) agree on a leader among them. */
@@ -189,23 +131,19 @@ export class RealCluster {
     );
   }
 
-  member(at: number): MemberProcess {
-    const member = this.members[at];
-    assert(member !== undefined, `there is no member ${at}`);
-    return member;
-  }
-
-  others(than: MemberProcess): MemberProcess[] {
-    return this.members.filter((member) => member !== than);
-  }
-
-  async kill(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.kill()));
+  override async recovered(): Promise<void> {
+    await super.recovered();
+    await this.caughtUp();
   }
 }
 
-interface TestLike {
-  after(run: () => Promise<void>): void;
+/** Starts three members behind a network, which are killed after the test. */
+export async function startBehindNetwork(t: TestLike): Promise<RealCluster> {
+  const network = new Network();
+  const cluster = new RealCluster(await behind(network, await planMembers(3)), network);
+  t.after(() => cluster.kill());
+  await cluster.start();
+  return cluster;
 }
 
 /**

@@ -1,10 +1,10 @@
 /** Debian's nginx and HAProxy on free ports. */
-import { type ChildProcess, spawn } from 'node:child_process';
+
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { temporaryDirectory, until } from './processes.ts';
+import { temporaryDirectory } from './processes.ts';
+import { isListening, Server } from './server.ts';
 
 const nginx = '/usr/sbin/nginx';
 const haproxy = '/usr/sbin/haproxy';
@@ -36,37 +36,25 @@ export async function startNginx(t: TestContext, site: string, port: number): Pr
   const file = join(folder, 'nginx.conf');
   // A single process can read the temporary folder.
   writeFileSync(file, `daemon off;\nmaster_process off;\n${installed}`);
-  await start(t, spawn(nginx, ['-e', 'stderr', '-c', file]), port);
+  await start(t, nginx, ['-e', 'stderr', '-c', file], port);
   return folder;
 }
 
 export async function startHaproxy(t: TestContext, sections: string, port: number): Promise<void> {
   const file = join(temporaryDirectory(), 'haproxy.cfg');
   writeFileSync(file, sections);
-  await start(t, spawn(haproxy, ['-db', '-f', file]), port);
+  await start(t, haproxy, ['-db', '-f', file], port);
 }
 
-async function start(t: TestContext, child: ChildProcess, port: number): Promise<void> {
-  let log = '';
-  for (const output of [child.stdout, child.stderr]) {
-    output?.setEncoding('utf8').on('data', (text: string) => {
-      log += text;
-    });
-  }
-  const ended = new Promise((resolve) => child.once('exit', resolve));
-  t.after(async () => {
-    child.kill('SIGKILL');
-    await ended;
+function start(t: TestContext, executable: string, args: string[], port: number): Promise<void> {
+  const isReady = (): Promise<boolean> => isListening({ port });
+  const server = new Server({
+    name: executable,
+    address: `127.0.0.1:${port}`,
+    executable,
+    args,
+    isReady,
   });
-  await until(`port ${port} is open`, () => isOpen(port), { describe: () => log });
-}
-
-function isOpen(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1', () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.on('error', () => resolve(false));
-  });
+  t.after(() => server.kill());
+  return server.run();
 }

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { run, write } from './installed-package.ts';
-import { freePortRun, http, temporaryDirectory, until } from './processes.ts';
+import { freePortRun, temporaryDirectory } from './processes.ts';
+import { Server } from './server.ts';
 
 const builtConsole = new URL('../../server/dist/console/', import.meta.url);
 
@@ -15,9 +14,16 @@ export async function assertWhole(command: string): Promise<void> {
     env: { PATH: process.env.PATH, LOCKSTEP_ENDPOINTS: address },
   };
   const lockstep = (...words: string[]) => run(command, words, options);
-  const member = spawn(command, ['serve', '--listen', address], { ...options, stdio: 'ignore' });
+  const args = ['serve', '--listen', address];
+  const member = new Server({
+    name: command,
+    address,
+    executable: command,
+    args,
+    directory: options.cwd,
+  });
   try {
-    await until('the member is ready', async () => (await http(address, '/readyz')).status === 200);
+    await member.run();
     for (const name of readdirSync(builtConsole)) {
       const response = await fetch(`http://${address}/${name === 'console.html' ? '' : name}`);
       const served = Buffer.from(await response.arrayBuffer());
@@ -30,6 +36,6 @@ export async function assertWhole(command: string): Promise<void> {
     await lockstep('user', 'add', 'root:secret');
     assert.match((await lockstep('user', 'list')).stdout, /root/);
   } finally {
-    if (member.kill('SIGKILL')) await once(member, 'exit');
+    await member.kill();
   }
 }

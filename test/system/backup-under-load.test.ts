@@ -3,30 +3,26 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, CompactedError, Maintenance } from '@lockstep/client';
 import { commandsOf, serveRestored, typeCommand } from '../support/backups.ts';
-import { temporaryDirectory, until } from '../support/processes.ts';
-import { planMembers, startCluster } from '../support/real-cluster.ts';
-import { Load, loadPrefix } from './always/load.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+import { planMembers, RealCluster, startCluster } from '../support/real-cluster.ts';
+import { finalStates } from './faults/final-state.ts';
+import { startLoad } from './faults/load.ts';
 
 test('a cluster restored from a snapshot taken under load has all keys and leases, and higher revisions', async (t) => {
   const cluster = await startCluster(t, 3);
   const directory = temporaryDirectory();
   await using client = new Client({ endpoints: cluster.endpoints });
-  const lease = await client.leases.grant({ ttl: 600 });
-  await client.put('leased', '1', { lease: lease.id });
-  const load = new Load({ endpoints: cluster.endpoints, clients: 4, pauseMs: 1 });
-  await until('the cluster has data to save', () => load.acknowledged.size > 300, cluster);
-  const answered = [...load.acknowledged.keys()];
+  const load = await startLoad(t, cluster, { clients: 4, rate: 2_000 });
+  await load.clientsGoOn(200);
   const [save = '', status = ''] = commandsOf('Save a snapshot');
   const typed = { ENDPOINTS: cluster.endpoints.join() };
   const first = await typeCommand(save, directory, typed);
   assert.deepEqual([first.code, first.stderr], [0, ''], first.stdout);
-  await until(
-    'the clients write more after the snapshot',
-    () => load.acknowledged.size > answered.length + 300,
-    cluster,
-  );
-  await load.stop();
-  assert.equal(load.failed.size, 0);
+  await load.clientsGoOn(300);
+  await load.check();
+  assert.deepEqual(load.errors, []);
+  const lease = await client.leases.grant({ ttl: 600 });
+  await client.put('leased', '1', { lease: lease.id });
   const saved = await typeCommand(`${status} --output json`, directory, typed);
   const { revision } = JSON.parse(saved.stdout);
   const lastOld = (await client.put('last', 'of the old one')).header.revision;
@@ -39,6 +35,7 @@ test('a cluster restored from a snapshot taken under load has all keys and lease
     (await typeCommand(`${status} --output json`, directory)).stdout,
   );
   assert.equal(newest, lastOld);
+  const [old] = await finalStates(cluster);
   await cluster.kill();
 
   const plans = await planMembers(3);
@@ -51,23 +48,17 @@ test('a cluster restored from a snapshot taken under load has all keys and lease
     const { code, stderr } = await typeCommand(line, directory, peers);
     assert.deepEqual([code, stderr], [0, '']);
   }
-  const members = plans.map((plan) => serveRestored(plan, join(directory, 'new', plan.name)));
-  t.after(() => Promise.all(members.map((member) => member.kill())));
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
-
-  const endpoints = members.map(({ address }) => address);
-  await using fresh = new Client({ endpoints });
-  const { kvs, header } = await fresh.range({ prefix: loadPrefix });
-  assert.ok(header.revision >= newest + 1_000_000_000);
-  const found = new Set(kvs.map(({ key }) => key));
-  for (const key of load.acknowledged.keys()) assert.ok(found.has(key), `${key} is missing`);
-  assert.deepEqual(
-    kvs
-      .map(({ key, modRevision }) => [key, modRevision])
-      .filter(([key]) => load.acknowledged.has(`${key}`)),
-    [...load.acknowledged].toSorted(([one], [two]) => (one < two ? -1 : 1)),
+  const restored = new RealCluster(
+    plans.map((plan) => serveRestored(plan, join(directory, 'new', plan.name))),
   );
+  t.after(() => restored.kill());
+  await restored.start();
+
+  const { endpoints } = restored;
+  await using fresh = new Client({ endpoints });
+  const { header } = await fresh.range('last');
+  assert.ok(header.revision >= newest + 1_000_000_000);
+  for (const { pairs } of await finalStates(restored)) assert.deepEqual(pairs, old?.pairs);
   const hashes = await Promise.all(
     endpoints.map((address) => new Maintenance(fresh).hashKv(header.revision, address)),
   );

@@ -101,7 +101,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     const both = [start(stubborn, ['--grace', '800ms']), start(polite, [])];
     const pids = await Promise.all(both.map(({ program }) => pidOf(program)));
     const awayAt = Date.now();
-    away.member(0).program.kill('SIGSTOP');
+    away.member(0).pause();
     for (const { program, beat } of both) {
       assert.deepEqual(await program.ended(), { code: 122, signal: null }, program.describe());
       assert.match(program.stdout, /signalled\n/);

@@ -8,18 +8,18 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Client } from '@lockstep/client';
 import { Random } from '../../server/src/core/base/random.ts';
-import { proxies } from '../support/behind-proxies.ts';
 import { iterate } from '../support/clients.ts';
+import type { Deployment } from '../support/deployment.ts';
+import { startGateways } from '../support/gateways.ts';
+import { Network } from '../support/network.ts';
 import { until } from '../support/processes.ts';
-import type { TcpProxy } from '../support/tcp-proxy.ts';
+import { startBehindNetwork } from '../support/real-cluster.ts';
 import type { ContendersPlan, ContestReport, HeldPeriod } from './contest-process.ts';
-import { FaultyCluster, type FaultyServers } from './faulty-cluster.ts';
-import { FaultyGateways } from './faulty-gateways.ts';
+import { cutOff, type Fault, inject, kill, pause } from './faults/fault.ts';
 
 export interface ContestOptions {
   readonly seconds: number;
@@ -27,8 +27,6 @@ export interface ContestOptions {
   readonly holdersMin?: number;
   readonly seed: number;
   readonly print: (line: string) => void;
-  /** By default a cluster of three members. */
-  readonly plan?: () => Promise<FaultyServers>;
 }
 
 export interface ContestResult {
@@ -37,7 +35,6 @@ export interface ContestResult {
   readonly losses: number;
   /** The longest time with two holders in milliseconds. Negative: the shortest time between two holders. */
   readonly overlapMs: number;
-  readonly faults: Readonly<Record<string, number>>;
 }
 
 const processes = 5;
@@ -89,49 +86,44 @@ export class Contenders {
   }
 }
 
-/** Contenders that reach the servers through proxies of their own. */
-interface CuttableContenders {
-  readonly contenders: Contenders;
-  readonly between: readonly TcpProxy[];
-}
-
-async function startContenders(servers: readonly string[]): Promise<CuttableContenders> {
-  const between = await proxies(servers);
-  const endpoints = between.map(({ address }) => address);
-  const plan = { name, ttl, endpoints, contenders: contendersEach, holdMsMax: 30 };
-  return { contenders: await Contenders.start(plan), between };
-}
-
-export async function contest({
-  seconds,
-  holdersMin = 0,
-  seed,
-  print,
-  plan = FaultyCluster.plan,
-}: ContestOptions): Promise<ContestResult> {
+export async function contest(
+  deployment: Deployment,
+  { seconds, holdersMin = 0, seed, print }: ContestOptions,
+): Promise<ContestResult> {
   const random = new Random(seed);
-  const faulty = await plan();
-  const faults: Record<string, number> = { 'paused contenders': 0, 'disconnected contenders': 0 };
-  const all: CuttableContenders[] = [];
-  const client = new Client({ endpoints: faulty.endpoints, callTimeoutMs: 60_000 });
+  const all: Contenders[] = [];
+  // Each process reaches the servers through proxies of its own.
+  const networks = Array.from({ length: processes }, () => new Network());
+  const client = new Client({ endpoints: deployment.endpoints, callTimeoutMs: 60_000 });
   try {
-    await faulty.start();
     const log = iterate(client.watch({ key: `${name}.log`, overflow: 'block' }));
     const tokens: number[] = [];
     const reading = readAll(log, tokens);
-    for (let at = 0; at < processes; at++) {
-      all.push(await startContenders(faulty.endpoints));
+    const ofContenders: Fault[] = [];
+    for (const network of networks) {
+      const endpoints = await Promise.all(
+        deployment.endpoints.map((at) => network.add(at, at, 'clients')),
+      );
+      const contenders = await Contenders.start({
+        name,
+        ttl,
+        endpoints,
+        contenders: contendersEach,
+        holdMsMax: 30,
+      });
+      all.push(contenders);
+      ofContenders.push(...faultsOf(contenders, network));
     }
+    const clientsGoOn = async (): Promise<void> => {
+      const before = tokens.length;
+      await until('a contender holds the mutex again', () => tokens.length > before);
+    };
     const end = performance.now() + seconds * 1_000;
     while (performance.now() < end || new Set(tokens).size < holdersMin) {
-      const hit = injectFault(random.pick(all), random, faults);
-      const done = await faulty.injectFault(random);
-      print(`${done}; meanwhile ${await hit}; ${tokens.length} writes`);
-      const before = tokens.length;
-      await faulty.recovered();
-      await until('a contender holds the mutex again', () => tokens.length > before);
+      const round = [random.pick(ofContenders), faultOfServer(deployment, random)];
+      await inject({ deployment, random, note: print, clientsGoOn }, [round]);
     }
-    const reports = await Promise.all(all.map(({ contenders }) => contenders.finish()));
+    const reports = await Promise.all(all.map((contenders) => contenders.finish()));
     await client.put(`${name}.log`, 'end');
     await reading;
     assert.deepEqual(
@@ -145,15 +137,11 @@ export async function contest({
       writes: tokens.length,
       losses: reports.reduce((sum, report) => sum + report.losses, 0),
       overlapMs: overlapOf(periods),
-      faults: { ...faulty.faults, ...faults },
     };
   } finally {
-    for (const { contenders, between } of all) {
-      contenders.close();
-      for (const proxy of between) proxy.close();
-    }
+    for (const contenders of all) contenders.close();
+    for (const network of networks) network.close();
     await client.close({ drainMs: 0 });
-    await faulty.close();
   }
 }
 
@@ -168,21 +156,32 @@ async function readAll(
   }
 }
 
-async function injectFault(
-  { contenders, between }: CuttableContenders,
-  random: Random,
-  faults: Record<string, number>,
-): Promise<string> {
-  const forMs = random.below(3 * ttl * 1_000);
-  const isPause = random.below(2) === 0;
-  const what = isPause ? 'paused contenders' : 'disconnected contenders';
-  faults[what] = (faults[what] ?? 0) + 1;
-  if (isPause) contenders.pause();
-  else for (const proxy of between) proxy.silence();
-  await sleep(forMs);
-  if (isPause) contenders.resume();
-  else for (const proxy of between) proxy.restore();
-  return `${what} for ${forMs} ms`;
+/** Returns faults that last up to three times as long as a session. */
+function faultsOf(contenders: Contenders, network: Network): Fault[] {
+  const fault = (name: string, begin: () => () => void): Fault => ({
+    name,
+    run: (context) => context.during(begin(), context.random.below(3 * ttl * 1_000)),
+  });
+  return [
+    fault('SIGSTOP of contenders', () => {
+      contenders.pause();
+      return () => contenders.resume();
+    }),
+    fault('isolation of contenders', () => network.addFaults({ isHeld: true })),
+  ];
+}
+
+/**
+ * A fault of a gateway may last longer than a session. One of etcd is shorter: some versions have a fault,
+ * https://github.com/etcd-io/etcd/issues/15247, by which a leader that was paused revokes the leases that have expired
+ * from its point of view, also if the next leader has renewed them.
+ */
+function faultOfServer({ gateways }: Deployment, random: Random): Fault {
+  const kind = random.pick([kill, pause, cutOff]);
+  if (gateways.length === 0) return kind('member');
+  return random.oneIn(2)
+    ? kind('gateway', 200 + random.below(4_800))
+    : kind('member', 200 + random.below(1_300));
 }
 
 /** Returns the longest time with two holders. Negative: the shortest time between two holders. */
@@ -206,8 +205,12 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
       gateways: { type: 'boolean', default: false },
     },
   });
-  const plan = values.gateways ? FaultyGateways.plan : FaultyCluster.plan;
-  const seconds = Number(values.minutes) * 60;
-  const print = (line: string): void => console.log(line);
-  console.log(await contest({ seconds, seed: Number(values.seed), print, plan }));
+  // The servers end with this process.
+  const untilExit = { after: () => {} };
+  const deployment = values.gateways
+    ? await startGateways(untilExit, { members: 3, network: new Network() })
+    : await startBehindNetwork(untilExit);
+  const options = { seconds: Number(values.minutes) * 60, seed: Number(values.seed) };
+  console.log(await contest(deployment, { ...options, print: console.log }));
+  await deployment.kill();
 }

@@ -1,16 +1,13 @@
 /** Calls of the etcd client to a real etcd, directly and through nginx. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { KV, Maintenance, Watch } from '../../server/src/api/etcd/gen/rpc_pb.ts';
 import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { freePorts, memoryDirectory } from '../support/processes.ts';
 import { noProxies, startNginx } from '../support/reverse-proxies.ts';
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 
 async function startEtcd(t: TestContext): Promise<string> {
   const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
+import { noEtcd as skip } from '../support/etcd-process.ts';
 import { GrpcClient } from '../support/grpc-client.ts';
 import { AllowList } from './etcd-comparison/allowed.ts';
 import { Reach } from './etcd-comparison/reach.ts';
@@ -17,9 +17,6 @@ const calls = 250;
 /** A call without a response after this time is waiting, so the method exists. */
 const waitMs = 2_000;
 const unimplemented = 12;
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 
 describe('Lockstep and etcd with the same gRPC messages', { skip }, () => {
   let etcd: RunningServer;

@@ -2,20 +2,17 @@
  * Sends equal requests to the JSON gateways of Lockstep and etcd 3.4 and compares the responses. Only the differences
  * in `allowed` may occur.
  */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { http, temporaryDirectory } from '../support/processes.ts';
 import { MemberProcess, planMembers } from '../support/real-cluster.ts';
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 
 type Json = null | boolean | number | string | Json[] | { [name: string]: Json };
 

@@ -1,4 +1,5 @@
 /** Runs the npm package `etcd3` against Lockstep, and against etcd to check the test itself. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, type TestContext, test } from 'node:test';
@@ -10,10 +11,12 @@ import {
   type IOptions,
   type WatchBuilder,
 } from 'etcd3';
+import type { Deployment } from '../support/deployment.ts';
+import { noEtcd } from '../support/etcd-process.ts';
 import { until } from '../support/processes.ts';
-import { noEtcd, type Served, serveEtcd, serveLockstep } from './etcd-clients/served.ts';
+import { serveEtcd, serveLockstep } from './etcd-clients/served.ts';
 
-type Serve = (count: number) => Promise<Served>;
+type Serve = (count: number) => Promise<Deployment>;
 
 interface Watching {
   /** The received events, one line each. */
@@ -45,7 +48,7 @@ async function watch(t: TestContext, builder: WatchBuilder): Promise<Watching> {
 }
 
 function featureTests(serve: Serve): void {
-  let served: Served;
+  let served: Deployment;
   let client: Etcd3;
   const connect = (t: TestContext, options: Partial<IOptions> = {}): Etcd3 => {
     const other = new Etcd3({ hosts: [...served.endpoints], ...options });
@@ -58,7 +61,7 @@ function featureTests(serve: Serve): void {
   });
   after(async () => {
     client?.close();
-    await served?.stop();
+    await served?.kill();
   });
 
   test('writes, reads and deletes keys', async () => {
@@ -271,7 +274,7 @@ function featureTests(serve: Serve): void {
 function failoverTests(serve: Serve): void {
   test('a client keeps its watch, lease and lock while each of three members is killed in turn', async (t) => {
     const served = await serve(3);
-    t.after(() => served.stop());
+    t.after(() => served.kill());
     const client = new Etcd3({ hosts: [...served.endpoints] });
     t.after(() => client.close());
     const { events, cancel } = await watch(t, client.watch().prefix('n/'));

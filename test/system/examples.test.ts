@@ -108,10 +108,10 @@ test('the examples with Redis print their expected output with a real server', {
 }, async (t) => {
   const server = new RedisProcess();
   t.after(() => server.kill());
-  const [cluster] = await Promise.all([startCluster(t, 1), server.start()]);
+  const [cluster] = await Promise.all([startCluster(t, 1), server.run()]);
   const names = Object.keys(printed).filter((name) => /redis/.test(name));
   assert.equal(names.length, 2);
-  for (const name of names) await check(name, cluster, { REDIS_URL: server.path });
+  for (const name of names) await check(name, cluster, { REDIS_URL: server.address });
   const redis = server.connect();
   t.after(() => redis.disconnect());
   assert.deepEqual(await redis.keys('*'), [], 'the examples leave no key in Redis');

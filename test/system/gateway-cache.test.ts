@@ -1,14 +1,12 @@
 /** Serializable reads that a gateway answers from memory. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { gatewaysTo, startLockstepGateways } from '../support/gateways.ts';
 import { http, temporaryDirectory, until } from '../support/processes.ts';
 
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 const flags = ['--cache-bytes', '16MiB'];
 const readers = 50;
 

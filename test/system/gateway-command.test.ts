@@ -1,17 +1,16 @@
 /** Starts gateways with `lockstep serve --upstream`. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Auth, Client, op } from '@lockstep/client';
 import { receiptPrefix } from '../../server/src/upstream/once/user-keys.ts';
 import { TestAuthority } from '../support/certificates.ts';
+import { noEtcd as skip } from '../support/etcd-process.ts';
 import { startGateways } from '../support/gateways.ts';
 import { lockstep, temporaryDirectory } from '../support/processes.ts';
 
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 const upstream = ['--upstream', 'https://127.0.0.1:1'];
 
 function check(args: readonly string[], variables: Readonly<Record<string, string>> = {}) {

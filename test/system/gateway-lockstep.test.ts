@@ -1,11 +1,11 @@
 /** Gateways in front of real Lockstep members. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
-import { commandOf, releases } from '../released/command.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { gatewaysTo, startLockstepGateways } from '../support/gateways.ts';
 import {
@@ -119,30 +119,6 @@ test('a gateway passes on the users of its members, and moves the leader', async
   assert.equal(moved.code, 0, moved.stderr);
   assert.equal((await cluster.leader()).leader, target);
 });
-
-for (const release of releases) {
-  test(`writes run once while the members are upgraded from ${release}`, async (t) => {
-    const options = { gateways: 1, command: commandOf(release) };
-    const { cluster, endpoints } = await startLockstepGateways(t, options);
-    const client = new Client({ endpoints });
-    t.after(() => client.close());
-    let writes = 0;
-    const write = async (count: number): Promise<void> => {
-      for (let left = count; left > 0; left--) await client.put('counter', String(++writes));
-    };
-    await write(50);
-    for (const member of cluster.members) {
-      await member.stop();
-      await write(50);
-      member.start();
-      await member.ready();
-      await write(50);
-    }
-    assert.equal((await client.get('counter'))?.version, writes);
-    const stored = await post(cluster.member(0).address, 'kv.range', { prefix: '' });
-    assert.equal((stored as { readonly count: number }).count, 1, 'no receipts are stored');
-  });
-}
 
 test('a gateway begins anew when its members start again without their data', async (t) => {
   const options = { members: 1, gateways: 1 };

@@ -29,7 +29,7 @@ test('a gateway starts before a cluster with authentication, and serves its user
 });
 
 test('a gateway transfers the leadership, and reports members that do not answer', async (t) => {
-  const { etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
+  const { members: etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
   const client = new Client({ endpoints });
   t.after(() => client.close({ drainMs: 0 }));
   const [members, maintenance] = [new Members(client), new Maintenance(client)];
@@ -48,7 +48,7 @@ test('a gateway transfers the leadership, and reports members that do not answer
 });
 
 test("etcd's clients find the gateway in the member list, so that they stay at it", async (t) => {
-  const { etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
+  const { members: etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
   const [endpoint = ''] = endpoints;
   const etcdctl = (...args: string[]) =>
     spawnSync('etcdctl', ['--endpoints', endpoint, ...args], {

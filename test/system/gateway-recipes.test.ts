@@ -1,16 +1,17 @@
 /** Uses all recipes through two gateways before a real etcd while one of the gateways is killed. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
-import { type EtcdWithGateways, startGateways } from '../support/gateways.ts';
+import type { Deployment } from '../support/deployment.ts';
+import { noEtcd } from '../support/etcd-process.ts';
+import { startGateways } from '../support/gateways.ts';
 import { until } from '../support/processes.ts';
 import { noRedis, RedisProcess } from '../support/redis-process.ts';
 import { useReboots } from './gateway-reboots.ts';
 import { recipes } from './gateway-recipes.ts';
 
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? noRedis : "etcd is missing; install Debian's package etcd-server";
+const skip = noEtcd || noRedis;
 
 const uses = Object.entries({ ...recipes, 'the reboots of two hosts': useReboots });
 
@@ -54,12 +55,12 @@ for (const members of [1, 3]) {
   }, () => {
     const undo: (() => Promise<void>)[] = [];
     const redis = new RedisProcess();
-    let servers: EtcdWithGateways;
+    let servers: Deployment;
     const meeting = new Meeting(uses.length, async () => {
       await servers.gateways[0]?.kill();
     });
     before(async () => {
-      await redis.start();
+      await redis.run();
       servers = await startGateways({ after: (run) => undo.push(run) }, { members });
     });
     after(async () => {

@@ -1,17 +1,16 @@
 /** An etcd that is restored from a snapshot behind running gateways, and keeps its cluster id. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
+import { noEtcd as skip } from '../support/etcd-process.ts';
 import { startGateways } from '../support/gateways.ts';
 import { http, temporaryDirectory, until } from '../support/processes.ts';
 
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
-
 async function scene(t: TestContext) {
-  const { etcd, gateways, endpoints } = await startGateways(t, { gateways: 2 });
+  const { members: etcd, gateways, endpoints } = await startGateways(t, { gateways: 2 });
   const [member] = etcd;
   assert.ok(member !== undefined);
   const direct = (...args: string[]): string => {
@@ -68,12 +67,12 @@ for (const { title, writes } of [
     };
     await until('etcdctl watches', isWatched, member);
 
-    for (const gateway of gateways) gateway.program.kill('SIGSTOP');
+    for (const gateway of gateways) gateway.pause();
     await member.kill();
     await member.restore(file);
     await member.run();
     for (let write = 0; write < writes; write++) direct('put', 'cfg', `new ${write}`);
-    for (const gateway of gateways) gateway.program.kill('SIGCONT');
+    for (const gateway of gateways) gateway.resume();
 
     direct('put', 'cfg', 'now');
     const [gateway] = gateways;

@@ -1,11 +1,9 @@
 /** The rights of callers at a gateway to an etcd with users. */
-import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { test } from 'node:test';
-import { jwtFlag, startWithUsers } from '../support/gateway-users.ts';
 
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { noEtcd as skip } from '../support/etcd-process.ts';
+import { jwtFlag, startWithUsers } from '../support/gateway-users.ts';
 
 const basic = (name: string, password: string) => `Basic ${btoa(`${name}:${password}`)}`;
 const [root, ada] = [basic('root', 'secret'), basic('ada', 'old')];

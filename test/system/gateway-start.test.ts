@@ -1,21 +1,14 @@
 /** Starts gateways before an etcd that cannot serve them yet, or not with these settings. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Auth, Client, DeniedError, Session, UnauthenticatedError } from '@lockstep/client';
 import { TestAuthority } from '../support/certificates.ts';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { EtcdReader } from '../support/etcd-reader.ts';
 import { GatewayProcess, startGateways } from '../support/gateways.ts';
-import { freePorts, memoryDirectory } from '../support/processes.ts';
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
-
-interface TestLike {
-  after(run: () => Promise<void>): void;
-}
+import { freePorts, memoryDirectory, type TestLike } from '../support/processes.ts';
 
 async function startEtcd(
   t: TestLike,
@@ -71,9 +64,11 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
       [own, ['a/1', 'a/2']],
       [foreign, []],
     ] as const) {
-      const reader = new EtcdReader(address, 'a/');
-      t.after(async () => reader.close());
-      assert.deepEqual([...(await reader.values()).keys()], keys);
+      using reader = new EtcdReader(address, { key: 'a/', rangeEnd: 'a0' });
+      assert.deepEqual(
+        (await reader.read()).pairs.map(({ key }) => key),
+        keys,
+      );
     }
   });
 

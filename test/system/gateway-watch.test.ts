@@ -1,6 +1,6 @@
 /** Merges the watches of many clients over a real etcd. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
@@ -13,13 +13,11 @@ import { UpstreamCluster } from '../../server/src/upstream/cluster.ts';
 import { ClusterHistory } from '../../server/src/upstream/cluster-history.ts';
 import { UpstreamWatches } from '../../server/src/upstream/watch/upstream-watches.ts';
 import { iterate, take } from '../support/clients.ts';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { startGateways } from '../support/gateways.ts';
 import { inRange } from '../support/in-range.ts';
 import { http, memoryDirectory, until } from '../support/processes.ts';
 
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 /** The default of etcd. A shorter interval would hide missing progress requests. */
 const flags = ['--experimental-watch-progress-notify-interval', '10m'];
 
@@ -194,7 +192,7 @@ test('a limit of etcd on concurrent streams silences no watch', { skip }, async 
 });
 
 test('the clients of two gateways cost etcd two watches', { skip }, async (t) => {
-  const { etcd, endpoints } = await startGateways(t, { gateways: 2 });
+  const { members: etcd, endpoints } = await startGateways(t, { gateways: 2 });
   const clients = Array.from({ length: 60 }, (_, at) => {
     return new Client({ endpoints: [endpoints[at % 2] ?? ''], learnEndpoints: false });
   });

@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { until } from '../support/processes.ts';
-import {
-  type MemberProcess,
-  type RealCluster,
-  smallFiles,
-  startCluster,
-} from '../support/real-cluster.ts';
-import { Load, loadPrefix } from './always/load.ts';
-import * as pause from './always/pause.ts';
-import { verify } from './always/verify.ts';
-import { WatchRecord } from './always/watch-record.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type HttpAnswer, http, until } from '../support/processes.ts';
+import { type RealCluster, smallFiles, startCluster } from '../support/real-cluster.ts';
+import { inject, pause, restart } from './faults/fault.ts';
+import { type Load, startLoad } from './faults/load.ts';
 
 /** Long enough that any earlier change of the leader is a leadership transfer. */
 const electionMs = 3_000;
@@ -19,57 +13,62 @@ const electionMs = 3_000;
 describe('changes of the leader under load', { concurrency: 2 }, () => {
   test('a rolling restart under load transfers leadership and fails no write', async (t) => {
     const cluster = await startCluster(t, 3, [...smallFiles, '--election-ms', String(electionMs)]);
-    const watcher = new WatchRecord('watcher', cluster.endpoints, { prefix: loadPrefix });
-    t.after(() => watcher.close());
-    await watcher.started;
-    const load = new Load({ endpoints: cluster.endpoints, clients: 10, pauseMs: 40 });
-    t.after(() => load.stop());
-    await until('the clients write', () => load.acknowledged.size > 100);
-
+    const load = await startLoad(t, cluster, { clients: 10, rate: 250 });
     // Restarts the leader first, so that at least one transfer happens.
     const { leader } = await cluster.leader();
     for (const member of [leader, ...cluster.others(leader)]) {
-      const gapMs = await restart(cluster, load, member);
-      t.diagnostic(`${member.name} restarted: at most ${Math.round(gapMs)} ms without a write`);
+      const before = await cluster.leader();
+      const stoppedAt = performance.now();
+      const whileStopped = async (): Promise<void> => {
+        const { term } = await cluster.leader();
+        if (before.leader !== member)
+          return assert.equal(term, before.term, 'stopping a follower causes no election');
+        await load.clientsGoOn(20);
+        const pauseMs = load.longestPauseMs(stoppedAt);
+        assert.ok(pauseMs < electionMs, `no write for ${pauseMs} ms: not a transfer`);
+      };
+      await inject(load, [restart(member, whileStopped)]);
     }
-    await load.stop();
-    t.diagnostic(`${load.acknowledged.size} writes acknowledged, errors: ${errorsOf(load)}`);
-    assert.deepEqual([...load.failed], []);
+    await load.check();
     // A graceful shutdown leaves no write with an unknown outcome (protocol [W-13]).
-    assert.deepEqual([...load.ambiguous], []);
-    const { lost, wrong, watcherFaults, staleReads } = await verify(cluster, load, [watcher]);
-    assert.deepEqual([lost, wrong, watcherFaults, staleReads], [[], [], [], []]);
+    assert.deepEqual(
+      load.errors.filter(({ ambiguous, retryable }) => ambiguous || !retryable),
+      [],
+    );
   });
 
   test('a leader that is paused for 5 s is replaced, steps down, loses no write and serves no stale read', async (t) => {
-    const result = await pause.pauseLeader(5_000, 10);
-    t.diagnostic(pause.describe(result));
-    assert.deepEqual(pause.faultsOf(result), []);
-    assert.equal(result.lateAnswers.length, 20);
+    const cluster = await startCluster(t, 3);
+    const load = await startLoad(t, cluster, { clients: 10, rate: 250 });
+    const { leader, term } = await cluster.leader();
+    await write(load, 'before');
+    let late: Promise<HttpAnswer>[] = [];
+    const whilePaused = async (): Promise<void> => {
+      const longEnough = sleep(5_000);
+      await cluster.leader(cluster.others(leader));
+      await write(load, 'after');
+      // These requests wait in the socket buffers. The leader reads them before it receives a message from its successor.
+      late = Array.from({ length: 20 }, () =>
+        http(leader.address, '/v1/kv/paused', { timeoutMs: 25_000 }),
+      );
+      await Promise.all([longEnough, sleep(200)]);
+    };
+    await inject(load, [pause(leader, whilePaused)]);
+    const isStale = ({ status, body }: HttpAnswer) =>
+      status < 500 && !(status === 200 && body === 'after');
+    const answers = await Promise.all(late);
+    assert.deepEqual([answers.length, answers.filter(isStale)], [20, []]);
+    await until(
+      'the paused leader has stepped down',
+      async () => !(await leader.status()).isLeader,
+    );
+    assert.ok((await cluster.leader()).term > term);
+    await load.check();
   });
 });
 
-async function restart(cluster: RealCluster, load: Load, member: MemberProcess): Promise<number> {
-  const before = await cluster.leader();
-  load.resetLongestGap();
-  const stoppedAt = Date.now();
-  assert.deepEqual(await member.stop(), { code: 0, signal: null }, member.describe());
-  const after = await cluster.leader();
-  if (before.leader === member) {
-    // A term is the time of its election.
-    const electedInMs = after.term - stoppedAt;
-    assert.ok(electedInMs < electionMs, `elected after ${electedInMs} ms: not by a transfer`);
-    const count = load.acknowledged.size;
-    await until('clients write again', () => load.acknowledged.size > count + 20, cluster);
-    assert.ok(load.longestGapMs < electionMs, `no write for ${load.longestGapMs} ms`);
-  } else assert.equal(after.term, before.term, 'stopping a follower causes no election');
-  const gapMs = load.longestGapMs;
-  member.start();
-  await member.ready();
-  await cluster.caughtUp();
-  return gapMs;
-}
-
-function errorsOf({ errors }: Load): string {
-  return JSON.stringify(Object.fromEntries(errors));
+async function write(load: Load<RealCluster>, value: string): Promise<void> {
+  const isWritten = async () =>
+    (await load.call({ type: 'put', key: 'paused', value })).type === 'ok';
+  await until(`"${value}" is written`, isWritten);
 }

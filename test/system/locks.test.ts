@@ -67,14 +67,14 @@ test('the signal for a lost lock aborts within the TTL when the store does not a
   const session = await Session.open(client, { ttl: 2 });
   const lock = await new Mutex(session, 'a').acquire();
   const stopped = performance.now();
-  member.program.kill('SIGSTOP');
-  t.after(async () => void member.program.kill('SIGCONT'));
+  member.pause();
+  t.after(() => member.resume());
   await once(lock.lost, 'abort');
   const tookMs = performance.now() - stopped;
   assert.ok(tookMs < 2_000, `lost after ${Math.round(tookMs)} ms with a TTL of 2 s`);
   assert.ok(lock.lost.reason instanceof LockLostError);
   const late = lock.txn().do(op.put('late', '1')).commit();
-  member.program.kill('SIGCONT');
+  member.resume();
   // The lease may expire a little after its TTL, so this write may succeed. It must fail once the next holder has the
   // lock.
   await late.catch((error: unknown) => assert.ok(error instanceof LockLostError));

@@ -3,15 +3,8 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import type { MemberInfo } from '@lockstep/client/protocol';
 import { freePorts, lockstep, Program, temporaryDirectory, until } from '../support/processes.ts';
-import {
-  type MemberProcess,
-  RealCluster,
-  smallFiles,
-  startCluster,
-} from '../support/real-cluster.ts';
-import { Load, loadPrefix } from './always/load.ts';
-import { verify } from './always/verify.ts';
-import { WatchRecord } from './always/watch-record.ts';
+import { MemberProcess, RealCluster, smallFiles, startCluster } from '../support/real-cluster.ts';
+import { startLoad } from './faults/load.ts';
 
 async function member(endpoints: readonly string[], ...words: string[]): Promise<string> {
   const args = ['member', ...words, '--endpoints', endpoints.join(',')];
@@ -40,8 +33,7 @@ async function startPrinted(t: TestContext, printed: string): Promise<MemberProc
     initialCluster: variables.LOCKSTEP_INITIAL_CLUSTER ?? '',
     flags: [...smallFiles, '--initial-cluster-state', 'existing'],
   };
-  const [started] = new RealCluster([plan]).members;
-  assert(started !== undefined);
+  const started = new MemberProcess(plan);
   t.after(() => started.kill());
   started.start();
   await started.program.serving;
@@ -56,30 +48,24 @@ describe('membership changes of a real cluster', { concurrency: 2 }, () => {
     const [follower, stays] = founders.others(leader);
     assert(follower !== undefined && stays !== undefined);
     const endpoints = [stays.address];
-    const watcher = new WatchRecord('watcher', founders.endpoints, { prefix: loadPrefix });
-    t.after(() => watcher.close());
-    await watcher.started;
-    const load = new Load({ endpoints: founders.endpoints, clients: 20, pauseMs: 40 });
-    t.after(() => load.stop());
-    await until('the clients write', () => load.acknowledged.size > 200);
+    const load = await startLoad(t, founders, { clients: 20, rate: 500 });
     const added: MemberProcess[] = [];
     for (const [old, name] of [
       [follower, 'd'],
       [leader, 'e'],
     ] as const) {
       const [port] = await freePorts(1);
-      load.resetLongestGap();
+      const beganAt = performance.now();
       const at = ['--peer-address', `127.0.0.1:${port}`];
       const printed = await member(endpoints, 'replace', old.name, '--name', name, ...at);
       added.push(await startPrinted(t, printed));
       const { code } = await old.program.ended();
       assert.equal(code, 1, old.describe());
       assert.match(old.program.stderr, /was removed from the cluster.*lockstep member add/);
-      const count = load.acknowledged.size;
-      await until('clients write again', () => load.acknowledged.size > count + 100);
+      await load.clientsGoOn(100);
       const what = old === leader ? 'the leader' : 'a follower';
       t.diagnostic(
-        `${what} was replaced: at most ${Math.round(load.longestGapMs)} ms without a write`,
+        `${what} was replaced: at most ${Math.round(load.longestPauseMs(beganAt))} ms without a write`,
       );
       const members = await list(endpoints);
       assert.equal(members.length, 3);
@@ -89,13 +75,8 @@ describe('membership changes of a real cluster', { concurrency: 2 }, () => {
       );
       assert.ok(members.some((one) => one.name === name));
     }
-    await load.stop();
-    const errors = [...load.errors].map(([what, times]) => `${times} x ${what}`).join('; ');
-    t.diagnostic(`${load.acknowledged.size} writes acknowledged, errors: ${errors || 'none'}`);
-    assert.deepEqual([[...load.refused], [...load.ambiguous]], [[], []]);
-    const now = new RealCluster([stays, ...added]);
-    const { lost, wrong, watcherFaults, staleReads } = await verify(now, load, [watcher]);
-    assert.deepEqual([lost, wrong, watcherFaults, staleReads], [[], [], [], []]);
+    await load.check(new RealCluster([stays, ...added]));
+    assert.deepEqual(load.errors, []);
   });
 
   test('members started with the output of "member add" join the cluster and restart with the same settings', async (t) => {

@@ -1,6 +1,6 @@
 /** Runs the commands of the migration guide against an etcd under load. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
@@ -8,13 +8,11 @@ import { Auth, KV, Lease } from '../../server/src/api/etcd/gen/rpc_pb.ts';
 import type { EtcdTls } from '../../server/src/etcd-client/dialing.ts';
 import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
 import { TestAuthority } from '../support/certificates.ts';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { EtcdWorkload } from '../support/etcd-workload.ts';
 import { freePorts, lockstep, memoryDirectory, Program, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
 
-const isMissing = spawnSync('etcd', ['--version']).error !== undefined;
-const skip = isMissing && "etcd is missing; install Debian's package etcd-server";
 const page = readFileSync(new URL('../../docs/operate/from-etcd.md', import.meta.url), 'utf8');
 const commands = [...page.matchAll(/^ *(lockstep migrate .*)$/gm)].map(([, line = '']) => line);
 const [cutOver = '', wayBack = ''] = commands;

@@ -2,14 +2,17 @@
  * Runs Debian's two Python clients of etcd against Lockstep, and against etcd to check the test itself.
  * Each script prints the results of its calls.
  */
+
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import type { Deployment } from '../support/deployment.ts';
+import { noEtcd } from '../support/etcd-process.ts';
 import { freePorts, lockstep, Program, temporaryDirectory } from '../support/processes.ts';
-import { noEtcd, type Served, serveEtcd, serveLockstep } from './etcd-clients/served.ts';
+import { serveEtcd, serveLockstep } from './etcd-clients/served.ts';
 
 /** Debian's interpreter, which finds Debian's packages. PATH may name another interpreter. */
 const python = '/usr/bin/python3';
@@ -106,11 +109,11 @@ async function assertPrints(script: string, args: readonly string[], expected: r
 for (const { name, script, skip: noClient, prints } of clients) {
   for (const { name: storeName, serve, skip: noStore } of stores) {
     describe(`${name} with ${storeName}`, { skip: noClient || noStore }, () => {
-      let served: Served;
+      let served: Deployment;
       before(async () => {
         served = await serve(1);
       });
-      after(() => served?.stop());
+      after(() => served?.kill());
 
       test('prints the expected results', () => assertPrints(script, served.endpoints, prints));
     });

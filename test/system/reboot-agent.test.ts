@@ -281,7 +281,7 @@ describe('a reboot agent', { concurrency: 3 }, () => {
     t.after(() => host.kill());
     const keys = new FleetKeys();
     await until('the agent is registered', () => ownClient.get(keys.host(host.id)));
-    own.members[0]?.program.kill('SIGSTOP');
+    own.member(0).pause();
     host.agent.kill('SIGTERM');
     const exit = await until('the agent ends', () => host.agent.exit);
     assert.equal(exit.code, 0, host.agent.describe());

@@ -24,9 +24,9 @@ describe('a real Redis', { skip: url === '' && noRedis }, () => {
   const server6: RedisKind = {
     name: 'ioredis 6',
     isServer: true,
-    connect: (options = {}) => new Redis6(url || server.path, options) as unknown as Redis,
+    connect: (options = {}) => new Redis6(url || server.address, options) as unknown as Redis,
   };
-  before(() => (url === '' ? server.start() : undefined));
+  before(() => (url === '' ? server.run() : undefined));
   after(() => server.kill());
 
   for (const kind of [server5, server6]) {
@@ -35,7 +35,7 @@ describe('a real Redis', { skip: url === '' && noRedis }, () => {
   }
 
   test('a fence works with a client that returns numbers as strings', async (t) => {
-    const redis = new Redis(url || server.path, { stringNumbers: true });
+    const redis = new Redis(url || server.address, { stringNumbers: true });
     t.after(() => redis.disconnect());
     const fence = new Fence(redis, 'strings');
     const holder = { token: 2, assertHeld: () => {} };
@@ -67,7 +67,7 @@ describe('a mirror', {
   async function setUp(t: TestContext, options = {}): Promise<Setup> {
     const server = new RedisProcess();
     t.after(() => server.kill());
-    await server.start();
+    await server.run();
     const cluster = await startCluster(t, 1);
     const client = new Client({ endpoints: cluster.endpoints });
     const redis = server.connect();
@@ -119,7 +119,7 @@ describe('a mirror', {
       await server.kill();
       const without = written;
       await until('the store accepts writes without Redis', () => written >= without + 20);
-      await server.start();
+      await server.run();
       await mirror.waitFor(client.seenRevision, { timeoutMs: 20_000 });
     }
     isDone = true;
@@ -136,21 +136,21 @@ describe('a mirror', {
     await server.kill();
     await until('the mirror has noticed the loss', () => mirror.state === 'filling');
     assert.match(`${mirror.lastError}`, /connection to Redis is closed|ECONNREFUSED/);
-    await server.start();
+    await server.run();
     await mirror.ready({ timeoutMs: 20_000 });
     assert.deepEqual(await shown(), { a: '1', b: '2' });
   });
 
   test('disconnects from a paused Redis after the timeout, and catches up when Redis continues', async (t) => {
     const { server, client, mirror, shown } = await setUp(t, { redisTimeoutMs: 500 });
-    server.pause(true);
-    t.after(() => server.pause(false));
+    server.pause();
+    t.after(() => server.resume());
     await client.put('config/a', '1');
     await client.put('config/a', '2');
     await until('the mirror has noticed the pause', () => mirror.state === 'filling');
     await client.delete('config/a');
     await client.put('config/b', '3');
-    server.pause(false);
+    server.resume();
     await mirror.waitFor(client.seenRevision, { timeoutMs: 20_000 });
     assert.deepEqual(await shown(), { b: '3' });
     assert.match(`${mirror.lastError}`, /did not answer within 500 ms/);
@@ -160,11 +160,11 @@ describe('a mirror', {
     const { server, client, mirror, shown } = await setUp(t);
     for (const key of 'abc') await client.put(`config/${key}`, '1');
     await mirror.waitFor(client.seenRevision);
-    server.pause(true);
-    t.after(() => server.pause(false));
+    server.pause();
+    t.after(() => server.resume());
     await client.delete({ prefix: 'config/' });
     await client.put('config/d', '1');
-    server.pause(false);
+    server.resume();
     await mirror.waitFor(client.seenRevision, { timeoutMs: 20_000 });
     assert.deepEqual(await shown(), { d: '1' });
   });

@@ -1,6 +1,6 @@
 /** Gateways of this version continue with an etcd that was written through gateways of released versions. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
@@ -13,14 +13,12 @@ import {
   endLeases,
   expectedOf,
   storedFile,
+  tokenOfRoot,
 } from '../released/data/stored-member.ts';
 import { users } from '../released/data/stored-values.ts';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { GatewayProcess, gatewaysTo } from '../support/gateways.ts';
 import { freePorts, temporaryDirectory } from '../support/processes.ts';
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 
 const changing = [
   // Each gateway has an id of its own.
@@ -63,8 +61,7 @@ for (const release of releasesSince('75970e6')) {
   describe(`an etcd behind gateways of ${release}`, { skip }, () => {
     test('commands print the released output, and repeated calls get their first reply', async (t) => {
       const address = await openStored(t, release);
-      const login = { name: 'root', password: users.root };
-      const { token } = (await call(address, 'auth.login', login)).reply;
+      const token = await tokenOfRoot(address);
       const { answers, onceCalls } = expectedOf(release, 'gateway');
       assert.ok(onceCalls.length > 4);
       for (const one of onceCalls) {

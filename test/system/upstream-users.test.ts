@@ -1,6 +1,6 @@
 /** Manages the users of a real etcd as a gateway does, and logs in as them. */
+
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
@@ -11,11 +11,8 @@ import type { RequestOf, UpstreamUser } from '../../server/src/store.ts';
 import { UpstreamAuthentication } from '../../server/src/upstream/authentication.ts';
 import type { UpstreamCalls } from '../../server/src/upstream/calls.ts';
 import { userMethods } from '../../server/src/upstream/users.ts';
-import { EtcdProcess } from '../support/etcd-process.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { memoryDirectory } from '../support/processes.ts';
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 
 /** Sends each call with the token of its user, over a connection of its own. */
 function callsTo(endpoint: string): UpstreamCalls {

@@ -1,12 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '../../support/processes.ts';
+import { isListening, Server } from '../../support/server.ts';
 import { startCluster } from '../clusters.ts';
 import { etcd } from '../etcd.ts';
 import { goLocks } from '../go-locks.ts';
 import type { Endpoint, OtherLock } from '../model.ts';
 import type { Options } from '../options.ts';
-import { freePorts, scratchDirectory, startServer } from '../processes.ts';
 import { cutOffHolder, type OverlapFigures } from './overlap.ts';
 
 export interface Overlap extends OverlapFigures {
@@ -21,7 +20,7 @@ export async function otherOverlaps(options: Options, ttls: readonly number[]): 
     found.push(...all.map((figures) => ({ style, ...figures })));
   };
   await onEtcd(options, measure);
-  await onRedis(options, measure);
+  await onRedis(measure);
   return found;
 }
 
@@ -39,7 +38,7 @@ async function onEtcd(options: Options, measure: Measure): Promise<void> {
   }
 }
 
-async function onRedis({ dataRoot }: Options, measure: Measure): Promise<void> {
+async function onRedis(measure: Measure): Promise<void> {
   if (spawnSync('redis-server', ['--version']).error !== undefined) {
     console.error('bench: Redlock is not measured; on Debian run: apt-get install redis-server');
     return;
@@ -47,12 +46,12 @@ async function onRedis({ dataRoot }: Options, measure: Measure): Promise<void> {
   const [port = 0] = await freePorts(1);
   const endpoint = { host: '127.0.0.1', port };
   const flags = ['--bind', endpoint.host, '--port', String(port), '--save', ''];
-  const redis = startServer('redis-server', flags, join(scratchDirectory(dataRoot), 'redis.log'));
+  const redis = new Server({
+    ...{ name: 'Redis', address: `${endpoint.host}:${port}`, executable: 'redis-server' },
+    ...{ args: flags, isReady: () => isListening({ port }) },
+  });
   try {
-    while (!redis.logTail().includes('Ready to accept')) {
-      if (redis.exited()) throw new Error(`redis-server exited:\n${redis.logTail()}`);
-      await sleep(50);
-    }
+    await redis.run();
     const impatient = { library: 'redlock', commandTimeoutMs: 500 } as const;
     await measure('redlock, commandTimeout 500 ms', endpoint, impatient);
     await measure('redlock', endpoint, { library: 'redlock' });

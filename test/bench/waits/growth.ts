@@ -7,7 +7,6 @@ import {
   answering,
   fill,
   keyName,
-  launch,
   type OneMember,
   scanUnread,
   startOne,
@@ -46,7 +45,9 @@ export const growthRows: readonly GrowthRow[] = [
     request: 'no request',
     async run({ member }) {
       await sleep(idleMs);
-      return { result: `${residentMebibytes([member.server.pid]).toFixed(0)} MiB resident` };
+      return {
+        result: `${residentMebibytes([member.server.program.pid]).toFixed(0)} MiB resident`,
+      };
     },
   },
   {
@@ -166,7 +167,7 @@ export async function growth(
   const member = await startOne(system);
   const other = new OtherClient({ endpoints: [member.endpoint], operation });
   const scene = { system, member, keys };
-  const pid = (): number => member.server.pid;
+  const pid = (): number => member.server.program.pid;
   try {
     await fill(system, member, [0, keys]);
     for (const row of rows) {
@@ -201,10 +202,10 @@ async function deletion(member: OneMember, from: number, to: number): Promise<Ou
 }
 
 /** Returns the time from the start of the new process until it accepts a put. */
-async function restart({ system, member }: Scene, end: () => Promise<void>): Promise<Outcome> {
+async function restart({ system, member }: Scene, end: () => Promise<unknown>): Promise<Outcome> {
   await end();
   const begun = performance.now();
-  member.server = launch(system, member.plan);
+  member.server.start();
   await answering(system, member);
   return { tookMs: performance.now() - begun };
 }

@@ -1,5 +1,4 @@
-import type { History } from './history.ts';
-import { checkLinearizable, type LinearizabilityReport } from './linearizability.ts';
+import { type Checked, checkLinearizable, type LinearizabilityReport } from './linearizability.ts';
 import { checkWatcher } from './watch-rules.ts';
 
 export interface HistoryReport extends LinearizabilityReport {
@@ -12,10 +11,7 @@ export interface HistoryReport extends LinearizabilityReport {
  * @param compactedTo the highest revision of compactions that are not in the history, such as automatic ones.
  * @throws Violation; Error if the search exceeds its limit.
  */
-export function checkHistory(
-  history: Pick<History, 'operations' | 'watchers'>,
-  compactedTo = 0,
-): HistoryReport {
+export function checkHistory(history: Checked, compactedTo = 0): HistoryReport {
   const report = checkLinearizable(history);
   const asked = history.operations.map(({ request, outcome }) =>
     request.type === 'compact' && outcome.type !== 'refused' ? request.revision : 0,

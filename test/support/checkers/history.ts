@@ -132,6 +132,8 @@ export interface WatcherRecord extends Keys {
 export class History {
   readonly operations: Operation[] = [];
   readonly watchers: WatcherRecord[] = [];
+  /** Revisions that changed only keys which the clients neither read nor watch, such as the records of a gateway. */
+  readonly foreign: number[] = [];
   /** Faults that were injected into the cluster, for the timeline. */
   readonly faults: { readonly at: number; readonly what: string }[] = [];
   #calls = 0;

@@ -20,10 +20,18 @@ export interface LinearizabilityReport {
 /** The maximum number of attempts to explain revisions without an answer. */
 const triesMax = 200_000;
 
-/** What wrote a revision: a client's operation or the expiry of a lease. */
+/** The parts of a `History` that the checkers read. */
+export interface Checked {
+  readonly operations: readonly Operation[];
+  readonly watchers: readonly WatcherRecord[];
+  readonly foreign?: readonly number[];
+}
+
+/** What wrote a revision: a client's operation, the expiry of a lease, or a write of foreign keys. */
 type Cause =
   | { readonly type: 'operation'; readonly operation: Operation }
-  | { readonly type: 'expiry'; readonly lease: string };
+  | { readonly type: 'expiry'; readonly lease: string }
+  | { readonly type: 'foreign' };
 
 /** A revision without an answer, and the candidates that were not tried yet. */
 interface Gap {
@@ -40,15 +48,11 @@ interface Gap {
  * leases that may have expired. Serializable reads may return an old state, but not a future one.
  * @throws Violation; Error if the search exceeds its limit.
  */
-export function checkLinearizable(history: {
-  readonly operations: readonly Operation[];
-  readonly watchers: readonly WatcherRecord[];
-}): LinearizabilityReport {
-  const { operations, watchers } = history;
+export function checkLinearizable(history: Checked): LinearizabilityReport {
   let violation: Violation | undefined;
   for (const mode of searchModes) {
     try {
-      return new Search(operations, watchers, mode).run();
+      return new Search(history, mode).run();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       violation = error;
@@ -87,6 +91,7 @@ class Search {
    */
   readonly #revokes = new Map<number, Operation[]>();
   readonly #unknown: Operation[];
+  readonly #foreign: ReadonlySet<number>;
   readonly #evidence: Evidence;
   readonly #seenAt: Float64Array;
   readonly #promises: ReadonlyMap<string, number>;
@@ -100,12 +105,9 @@ class Search {
   readonly #failedStates = new Set<string>();
   readonly #mode: SearchMode;
 
-  constructor(
-    operations: readonly Operation[],
-    watchers: readonly WatcherRecord[],
-    mode: SearchMode,
-  ) {
+  constructor({ operations, watchers, foreign }: Checked, mode: SearchMode) {
     this.#mode = mode;
+    this.#foreign = new Set(foreign);
     this.#operations = operations;
     for (const operation of operations) this.#sort(operation);
     this.#unknown = operations.filter(
@@ -127,7 +129,7 @@ class Search {
     this.#observe(1);
     this.#assignAll();
     checkRealTime([...this.#allPlaced()], this.#last);
-    const causes = this.#placed.filter((cause) => cause !== undefined);
+    const causes = this.#placed.filter((cause) => cause !== undefined && cause.type !== 'foreign');
     const unknown = causes.filter(
       (cause) => cause.type === 'operation' && cause.operation.outcome.type === 'unknown',
     ).length;
@@ -234,6 +236,7 @@ class Search {
   #knownAt(revision: number): Cause | undefined {
     const operation = this.#writesByRevision.get(revision);
     if (operation !== undefined) return { type: 'operation', operation };
+    if (this.#foreign.has(revision)) return { type: 'foreign' };
     const { leases } = this.#model;
     const revoke = this.#revokes
       .get(revision)
@@ -296,6 +299,10 @@ class Search {
   }
 
   #runCause(cause: Cause): Answer {
+    if (cause.type === 'foreign') {
+      this.#model.skipRevision();
+      return { type: 'done' };
+    }
     if (cause.type === 'expiry') {
       this.#model.endLease(cause.lease);
       return { type: 'done' };
@@ -309,7 +316,7 @@ class Search {
   }
 
   #faultOf(revision: number, cause: Cause, answer: Answer): string | undefined {
-    if (cause.type === 'expiry' || cause.operation.outcome.type !== 'ok') return undefined;
+    if (cause.type !== 'operation' || cause.operation.outcome.type !== 'ok') return undefined;
     const difference = answersDiffer(cause.operation.outcome.answer, answer);
     if (difference === undefined) return undefined;
     return `${lineOf(cause.operation)}, where ${difference} at revision ${revision}`;

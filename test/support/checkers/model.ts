@@ -49,6 +49,11 @@ export class Model {
     return events.length > 0;
   }
 
+  /** Begins a revision without events. */
+  skipRevision(): void {
+    this.revision++;
+  }
+
   get leases(): string[] {
     return [...this.#keysByLease].filter(([, keys]) => keys.size > 0).map(([lease]) => lease);
   }

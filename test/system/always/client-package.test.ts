@@ -1,19 +1,17 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { promisify, stripVTControlCharacters } from 'node:util';
+import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { projectWithPacked, run } from '../../support/installed-package.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
-const run = promisify(execFile);
 
 const bundleBytesMax = 17_000;
 
@@ -35,28 +33,6 @@ async function bundled(
   const [file] = outputFiles;
   assert.ok(file !== undefined && outputFiles.length === 1);
   return { text: file.text, gzip: gzipSync(file.contents, { level: 9 }).length };
-}
-
-/** Creates a project outside the repository with the packed client and its dependencies installed. */
-async function outsideProject(): Promise<string> {
-  const project = temporaryDirectory();
-  const { stdout } = await run(
-    'npm',
-    ['pack', '--json', '--ignore-scripts', '--pack-destination', project],
-    {
-      cwd: client,
-    },
-  );
-  const [{ filename }] = JSON.parse(stdout);
-  const modules = join(project, 'node_modules');
-  const own = join(modules, '@lockstep', 'client');
-  mkdirSync(own, { recursive: true });
-  await run('tar', ['-xzf', join(project, filename), '-C', own, '--strip-components=1']);
-  for (const name of ['ws', '@types']) {
-    symlinkSync(join(root, 'node_modules', name), join(modules, name));
-  }
-  writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
-  return project;
 }
 
 describe('the client as a package', { concurrency: 2 }, () => {
@@ -84,7 +60,7 @@ describe('the client as a package', { concurrency: 2 }, () => {
   });
 
   test('the packed tarball has types and runs in plain Node outside the repository', async () => {
-    const project = await outsideProject();
+    const project = await projectWithPacked(['client']);
     const program = `
 import { type Bytes, Client, codecs, compare, LiveCache, op, Session, Space } from '@lockstep/client';
 const client: Client = new Client({ endpoints: '127.0.0.1:1', callTimeoutMs: 50 });

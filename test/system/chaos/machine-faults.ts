@@ -3,28 +3,28 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../support/processes.ts';
-import type { MemberProcess } from '../../support/real-cluster.ts';
-import type { Fault } from './fault.ts';
+import type { Server } from '../../support/server.ts';
+import type { ChaosFault } from './chaos-cluster.ts';
 
 const attachWithinMs = 5_000;
 /** In addition to the duration of the fault. */
 const noticeWithinMs = 8_000;
 const stopWithinMs = 3_000;
 
-export const machineFaults: readonly Fault[] = [
+export const machineFaults: readonly ChaosFault[] = [
   {
     name: 'a full disk',
     needs: 'mounts',
     async run(context) {
-      const { disk } = context.chaos;
-      if (disk === undefined || !context.claim(disk.member)) return undefined;
-      const { member, at } = disk;
-      at.fill(member.program.pid);
+      const { disk, members } = context.deployment;
+      const member = await context.take(context.deployment.member(members.length - 1));
+      if (disk === undefined || member === undefined) return undefined;
+      disk.fill(member.program.pid);
       const { exited } = member.program;
       const ended = Promise.race([exited, sleep(noticeWithinMs)]);
       const lasted = await context.during(async () => {
         await ended;
-        at.free();
+        disk.free();
       });
       await Promise.race([exited, sleep(stopWithinMs)]);
       if (member.isRunning) return `of ${member.name}, which wrote nothing to it ${lasted}`;
@@ -36,7 +36,7 @@ export const machineFaults: readonly Fault[] = [
     name: 'slow fsync',
     needs: 'strace',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
       const delayMs = context.random.pick([30, 150, 600]);
       const undo = await slowSyncs(member, delayMs);
@@ -47,21 +47,18 @@ export const machineFaults: readonly Fault[] = [
     name: 'a jump of the wall clock',
     needs: 'faketime',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
       const seconds = context.random.pick([-86_400, -60, 5, 60, 86_400]);
-      context.chaos.setClock(member, seconds);
-      const lasted = await context.during(() => context.chaos.setClock(member, 0));
+      context.deployment.setClock(member, seconds);
+      const lasted = await context.during(() => context.deployment.setClock(member, 0));
       return `by ${seconds} s at ${member.name}, and back, ${lasted}`;
     },
   },
 ];
 
 /** Delays every fsync of a member until the returned function is called. */
-async function slowSyncs(
-  { program }: MemberProcess,
-  delayMs: number,
-): Promise<() => Promise<void>> {
+async function slowSyncs({ program }: Server, delayMs: number): Promise<() => Promise<void>> {
   const calls = 'fsync,fdatasync';
   const tracer = spawn(
     'strace',

@@ -1,46 +1,34 @@
 import { execFileSync } from 'node:child_process';
-import type { Fault } from './fault.ts';
-import { clients } from './links.ts';
+import { cutOff } from '../faults/fault.ts';
+import type { ChaosFault } from './chaos-cluster.ts';
 
-export const networkFaults: readonly Fault[] = [
-  {
-    name: 'a member cut off from members and clients',
-    async run(context) {
-      const member = await context.take('any');
-      if (member === undefined) return undefined;
-      const { name } = member;
-      const both = [
-        { from: name, isHeld: true },
-        { to: name, isHeld: true },
-      ] as const;
-      return `${name} ${await context.during(context.chaos.links.addFaults(...both))}`;
-    },
-  },
+export const networkFaults: readonly ChaosFault[] = [
+  cutOff('member'),
   {
     name: 'a member cut off from members',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
       const { name } = member;
-      const rest = context.chaos.members.filter((other) => other !== member);
+      const rest = context.deployment.others(member);
       const both = rest.flatMap((other) => [
         { from: name, to: other.name, isHeld: true },
         { from: other.name, to: name, isHeld: true },
       ]);
-      return `${name} ${await context.during(context.chaos.links.addFaults(...both))}`;
+      return `${name} ${await context.during(context.network.addFaults(...both))}`;
     },
   },
   {
     name: 'two members cut off from each other',
     async run(context) {
-      const [one, other] = [await context.take('any'), await context.take('any')];
+      const [one, other] = [await context.take('member'), await context.take('member')];
       if (one === undefined || other === undefined) return undefined;
       const [from, to] = [one.name, other.name];
       const both = [
         { from, to, isHeld: true },
         { from: to, to: from, isHeld: true },
       ] as const;
-      return `${from} and ${to} ${await context.during(context.chaos.links.addFaults(...both))}`;
+      return `${from} and ${to} ${await context.during(context.network.addFaults(...both))}`;
     },
   },
   {
@@ -50,37 +38,37 @@ export const networkFaults: readonly Fault[] = [
       if (member === undefined) return undefined;
       const { name } = member;
       const isInbound = context.random.oneIn(2);
-      const way = context.chaos.members
-        .filter((other) => other !== member)
+      const way = context.deployment
+        .others(member)
         .map((other) =>
           isInbound
             ? { from: other.name, to: name, isHeld: true }
             : { from: name, to: other.name, isHeld: true },
         );
-      const lasted = await context.during(context.chaos.links.addFaults(...way));
+      const lasted = await context.during(context.network.addFaults(...way));
       return `${isInbound ? 'to' : 'from'} ${name} ${lasted}`;
     },
   },
   {
     name: 'a member cut off from clients',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
       const { name } = member;
       const both = [
-        { from: clients, to: name, isHeld: true },
-        { from: name, to: clients, isHeld: true },
+        { from: 'clients', to: name, isHeld: true },
+        { from: name, to: 'clients', isHeld: true },
       ] as const;
       // Sometimes only the answers are held back.
       const way = context.random.oneIn(2) ? both : [both[1]];
-      const lasted = await context.during(context.chaos.links.addFaults(...way));
+      const lasted = await context.during(context.network.addFaults(...way));
       return `${way.length === 1 ? 'answers of ' : ''}${name} ${lasted}`;
     },
   },
   {
     name: 'delay',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
       const { name } = member;
       const delayMs = context.random.pick([20, 100, 400]);
@@ -88,17 +76,17 @@ export const networkFaults: readonly Fault[] = [
         { from: name, delayMs },
         { to: name, delayMs },
       ] as const;
-      const lasted = await context.during(context.chaos.links.addFaults(...both));
+      const lasted = await context.during(context.network.addFaults(...both));
       return `of ${delayMs} ms to and from ${name} ${lasted}`;
     },
   },
   {
     name: 'connections cut',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
       const whose = context.random.pick(['clients', 'members'] as const);
-      const cut = (): void => context.chaos.cut(member, whose);
+      const cut = (): void => context.network.cut(member.name, whose);
       cut();
       return `of ${member.name} and ${whose}, again ${await context.during(cut)}`;
     },
@@ -107,9 +95,9 @@ export const networkFaults: readonly Fault[] = [
     name: 'packets of a member dropped',
     needs: 'routes',
     async run(context) {
-      const member = await context.take('any');
+      const member = await context.take('member');
       if (member === undefined) return undefined;
-      const { clientAddress, peerAddress } = member.plan;
+      const { clientAddress, peerAddress } = context.deployment.planOf(member);
       const side = context.random.pick(['dport', 'sport']);
       const rules = [clientAddress, peerAddress].map((address) => [
         ...['ipproto', 'tcp', side, address.slice(address.indexOf(':') + 1), 'blackhole'],

@@ -1,6 +1,6 @@
-import { median } from '../always/kill-rounds.ts';
+import { median } from '../../bench/statistics.ts';
+import type { RecordingReport } from '../faults/check-recording.ts';
 import type { ChaosResult } from './chaos.ts';
-import type { RecordingReport } from './check-recording.ts';
 import { faults, missing } from './nemesis.ts';
 import type { Tools } from './tools.ts';
 
@@ -30,7 +30,7 @@ export function table(
     ]),
     section('unavailability after a kill of the leader', [
       ['measured', unavailableMs.length],
-      ['median', milliseconds(median(unavailableMs))],
+      ['median', milliseconds(median(unavailableMs) || 0)],
       ['worst', milliseconds(Math.max(0, ...unavailableMs))],
     ]),
     section('cost', [

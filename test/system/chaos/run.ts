@@ -5,11 +5,12 @@
  *   npm run chaos -- --gateways --minutes 10 [--seed N] [--overtake]
  *   npm run chaos -- --check FILE
  */
+
+import { checkRecording } from '../faults/check-recording.ts';
+import { readRecording, writeRecording } from '../faults/history-file.ts';
 import { chaos } from './chaos.ts';
-import { checkRecording } from './check-recording.ts';
 import { endure } from './gateways/endurance.ts';
 import { reportOf } from './gateways/report.ts';
-import { readRecording, writeRecording } from './history-file.ts';
 import { endWithParent, type Inside, runInside } from './namespaces.ts';
 import { faults, missing } from './nemesis.ts';
 import { parse, planOf, UsageError, usage } from './options.ts';

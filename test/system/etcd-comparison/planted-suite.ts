@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
+import { noEtcd as skip } from '../../support/etcd-process.ts';
 import { AllowList } from './allowed.ts';
 import { plant } from './plant.ts';
 import { plantedFaults } from './planted-faults.ts';
@@ -11,9 +11,6 @@ import { type RunningServer, startBoth } from './servers.ts';
 const calls = 200;
 /** The comparison must find each fault within this many seeds. */
 const seeds = 6;
-
-const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
-const skip = hasEtcd ? false : "etcd is missing; install Debian's package etcd-server";
 
 /** Tests half of the planted faults, so that two processes can share the work. */
 export function findPlanted(half: 0 | 1): void {

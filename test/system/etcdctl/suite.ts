@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import type { Deployment } from '../../support/deployment.ts';
 import { memoryDirectory } from '../../support/processes.ts';
-import type { Served } from '../etcd-clients/served.ts';
 import { script } from './script.ts';
 import { runShell, type ShellCommand } from './shell-command.ts';
 
@@ -54,8 +54,8 @@ async function followerOf(variables: Record<string, string>): Promise<string> {
 }
 
 /** Adds a test for each part of the script, which runs with this number of members. */
-export function runsScript(count: number, serve: (count: number) => Promise<Served>): void {
-  let served: Served;
+export function runsScript(count: number, serve: (count: number) => Promise<Deployment>): void {
+  let served: Deployment;
   let variables: Record<string, string>;
   before(async () => {
     served = await serve(count);
@@ -71,7 +71,7 @@ export function runsScript(count: number, serve: (count: number) => Promise<Serv
       PATH: `${patientEtcdctl(directory)}:${process.env.PATH}`,
     };
   });
-  after(() => served?.stop());
+  after(() => served?.kill());
 
   for (const [name, commands] of Object.entries(script)) {
     test(name, async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runDemo, survivors } from '../demo-fleet.ts';
+import { runDemo, survivors } from './demo-fleet.ts';
 
 test('the fleet demo without limits reports failed requests and too many rebooting hosts, and fails', async () => {
   const { code, stdout, left } = await runDemo(['--without-limits']);

@@ -18,9 +18,9 @@ export class DirectWrites {
   #lastAt = monotonicMs();
   #isStopped = false;
 
-  constructor({ etcd }: GatewayServers, timeline: Timeline) {
+  constructor({ members }: GatewayServers, timeline: Timeline) {
     this.#timeline = timeline;
-    this.#running = Promise.all(etcd.map(({ address }) => this.#run(address)));
+    this.#running = Promise.all(members.map(({ address }) => this.#run(address)));
   }
 
   async #run(address: string): Promise<void> {

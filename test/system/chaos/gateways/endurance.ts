@@ -7,11 +7,12 @@ import { Random } from '../../../../server/src/core/base/random.ts';
 import { EtcdReader } from '../../../support/etcd-reader.ts';
 import { monotonicMs, until } from '../../../support/processes.ts';
 import type { ContestReport } from '../../contest-process.ts';
+import { type Fault, inject, kill, pause } from '../../faults/fault.ts';
 import type { TrueEvent } from './check-watches.ts';
 import type { Stop } from './delays.ts';
 import { DirectWrites } from './direct-writes.ts';
-import { eventOf, Load, watchedPrefix } from './load.ts';
-import { GatewayServers, root, type ServerFault, serverCount } from './servers.ts';
+import { Load, watchedPrefix } from './load.ts';
+import { GatewayServers, root } from './servers.ts';
 import { Timeline } from './timeline.ts';
 
 export interface EnduranceOptions {
@@ -31,8 +32,6 @@ export interface EnduranceResult {
   readonly faults: ReadonlyMap<string, number>;
   /** Errors outside the records, for example a server that did not recover in time. */
   readonly failures: readonly string[];
-  /** How often a gateway exited by itself. */
-  readonly exits: number;
   /** Undefined if the run failed before. */
   readonly restore: Restore | undefined;
   /** All events of the watched keys in etcd after the run. */
@@ -61,109 +60,86 @@ const passwordLaterMsMax = 2_000;
 const stallMsMin = 1_000;
 const stallCheckMs = 100;
 
-type Step =
-  | { readonly type: 'faults'; readonly faults: readonly ServerFault[]; readonly calmMs: number }
-  /** The writes of `lostMs` are lost. */
-  | { readonly type: 'restore'; readonly lostMs: number }
-  /** The clients learn the password after `laterMs`. */
-  | { readonly type: 'password'; readonly laterMs: number };
-
-/** Plans everything before the start, so that the seed decides it on slow machines too. */
-function planSteps(random: Random, seconds: number): Step[] {
-  const once: Step[] = [
-    { type: 'restore', lostMs: lostMsMin + random.below(lostMsMin) },
-    { type: 'password', laterMs: random.below(passwordLaterMsMax) },
-  ];
-  if (random.oneIn(2)) once.reverse();
-  const steps: Step[] = [];
-  const totalMs = seconds * 1_000;
-  const parts = once.length + 1;
-  let plannedMs = 0;
-  for (let part = 1; part <= parts; part++) {
-    while (plannedMs < (totalMs * part) / parts) {
-      const faults = drawFaults(random);
-      const calmMs = random.below(calmMsMax);
-      plannedMs += Math.max(...faults.map(({ forMs }) => forMs)) + calmMs + recoveryMs;
-      steps.push({ type: 'faults', faults, calmMs });
-    }
-    steps.push(...once.splice(0, 1));
-  }
-  return steps;
-}
-
-/** Returns a fault of one server, or of a gateway and a member of etcd at the same time. */
-function drawFaults(random: Random): ServerFault[] {
-  const both = ['gateway', 'etcd'] as const;
-  const chosen = random.oneIn(3) ? both : [random.pick(both)];
-  return chosen.map((server) => ({
-    server,
-    kind: random.pick(['kill', 'freeze'] as const),
-    at: random.below(serverCount),
-    forMs: lastsMsMin + random.below(lastsMsMax - lastsMsMin),
-  }));
-}
-
+/** The faults of a run. Besides those of servers, it restores the etcd once and changes the password once. */
 class Endurance {
   readonly #servers: GatewayServers;
   readonly #load: Load;
-  readonly timeline: Timeline;
+  readonly #timeline: Timeline;
   readonly faults = new Map<string, number>();
   restore: Restore | undefined;
 
   constructor(servers: GatewayServers, load: Load, timeline: Timeline) {
     this.#servers = servers;
     this.#load = load;
-    this.timeline = timeline;
+    this.#timeline = timeline;
   }
 
-  async run(steps: readonly Step[], overtakes: boolean): Promise<void> {
-    for (const step of steps) {
-      if (step.type === 'restore') await this.#restoreEtcd(step.lostMs, overtakes);
-      else if (step.type === 'password') await this.#changePassword(step.laterMs);
-      else {
-        await Promise.all(step.faults.map((fault) => this.#inject(fault)));
-        await this.#servers.recovered();
-        await sleep(step.calmMs);
+  async run(random: Random, { seconds, overtakes }: EnduranceOptions): Promise<void> {
+    const once = [
+      this.#restoreEtcd(lostMsMin + random.below(lostMsMin), overtakes),
+      this.#changePassword(random.below(passwordLaterMsMax)),
+    ];
+    if (random.oneIn(2)) once.reverse();
+    // Plans everything before the start, so that the seed decides it on slow machines too.
+    const rounds: Fault[][] = [];
+    const parts = once.length + 1;
+    let plannedMs = 0;
+    for (let part = 1; part <= parts; part++) {
+      while (plannedMs < (seconds * 1_000 * part) / parts) {
+        const both = ['gateway', 'member'] as const;
+        const roles = random.oneIn(3) ? both : [random.pick(both)];
+        const times = roles.map(() => lastsMsMin + random.below(lastsMsMax - lastsMsMin));
+        plannedMs += Math.max(...times) + calmMsMax / 2 + recoveryMs;
+        rounds.push(roles.map((role, at) => random.pick([kill, pause])(role, times[at])));
       }
+      rounds.push(...once.splice(0, 1).map((fault) => [fault]));
     }
-  }
-
-  async #inject(fault: ServerFault): Promise<void> {
-    const what = `${fault.kind} ${fault.server}`;
-    this.#count(what);
-    const servers = this.#servers;
-    await this.timeline.during(`${what} ${fault.at + 1} for ${fault.forMs} ms`, () =>
-      servers.inject(fault),
+    // The report finds clients that do not go on, as long delays.
+    const clientsGoOn = (): Promise<void> => sleep(random.below(calmMsMax));
+    const scene = { deployment: this.#servers, random, note: () => {}, clientsGoOn };
+    await inject(
+      scene,
+      rounds.map((round) => round.map((fault) => this.#recorded(fault))),
     );
   }
 
-  #count(what: string): void {
-    this.faults.set(what, (this.faults.get(what) ?? 0) + 1);
+  #recorded({ name, run }: Fault): Fault {
+    return {
+      name,
+      run: (context) => {
+        this.faults.set(name, (this.faults.get(name) ?? 0) + 1);
+        return this.#timeline.during(name, () => run(context));
+      },
+    };
   }
 
-  async #restoreEtcd(lostMs: number, overtakes: boolean): Promise<void> {
-    const snapshotAt = await this.#servers.saveSnapshot();
-    await sleep(lostMs);
-    const from = monotonicMs();
-    const what = `restore of etcd to revision ${snapshotAt}`;
-    await this.timeline.during(what, () => this.#servers.restore(overtakes));
-    this.restore = { snapshotAt, from, to: monotonicMs() };
-    this.#count('restore etcd');
-    await this.#servers.recovered();
-    this.#load.watch(lateWatches, true);
+  /** The writes of `lostMs` are lost. */
+  #restoreEtcd(lostMs: number, overtakes: boolean): Fault {
+    const run = async (): Promise<string> => {
+      const snapshotAt = await this.#servers.saveSnapshot();
+      await sleep(lostMs);
+      const from = monotonicMs();
+      await this.#servers.restore(overtakes);
+      this.restore = { snapshotAt, from, to: monotonicMs() };
+      await this.#servers.recovered();
+      this.#load.watch(lateWatches, true);
+      return `to revision ${snapshotAt}`;
+    };
+    return { name: 'a restore of etcd', run };
   }
 
-  async #changePassword(laterMs: number): Promise<void> {
-    this.#count('change password');
-    await this.timeline.during('new password', () =>
-      this.#servers.changePassword('second', laterMs),
-    );
+  /** The clients learn the password after `laterMs`. */
+  #changePassword(laterMs: number): Fault {
+    const run = async (): Promise<string> => {
+      await this.#servers.changePassword('second', laterMs);
+      return `known after ${laterMs} ms`;
+    };
+    return { name: 'a new password', run };
   }
 }
 
 export async function endure(options: EnduranceOptions): Promise<EnduranceResult> {
   const random = new Random(options.seed);
-  const steps = planSteps(random, options.seconds);
   const servers = await GatewayServers.start();
   const timeline = new Timeline(options.print);
   const load = new Load(servers, random.next());
@@ -173,7 +149,7 @@ export async function endure(options: EnduranceOptions): Promise<EnduranceResult
     await load.start(watches);
     const endurance = new Endurance(servers, load, timeline);
     const failures: string[] = [];
-    await endurance.run(steps, options.overtakes).catch((error: unknown) => {
+    await endurance.run(random, options).catch((error: unknown) => {
       failures.push(String(error));
     });
     const endedAt = monotonicMs();
@@ -190,7 +166,6 @@ export async function endure(options: EnduranceOptions): Promise<EnduranceResult
       failures,
       faults,
       restore,
-      exits: servers.exits,
       ...(await readEtcd(servers, revision)),
       cached: await load.cached(revision, settleMs),
       directPauseMs: direct.longestPauseMs,
@@ -198,22 +173,19 @@ export async function endure(options: EnduranceOptions): Promise<EnduranceResult
   } finally {
     clearInterval(stalls);
     await Promise.all([direct.stop(), load.close()]);
-    await servers.close();
+    await servers.kill();
   }
 }
 
 async function readEtcd(
-  { etcd }: GatewayServers,
+  servers: GatewayServers,
   revision: number,
 ): Promise<Pick<EnduranceResult, 'history' | 'stored'>> {
-  const reader = new EtcdReader(etcd[0]?.address ?? '', watchedPrefix, root);
-  try {
-    const history = (await reader.history(revision)).map(eventOf);
-    const values = await reader.values();
-    return { history, stored: new Map([...values].map(([key, { value }]) => [key, value])) };
-  } finally {
-    reader.close();
-  }
+  const keys = { key: watchedPrefix, rangeEnd: `${watchedPrefix.slice(0, -1)}0` };
+  using reader = new EtcdReader(servers.member(0).address, keys, root);
+  const { pairs } = await reader.read();
+  const stored = new Map(pairs.map(({ key, value }) => [key, value]));
+  return { history: await reader.history(revision), stored };
 }
 
 /** Notes when this program did not run for some time, since its records are then late. */

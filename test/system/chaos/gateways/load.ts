@@ -1,4 +1,8 @@
-/** The clients of the gateways, and the records of what they saw. */
+/**
+ * The clients of the gateways, and the records of what they saw. A restore gives the store a second history, and
+ * watches list their keys again. The history of `faults/load.ts` can express neither.
+ */
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, LiveCache, LockstepError, type WatchEvent } from '@lockstep/client';
@@ -6,6 +10,7 @@ import { Random } from '../../../../server/src/core/base/random.ts';
 import { monotonicMs, until } from '../../../support/processes.ts';
 import { Contenders } from '../../contest.ts';
 import type { ContestReport } from '../../contest-process.ts';
+import { startingAt } from '../../faults/calls.ts';
 import type { EventRecord, TrueEvent, WatchRecord } from './check-watches.ts';
 import { type GatewayServers, prefix } from './servers.ts';
 
@@ -57,7 +62,9 @@ export class Load {
     }
     const plan = { name: `${prefix}lock`, ttl, contenders: contendersEach, holdMsMax, authFile };
     for (let at = 0; at < contenderProcesses; at++) {
-      this.#contenders.push(await Contenders.start({ ...plan, endpoints: from(endpoints, at) }));
+      this.#contenders.push(
+        await Contenders.start({ ...plan, endpoints: startingAt(at, endpoints) }),
+      );
     }
   }
 
@@ -82,7 +89,7 @@ export class Load {
   #client(): Client {
     const { endpoints, authFile } = this.#servers;
     const client = new Client({
-      endpoints: from(endpoints, this.#clients.length),
+      endpoints: startingAt(this.#clients.length, endpoints),
       learnEndpoints: false,
       auth: () => JSON.parse(readFileSync(authFile, 'utf8')),
     });
@@ -199,16 +206,10 @@ export class Load {
   }
 }
 
-function from(endpoints: readonly string[], at: number): string[] {
-  const first = at % endpoints.length;
-  return [...endpoints.slice(first), ...endpoints.slice(0, first)];
-}
-
 function recordOf({ revision, key, value }: WatchEvent): EventRecord {
   return { revision, key, value, at: monotonicMs() };
 }
 
-/** The same text as in the history of EtcdReader. */
 export function textOf({ revision, key, value }: TrueEvent): string {
   return `${revision} ${key}=${value}`;
 }

@@ -43,7 +43,6 @@ export function reportOf(result: EnduranceResult): EnduranceReport {
       ...byKind.map(([kind, found]) => [kind, found.length] as const),
       ['acknowledged writes lost or doubled', writes.length],
       ['cache', cache ?? 'equal to etcd'],
-      ['gateways that exited', result.exits],
     ]),
     section(`longest delays, the limit is ${seconds(delayMsMax)}`, [
       ['event after its write', seconds(longestMs(events))],

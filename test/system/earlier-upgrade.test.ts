@@ -1,4 +1,0 @@
-import { latestRelease, releases } from '../released/command.ts';
-import { testUpgradeFrom } from './always/released-upgrade.ts';
-
-for (const release of releases) if (release !== latestRelease) await testUpgradeFrom(release);

@@ -1,0 +1,83 @@
+# Values for the alert rules, for "promtool test rules".
+rule_files: [../../../packaging/monitoring/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'up{job="prod-lockstep", instance="a"}'
+        values: '0x60'
+      - series: 'etcd_server_has_leader{job="prod-lockstep", instance="b"}'
+        values: '1x60'
+      - series: 'lockstep_alarms{job="prod-lockstep", instance="b", alarm="nospace"}'
+        values: '0x20 1x40'
+      - series: 'lockstep_disk_losses_total{job="prod-lockstep", instance="b"}'
+        values: '0x20 1x40'
+      - series: 'etcd_mvcc_db_total_size_in_bytes{job="prod-lockstep", instance="b"}'
+        values: '90x60'
+      - series: 'etcd_server_quota_backend_bytes{job="prod-lockstep", instance="b"}'
+        values: '100x60'
+      - series: 'lockstep_reboot_breaker_open{job="reboots", instance="c", group="web"}'
+        values: '1x60'
+      # A gateway, which has no quota.
+      - series: 'etcd_mvcc_db_total_size_in_bytes{job="prod-lockstep", instance="g"}'
+        values: '90x60'
+      - series: 'etcd_server_quota_backend_bytes{job="prod-lockstep", instance="g"}'
+        values: '0x60'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: LockstepMemberDown
+      - eval_time: 10m
+        alertname: LockstepMemberDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: prod-lockstep, instance: a }
+            exp_annotations: { summary: a does not answer. }
+      - eval_time: 10m
+        alertname: LockstepNoLeader
+      - eval_time: 10m
+        alertname: LockstepAlarm
+      - eval_time: 30m
+        alertname: LockstepAlarm
+        exp_alerts:
+          - exp_labels: { severity: critical, job: prod-lockstep, instance: b, alarm: nospace }
+            exp_annotations: { summary: The alarm nospace is active. }
+      - eval_time: 10m
+        alertname: LockstepDiskLoss
+      - eval_time: 30m
+        alertname: LockstepDiskLoss
+        exp_alerts:
+          - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
+            exp_annotations:
+              summary: 'The disk of a member has lost stored writes: lockstep status names it.'
+      - eval_time: 10m
+        alertname: LockstepQuota
+        exp_alerts:
+          - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
+            exp_annotations: { summary: b uses 90% of its quota. }
+      - eval_time: 10m
+        alertname: LockstepRebootsStopped
+        exp_alerts:
+          - exp_labels: { severity: warning, job: reboots, instance: c, group: web, reason: repeated failures }
+            exp_annotations:
+              summary: Hosts wait for an operator because of repeated failures. Run "lockstep reboot status".
+  # The members stop one after the other.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="lockstep", instance="a"}'
+        values: '0x60'
+      - series: 'up{job="lockstep", instance="b"}'
+        values: '1x20 0x40'
+      - series: 'up{job="lockstep", instance="c"}'
+        values: '1x40 0x20'
+      - series: 'up{job="other-lockstep", instance="d"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: LockstepMajorityDown
+      - eval_time: 23m
+        alertname: LockstepMajorityDown
+        exp_alerts: &majority
+          - exp_labels: { severity: critical, job: lockstep }
+            exp_annotations: { summary: Half or more of the members of lockstep do not answer. }
+      - eval_time: 50m
+        alertname: LockstepMajorityDown
+        exp_alerts: *majority

@@ -1,0 +1,50 @@
+/** The Ansible role for hosts with a reboot agent. Nothing is installed. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { run, write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+
+const noAnsible =
+  spawnSync('ansible-playbook', ['--version']).error === undefined
+    ? false
+    : "there is no ansible-playbook; install Debian's package ansible-core";
+
+const roles = fileURLToPath(new URL('../../../packaging/ansible', import.meta.url));
+const manual = fileURLToPath(new URL('../../../docs/reboots/agent.md', import.meta.url));
+
+describe('the Ansible role', { skip: noAnsible }, () => {
+  const home = temporaryDirectory();
+  const env = { ...process.env, HOME: home, LC_ALL: 'C.UTF-8', ANSIBLE_ROLES_PATH: roles };
+  const [, playbook = ''] = /```yaml\n(- hosts: .*?)```/s.exec(readFileSync(manual, 'utf8')) ?? [];
+
+  test('accepts the playbook of the manual', async () => {
+    write(home, { 'site.yml': playbook });
+    const words = ['--syntax-check', '--inventory', 'localhost,', join(home, 'site.yml')];
+    const { stdout } = await run('ansible-playbook', words, { env });
+    assert.match(stdout, /playbook: /);
+  });
+
+  test('writes a line for each setting', async () => {
+    const settings = {
+      LOCKSTEP_ENDPOINTS: '10.0.0.1:2379',
+      LOCKSTEP_REBOOT_OPTIONS: "--group web --drain '/etc/lockstep/drain now'",
+    };
+    const template = join(roles, 'lockstep-reboot-agent/templates/reboot-agent.env');
+    const to = join(home, 'reboot-agent.env');
+    const variables = JSON.stringify({ lockstep_reboot_settings: settings });
+    const words = [
+      'localhost',
+      '--module-name',
+      'template',
+      '--args',
+      `src=${template} dest=${to}`,
+    ];
+    await run('ansible', [...words, '--extra-vars', variables], { env });
+    const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`);
+    assert.equal(readFileSync(to, 'utf8'), `# Written by Ansible.\n${lines.join('')}`);
+  });
+});

@@ -1,0 +1,376 @@
+/** The package `lockstep` in a project outside the repository, which other tools then compile, bundle and test. */
+import assert from 'node:assert/strict';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { startMember } from '@lockstep/server';
+import { build } from 'esbuild';
+import { brokenLinks } from '../../lint/documents.ts';
+import { noBrowser, openBrowser } from '../../support/browser.ts';
+import {
+  addModules,
+  npmPackages,
+  projectWith,
+  run,
+  write,
+} from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+import { assertWhole } from '../../support/whole-command.ts';
+
+const tools = fileURLToPath(new URL('toolchains/', import.meta.url));
+const modules = join(tools, 'node_modules');
+
+/** Starts a member and takes a lock, with the client of CLIENT. */
+const program = `
+import { Client, ClosedError, LockstepError, Session } from 'CLIENT';
+import { Client as OwnClient, ClosedError as OwnClosedError } from 'lockstep/client';
+import { Mutex } from 'lockstep/locks';
+import { startMember } from 'lockstep/server';
+const member = await startMember({ listen: '127.0.0.1:0' });
+const client = new Client({ endpoints: member.clientAddress });
+const session = await Session.open(client);
+const token = await new Mutex(session, 'nightly').run(async (lock) => lock.token);
+await client.close();
+const error = await client.get('a').catch((reason) => reason);
+const classes = [ClosedError, OwnClosedError, LockstepError].map((kind) => error instanceof kind);
+console.log(token > 0, classes.join(), Client === OwnClient);
+await member.stop();
+`;
+
+/** The settings of a new NestJS project. */
+const nestCompilerOptions = {
+  module: 'nodenext',
+  moduleResolution: 'nodenext',
+  resolvePackageJsonExports: true,
+  esModuleInterop: true,
+  isolatedModules: true,
+  emitDecoratorMetadata: true,
+  experimentalDecorators: true,
+  target: 'ES2023',
+  skipLibCheck: true,
+  strictNullChecks: true,
+};
+const nestJest = {
+  moduleFileExtensions: ['js', 'json', 'ts'],
+  rootDir: 'src',
+  testRegex: '.*\\.spec\\.ts$',
+  transform: { '^.+\\.(t|j)s$': 'ts-jest' },
+  testEnvironment: 'node',
+};
+
+const jestTest = `
+import { ClosedError, LockstepError, Session } from 'lockstep/client';
+import { Mutex } from 'lockstep/locks';
+import { createTestCluster } from 'lockstep/server/testing';
+
+it('runs a job under a lock and recognises errors', async () => {
+  const cluster = await createTestCluster();
+  const client = cluster.client();
+  const session = await Session.open(client);
+  const mutex = new Mutex(session, 'nightly');
+  const reply = await mutex.run(() => client.put('a', 'b'));
+  expect(reply.header.revision).toBeGreaterThan(0);
+  await client.put('.lockstep-schema/app/', '{"additionalProperties": {"type": "integer"}}');
+  await expect(client.put('app/port', 'x')).rejects.toMatchObject({ code: 'schema_violation' });
+  await client.close();
+  const error = await client.put('a', 'b').catch((reason: unknown) => reason);
+  expect(error).toBeInstanceOf(ClosedError);
+  expect(error).toBeInstanceOf(LockstepError);
+  await cluster.close();
+});
+`;
+
+/** Uses each library, and has one error that only real types reveal. */
+const typed = `
+import { Client, Session } from 'lockstep/client';
+import { Election } from 'lockstep/election';
+import { Mutex } from 'lockstep/locks';
+import { TableError } from 'lockstep/client/protocol';
+import { Group } from 'lockstep/rendezvous';
+import { startMember } from 'lockstep/server';
+import { createTestCluster } from 'lockstep/server/testing';
+export async function main(client: Client): Promise<number> {
+  const session = await Session.open(client);
+  // @ts-expect-error A name is a text.
+  new Mutex(session, 42);
+  new Election(client, 'leader');
+  return new Mutex(session, 'nightly').run(async (lock) => lock.token);
+}
+export const values = [Group, startMember, createTestCluster, TableError];
+`;
+
+/** Passes on values that may be undefined. */
+const passesOn = `
+import { Client } from 'lockstep/client';
+import { Election, PeriodicJob } from 'lockstep/election';
+const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+export const read = (signal?: AbortSignal) => client.get('x', { signal });
+export const candidate = (identity?: string) => new Election(client, 'leader', { identity });
+export const job = (timeZone?: string) =>
+  new PeriodicJob(client, 'nightly', { cron: '0 3 * * *', timeZone, task: async () => {} });
+`;
+
+const page = `
+import { Client, Session } from 'lockstep/client';
+import { Election } from 'lockstep/election';
+import { Mutex } from 'lockstep/locks';
+import { Group } from 'lockstep/rendezvous';
+async function main(endpoint: string): Promise<string> {
+  const client = new Client({ endpoints: endpoint });
+  const session = await Session.open(client);
+  const token = await new Mutex(session, 'nightly').run(async (lock) => lock.token);
+  const term = await new Election(client, 'leader').campaign();
+  const member = await new Group(client, 'pages').join({ value: 'page' });
+  const done = [token > 0, term.token > token, member.id.length, isSecureContext];
+  await client.close();
+  return done.join(' ');
+}
+main(new URL(location.href).searchParams.get('member') ?? '').then(
+  (text) => { document.title = text; },
+  (error) => { document.title = String(error); },
+);
+`;
+
+const repository = 'https://git.example/team/lockstep';
+let tarballs: string[] = [];
+let project = '';
+before(async () => {
+  tarballs = await npmPackages(repository);
+  project = await projectWith(tarballs[0] ?? '');
+});
+
+test('the installed packages have no scripts, name their repository, and link only to what exists', () => {
+  const installed = join(project, 'node_modules/lockstep');
+  const own = filesIn(installed).filter((file) => !/node_modules\/(?!@lockstep\/)/.test(file));
+  const read = (file: string) => readFileSync(join(installed, file), 'utf8');
+  const manifests = own.filter((file) => /(?<!dist\/cjs\/)package\.json$/.test(file));
+  assert.equal(manifests.length, tarballs.length);
+  for (const file of manifests) {
+    const { scripts, workspaces, devDependencies, dependencies, homepage } = JSON.parse(read(file));
+    assert.deepEqual([scripts, workspaces, devDependencies], [undefined, undefined, undefined]);
+    assert.equal(homepage, repository);
+    for (const name of Object.keys(dependencies)) {
+      assert.ok(existsSync(join(installed, 'node_modules', name)), `${file} needs ${name}`);
+    }
+  }
+  const pages = own.filter((file) => file.endsWith('.md'));
+  assert.ok(pages.includes('docs/start.md'));
+  const broken = pages.flatMap((file) => brokenLinks(file, read(file), { files: own, read }));
+  assert.deepEqual(broken, []);
+});
+
+test('the installed command serves the console, and checks schemas and passwords', () =>
+  assertWhole(join(project, 'node_modules/.bin/lockstep')));
+
+test('the client alone takes less than 1 MB with its dependency, and renews from its thread', async (t) => {
+  const body = `
+(async () => {
+  const client = new Client({ endpoints: process.argv[2] });
+  const session = await Session.open(client, { keepAlive: 'worker' });
+  await client.put('a', 'b');
+  console.log((await client.get('a')).value);
+  await session.close();
+  await client.close();
+})();`;
+  const alone = await projectWith(tarballs.find((file) => /lockstep-client-\d/.test(file)) ?? '', {
+    'read.mjs': `import { Client, Session } from '@lockstep/client';${body}`,
+    'read.cjs': `const { Client, Session } = require('@lockstep/client');${body}`,
+  });
+  const installed = join(alone, 'node_modules');
+  const bytes = filesIn(installed).reduce(
+    (sum, file) => sum + statSync(join(installed, file)).size,
+    0,
+  );
+  t.diagnostic(`${bytes} bytes`);
+  assert.ok(bytes < 1_000_000, `${bytes} bytes`);
+  await using member = await startMember({ listen: '127.0.0.1:0', dataDir: temporaryDirectory() });
+  for (const words of [['read.mjs'], ['--no-experimental-require-module', 'read.cjs']]) {
+    const { stdout } = await run(process.execPath, [...words, member.clientAddress], {
+      cwd: alone,
+    });
+    assert.equal(stdout, 'b\n');
+  }
+});
+
+function filesIn(folder: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => statSync(join(folder, name)).isFile());
+}
+
+test('the tarball of the root installs the command and the libraries', async () => {
+  write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
+  const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
+    cwd: project,
+  });
+  assert.match(version, /^\d+\.\d+\.\d+\n$/);
+  const one = await run(process.execPath, ['one-copy.mjs'], { cwd: project });
+  assert.equal(one.stdout, 'true true,true,true true\n');
+
+  // An application may have a client of its own beside the one that the recipes use.
+  const application = join(project, 'application');
+  write(application, { 'two-copies.mjs': program.replace('CLIENT', '@lockstep/client') });
+  for (const name of ['@lockstep/client', 'ws']) {
+    const nested = join(project, 'node_modules/lockstep/node_modules', name);
+    cpSync(nested, join(application, 'node_modules', name), { recursive: true });
+  }
+  const two = await run(process.execPath, ['two-copies.mjs'], { cwd: application });
+  assert.equal(two.stdout, 'true true,true,true false\n');
+});
+
+describe('lockstep in the projects of other tools', () => {
+  // From here on the project has more packages than `lockstep`.
+  before(async () => {
+    if (!existsSync(modules)) await run('npm', ['ci', '--ignore-scripts'], { cwd: tools });
+    addModules(project, modules);
+  });
+
+  test('Jest runs tests with a test cluster in a NestJS project', async () => {
+    write(project, {
+      'jest.config.json': JSON.stringify(nestJest),
+      'tsconfig.json': JSON.stringify({ compilerOptions: nestCompilerOptions }),
+      'src/nightly.spec.ts': jestTest,
+    });
+    const jest = join(modules, 'jest/bin/jest.js');
+    const { stderr } = await run(process.execPath, [jest], { cwd: project });
+    assert.match(stderr, /Tests: +1 passed, 1 total/);
+  });
+
+  const typeScript5 = join(modules, 'typescript/bin/tsc');
+  const typeScript7 = fileURLToPath(new URL('../../../node_modules/.bin/tsc', import.meta.url));
+  const projects = [
+    { compiler: typeScript5, type: 'commonjs', options: { module: 'commonjs' } },
+    { compiler: typeScript5, type: 'commonjs', options: { module: 'node16' } },
+    { compiler: typeScript5, type: 'commonjs', options: { module: 'nodenext' } },
+    { compiler: typeScript7, type: 'module', options: { module: 'nodenext' } },
+    { compiler: typeScript7, type: 'commonjs', options: { module: 'node16' } },
+    {
+      compiler: typeScript7,
+      type: 'module',
+      options: { module: 'esnext', moduleResolution: 'bundler' },
+    },
+    {
+      compiler: typeScript7,
+      type: 'commonjs',
+      options: { module: 'commonjs', moduleResolution: 'bundler' },
+    },
+  ];
+  for (const [index, { compiler, type, options }] of projects.entries()) {
+    const version = compiler === typeScript5 ? 5 : 7;
+    const settings = Object.values(options).join(' and ');
+    test(`TypeScript ${version} finds the types in a ${type} project with ${settings}`, async () => {
+      const folder = join(project, `types-${index}`);
+      const common = { strict: true, target: 'es2022', types: ['node'], noEmit: true };
+      write(folder, {
+        'package.json': JSON.stringify({ type }),
+        'tsconfig.json': JSON.stringify({
+          compilerOptions: { ...common, skipLibCheck: true, ...options },
+          files: ['main.ts'],
+        }),
+        'main.ts': typed,
+      });
+      const { stdout } = await run(compiler, ['-p', folder]).catch((error) => error);
+      assert.equal(stdout, '');
+    });
+  }
+
+  test('a new project compiles with the settings that TypeScript 5 writes', async () => {
+    const folder = join(project, 'new-project');
+    write(folder, {
+      'package.json': JSON.stringify({ type: 'module' }),
+      'typed.ts': typed,
+      'passes-on.ts': passesOn,
+    });
+    await run(typeScript5, ['--init'], { cwd: folder });
+    const flags = ['--types', 'node', '--noEmit'];
+    const { stdout } = await run(typeScript5, ['-p', folder, ...flags]).catch((error) => error);
+    assert.equal(stdout, '');
+  });
+
+  test('esbuild and Vite make a page that takes locks over plain HTTP', {
+    skip: noBrowser,
+  }, async () => {
+    write(project, {
+      'page.ts': page,
+      'index.html': '<!doctype html><script type="module" src="/page.ts"></script>',
+    });
+    await build({
+      entryPoints: [join(project, 'page.ts')],
+      bundle: true,
+      format: 'esm',
+      outfile: join(project, 'esbuild/page.js'),
+      logLevel: 'silent',
+    });
+    write(project, {
+      'esbuild/index.html': '<!doctype html><script type="module" src="page.js"></script>',
+    });
+    const vite = join(modules, 'vite/bin/vite.js');
+    await run(process.execPath, [vite, 'build', '--base', './'], { cwd: project });
+
+    const files = createServer((request, response) => {
+      const path = join(project, new URL(request.url ?? '/', 'http://page').pathname);
+      const type = path.endsWith('.js') ? 'text/javascript' : 'text/html';
+      if (existsSync(path)) {
+        response.writeHead(200, { 'content-type': type }).end(readFileSync(path));
+      } else {
+        response.writeHead(404).end();
+      }
+    });
+    await new Promise<void>((resolve) => files.listen(0, '127.0.0.1', resolve));
+    const { port } = files.address() as AddressInfo;
+    // A name other than localhost has no secure context, in which crypto.randomUUID is missing.
+    const origin = `http://app.test:${port}`;
+    await using member = await startMember({
+      listen: '127.0.0.1:0',
+      dataDir: temporaryDirectory(),
+      allowOrigins: [origin],
+    });
+    const browser = await openBrowser(['--host-resolver-rules=MAP app.test 127.0.0.1']);
+    try {
+      for (const folder of ['esbuild', 'dist']) {
+        const tab = await browser.newPage();
+        await tab.goto(`${origin}/${folder}/index.html?member=${member.clientAddress}`);
+        await tab.waitForFunction(() => document.title !== '');
+        assert.equal(await tab.title(), 'true true 21 false', folder);
+      }
+    } finally {
+      await browser.close();
+      files.close();
+    }
+  });
+
+  test("keepAlive: 'worker' fails with the reason in a bundle without its thread", async () => {
+    const contents = `
+import { Client, Session } from 'lockstep/client';
+const client = new Client({ endpoints: process.argv[2] });
+Session.open(client, { keepAlive: 'worker' })
+  .catch((error) => console.log(error.name, error.message))
+  .then(() => client.close());`;
+    const requireInModule =
+      "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
+    await using member = await startMember({
+      listen: '127.0.0.1:0',
+      dataDir: temporaryDirectory(),
+    });
+    for (const [format, extension, js, reason] of [
+      ['esm', 'mjs', requireInModule, 'Cannot find'],
+      ['cjs', 'cjs', '', 'the bundle does not know its file'],
+    ] as const) {
+      const outfile = join(project, `bundled.${extension}`);
+      await build({
+        stdin: { contents, resolveDir: project },
+        bundle: true,
+        platform: 'node',
+        format,
+        banner: { js },
+        outfile,
+        logLevel: 'silent',
+      });
+      const { stdout } = await run(process.execPath, [outfile, member.clientAddress]);
+      const start = `InvalidError keepAlive: 'worker' cannot start its thread (${reason}`;
+      assert.ok(stdout.startsWith(start), stdout);
+    }
+  });
+});

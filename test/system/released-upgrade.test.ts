@@ -1,0 +1,4 @@
+import { latestRelease } from '../released/command.ts';
+import { testUpgradeFrom } from './released-upgrade.ts';
+
+await testUpgradeFrom(latestRelease);
