@@ -27,7 +27,7 @@ import { addSnapshotCommands } from './snapshots/commands.ts';
 import { addKeyCommands } from './store/commands/keys.ts';
 import { addLeaseCommands } from './store/commands/leases.ts';
 
-export const version = '1.0.0';
+export const version = '1.1.0';
 const defaultEndpoint = '127.0.0.1:2379';
 
 interface GlobalOptions extends TlsFiles {

@@ -3,11 +3,9 @@ import type { TestCluster } from '@lockstep/server/testing';
 import { type Contender, contender, startCluster } from '../support/contenders.ts';
 import { present, type Version } from '../support/versions.ts';
 import { releases } from './command.ts';
-import { librariesOf } from './version.ts';
+import { versionOf } from './version.ts';
 
-export const earlierVersions: readonly Version[] = await Promise.all(
-  releases.map(async (name) => ({ name, ...(await librariesOf(name)) })),
-);
+export const earlierVersions: readonly Version[] = await Promise.all(releases.map(versionOf));
 
 export const allVersions: readonly Version[] = [present, ...earlierVersions];
 

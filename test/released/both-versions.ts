@@ -1,5 +1,5 @@
 import { present, type Version } from '../support/versions.ts';
 import { latestRelease } from './command.ts';
-import { released } from './version.ts';
+import { versionOf } from './version.ts';
 
-export const bothVersions: readonly Version[] = [present, { name: latestRelease, ...released }];
+export const bothVersions: readonly Version[] = [present, await versionOf(latestRelease)];

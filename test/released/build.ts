@@ -1,7 +1,7 @@
 /**
  * Bundles a version of Lockstep, the `lockstep` command and the libraries, from a commit into one file:
  *
- *     npm run released:build -- 75970e6
+ *     npm run released:build -- a5d7deb
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { alias } from '../../packaging/bundle.js';
 
 /** Exports each library as a namespace, and runs the command if the file is started as a program. */
 const entry = `
@@ -48,6 +49,7 @@ try {
     absWorkingDir: tree,
     outfile,
     bundle: true,
+    alias,
     platform: 'node',
     format: 'esm',
     target: 'node20',

@@ -5,10 +5,13 @@ import type { TestCluster } from '@lockstep/server/testing';
 import { startCluster } from '../support/contenders.ts';
 import { contendForJobs } from '../support/job-contest.ts';
 import { clientOf, present, type Version } from '../support/versions.ts';
-import { bothVersions } from './both-versions.ts';
+import { releasesSince } from './command.ts';
+import { versionOf } from './version.ts';
 
 const minuteMs = 60_000;
-const released = bothVersions.find((version) => version !== present) ?? present;
+/** Version 0.1 records neither the result of a run nor its period, and ignores requests for a run. */
+const early = await versionOf('75970e6');
+const withResults = await Promise.all(releasesSince('a5d7deb').map(versionOf));
 const schedules = [{ cron: '* * * * *' }, { everyMs: minuteMs }];
 
 /** Runs the job in one process for some minutes. Returns the status of the last run. */
@@ -35,20 +38,24 @@ async function lead(
   return status;
 }
 
-for (const schedule of schedules) {
+const cases = [early, ...withResults].flatMap((released) =>
+  schedules.map((schedule) => ({ released, schedule })),
+);
+
+for (const { released, schedule } of cases) {
   const { cron } = { cron: undefined, ...schedule };
   const of = cron === undefined ? 'a period' : 'a cron expression';
-  test(`leaders of both versions continue a job with ${of}, and its status is that of the last one`, async (t) => {
+  test(`leaders of ${released.name} and this version continue a job with ${of}, and its status is that of the last one`, async (t) => {
     const cluster = await startCluster(t, 1);
     await cluster.advance(5_000);
     const runs: string[] = [];
     for (const version of [released, present, released, present]) {
       const before = runs.length;
       const { lastRun, nextAt } = await lead(t, cluster, { version, schedule, runs });
-      const isPresent = version === present;
+      const hasResult = version !== early;
       assert.equal(lastRun?.number, runs.length);
-      assert.equal(lastRun.state, isPresent ? 'succeeded' : 'unknown');
-      const knowsNext = isPresent || cron !== undefined;
+      assert.equal(lastRun.state, hasResult ? 'succeeded' : 'unknown');
+      const knowsNext = hasResult || cron !== undefined;
       const untilNext = knowsNext ? minuteMs : Number.NaN;
       const sinceLast = Number(nextAt) - lastRun.scheduledAt.getTime();
       assert.ok(Object.is(Math.round(sinceLast / 1_000) * 1_000, untilNext), `${sinceLast}`);
@@ -61,12 +68,12 @@ for (const schedule of schedules) {
   });
 }
 
-test('runNow says that a leader of the released version did not respond, and the job continues', async (t) => {
+test('runNow says that a leader of version 0.1 did not respond, and the job continues', async (t) => {
   const cluster = await startCluster(t, 1);
   const client = cluster.client();
   for (const schedule of schedules) {
     const runs: string[] = [];
-    const leading = lead(t, cluster, { version: released, schedule, runs });
+    const leading = lead(t, cluster, { version: early, schedule, runs });
     const isExpected = /the leader did not respond; leaders with an earlier version/;
     await assert.rejects(runJobNow(client, 'nightly'), isExpected);
     await leading;
@@ -75,6 +82,22 @@ test('runNow says that a leader of the released version did not respond, and the
   }
 });
 
-test('the checks of jobs find that the released version starts each missed run', async (t) => {
-  await assert.rejects(contendForJobs(t, 2, { versions: [released] }), /when a later one was due/);
+for (const released of withResults) {
+  test(`a leader of ${released.name} starts a run that this version requests, and the reverse`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    for (const [version, caller] of [
+      [released, present],
+      [present, released],
+    ] as const) {
+      const runs: string[] = [];
+      const leading = lead(t, cluster, { version, schedule: { cron: '0 3 1 1 *' }, runs });
+      const { number } = await caller.election.runJobNow(clientOf(cluster, caller), 'nightly');
+      await leading;
+      assert.deepEqual(runs, [`${version.name} ${number}`]);
+    }
+  });
+}
+
+test('the checks of jobs find that version 0.1 starts each missed run', async (t) => {
+  await assert.rejects(contendForJobs(t, 2, { versions: [early] }), /when a later one was due/);
 });

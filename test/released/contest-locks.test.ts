@@ -7,9 +7,8 @@ import {
   contendForSeveral,
 } from '../support/lock-contests.ts';
 import { contendInService } from '../support/lock-service.ts';
-import { present } from '../support/versions.ts';
 import { allVersions } from './all-versions.ts';
-import { bothVersions } from './both-versions.ts';
+import { versionOf } from './version.ts';
 
 const size = { contenders: 6, rounds: 2, versions: allVersions };
 
@@ -33,8 +32,8 @@ test('each of several locks has one holder when processes of all versions acquir
   assert.ok(entries > 10, `${entries} acquisitions of the least used lock`);
 });
 
-test('the checks of locks find that work of the released version gets false errors', async (t) => {
-  const versions = bothVersions.filter((version) => version !== present);
+test('the checks of locks find that work of version 0.1 gets false errors', async (t) => {
+  const versions = [await versionOf('75970e6')];
   const isFound = /ReentryError: .*, but it does not hold this lock/;
   await assert.rejects(contendInService(t, 1, { versions }), isFound);
 });

@@ -4,7 +4,7 @@ import { hostLines } from '@lockstep/reboot-coordinator/description';
 import { type Machine, startFleet, type TestFleet } from '../support/fleet.ts';
 import { clientOf, type Version, versionAt } from '../support/versions.ts';
 import { allVersions, eitherWay } from './all-versions.ts';
-import { bothVersions } from './both-versions.ts';
+import { versionOf } from './version.ts';
 
 /** For the 60 seconds of its lease, a disconnected host is treated as up and does not use up the limit. */
 const options = { group: 'web', pollMs: 1_000, ttl: 60 };
@@ -69,7 +69,7 @@ test('a machine with an agent of 0.1.0 is refused, and cannot be confirmed', asy
   await fleet.until(({ hosts }) => hosts.some(({ refused = [] }) => refused.length === 1));
   await fleet.pass(3_600_000);
   clone.killAgent();
-  clone.agentVersion = bothVersions[1];
+  clone.agentVersion = await versionOf('75970e6');
   clone.startAgent();
   await fleet.until(({ hosts: [host] }) => host?.refusedAt !== host?.refused?.[0]?.at);
   await assert.rejects(

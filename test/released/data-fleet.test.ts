@@ -179,3 +179,30 @@ for (const release of releasesSince('75970e6')) {
     );
   });
 }
+
+for (const release of releasesSince('a5d7deb')) {
+  describe(`orders stored by ${release}`, () => {
+    test('a group that was opened gets a slot outside of its windows', limit, async (t) => {
+      const { client, signal } = await openMember(t, release);
+      const operator = new Operator(client, { by: 'tester' });
+      new Coordinator(client, { checkConditions }).run(signal).catch(() => {});
+      await operator.resume('fleet');
+      await inState(operator, 'opened-1', 'granted');
+    });
+
+    test('only the machine that an operator has confirmed may be the host', limit, async (t) => {
+      const { client, signal } = await openMember(t, release);
+      const agentWith = (credential: string): Agent =>
+        new Agent(client, { id: 'reinstalled', group: 'web', host: rebooted, credential });
+      await assert.rejects(agentWith('hash of the lost secret').run(signal), HostRefusedError);
+      const running = agentWith('hash of the new secret').run(signal);
+      const operator = new Operator(client, { by: 'tester' });
+      const isConnected = async (): Promise<void> => {
+        for await (const { hosts } of operator.observe({ signal })) {
+          if (hosts.some(({ id, isAlive }) => id === 'reinstalled' && isAlive)) return;
+        }
+      };
+      await Promise.race([isConnected(), running]);
+    });
+  });
+}

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Counter, Session } from '@lockstep/client';
-import { Election, PeriodicJob } from '@lockstep/election';
+import { Election, inspectJob, MissedRunError, PeriodicJob } from '@lockstep/election';
 import { LimitMismatchError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, DoubleBarrier, Group } from '@lockstep/rendezvous';
-import { releases } from './command.ts';
+import { releases, releasesSince } from './command.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
 
 /** Without a timeout, a test would wait forever for a missing record. */
@@ -91,4 +91,29 @@ for (const release of releases) {
       await Promise.all(visits.map((visit) => visit.leave()));
     });
   });
+}
+
+for (const release of releasesSince('a5d7deb')) {
+  test(
+    `jobs of ${release} keep their results, and the next leader reports the run that was interrupted`,
+    limit,
+    async (t) => {
+      const { client, signal } = await openMember(t, release);
+      const { lastRun } = await inspectJob(client, 'jobs/report');
+      assert.deepEqual([lastRun?.state, lastRun?.error], ['failed', 'the printer is off']);
+      await endLeases(client);
+      const numbers: number[] = [];
+      const job = new PeriodicJob(client, 'jobs/export', {
+        everyMs: 30 * 24 * 3_600_000,
+        task: (_, { number }) => void numbers.push(number),
+      });
+      const reported = await new Promise((onError, reject) => {
+        job.run({ signal, onError }).catch(reject);
+      });
+      assert.ok(reported instanceof MissedRunError, String(reported));
+      await job.runNow();
+      await job.stop();
+      assert.deepEqual(numbers, [2]);
+    },
+  );
 }

@@ -2,10 +2,8 @@
  * Tests that this version opens data stored by the released versions, and that commands print the same output for it.
  */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { restoreBackup } from '@lockstep/server/backup';
 import { releases } from './command.ts';
 import { differencesOfCall } from './data/answers.ts';
 import { holdPort } from './data/port-lock.ts';
@@ -13,12 +11,14 @@ import {
   command,
   compareAnswers,
   expectedOf,
+  restoreStored,
   returnToStoredTime,
   startStored,
   storedDirectory,
   temporaryDirectory,
+  tokenOfRoot,
 } from './data/stored-member.ts';
-import { clusterLockPort, peerAddresses, snapshotFile, users } from './data/stored-values.ts';
+import { clusterLockPort, peerAddresses, users } from './data/stored-values.ts';
 
 for (const release of releases) {
   describe(`data of ${release}`, () => {
@@ -50,7 +50,7 @@ for (const release of releases) {
     test('commands print the released output for a new member', async (t) => {
       await using member = await startStored(temporaryDirectory(t));
       const { answers } = expectedOf(release, 'output');
-      const changing = [/: header\.(clusterId|memberId)$/];
+      const changing = [/: header\.(clusterId|memberId)$/, /\.writtenAt$/];
       assert.deepEqual(await compareAnswers(member, answers, { changing }), []);
     });
 
@@ -69,16 +69,7 @@ for (const release of releases) {
     });
 
     test('commands print the released output for keys, leases and recipes of a restored snapshot', async (t) => {
-      const dataDir = join(temporaryDirectory(t), 'restored');
-      const { keys } = await restoreBackup({
-        file: join(storedDirectory(t, release, 'snapshot'), snapshotFile),
-        ...{ dataDir, name: 'a', segmentBytes: 64 * 1024 },
-        ...{
-          initialCluster: [{ name: 'a', address: '127.0.0.1:2380' }],
-          initialClusterToken: 'lockstep',
-        },
-        revisionBump: 0,
-      });
+      const { dataDir, keys } = await restoreStored(t, release, 'snapshot');
       assert.ok(keys > 50, `${keys} keys`);
       const { answers } = expectedOf(release, 'member');
       returnToStoredTime(t, release);
@@ -114,11 +105,7 @@ for (const release of releases) {
     test('users log in with their stored passwords and have their stored permissions', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'users'));
       const { clientAddress } = member;
-      const response = await fetch(`http://${clientAddress}/v1/auth.login`, {
-        method: 'POST',
-        body: JSON.stringify({ name: 'root', password: users.root }),
-      });
-      const { token } = await response.json();
+      const token = await tokenOfRoot(clientAddress);
       const { answers } = expectedOf(release, 'users');
       assert.deepEqual(await compareAnswers(member, answers, { token }), []);
       const as = async (name: keyof typeof users, ...args: string[]) =>

@@ -1,4 +1,5 @@
 import { pathToFileURL } from 'node:url';
+import type { Version } from '../support/versions.ts';
 import { commandOf, latestRelease, type Release } from './command.ts';
 
 /** This version has all exports of the released versions, so its types are valid for all. */
@@ -17,6 +18,10 @@ export interface Libraries {
 
 export function librariesOf(release: Release): Promise<Libraries> {
   return import(pathToFileURL(commandOf(release)).href);
+}
+
+export async function versionOf(release: Release): Promise<Version> {
+  return { name: release, ...(await librariesOf(release)) };
 }
 
 export const released: Libraries = await librariesOf(latestRelease);

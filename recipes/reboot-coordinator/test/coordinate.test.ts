@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ClosedError } from '@lockstep/client';
-import { bothVersions } from '../../../test/released/both-versions.ts';
+import { versionOf } from '../../../test/released/version.ts';
 import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
 import { clientOf } from '../../../test/support/versions.ts';
 import { coordinate } from '../src/index.ts';
@@ -92,10 +92,9 @@ test('if all clocks differ from that of the store, one candidate stays elected',
   await fleet.inState('web-1', 'done', 150_000);
 });
 
-test('status names a coordinator of the released version, which ignores newer settings', async (t) => {
+test('status names a coordinator of an earlier version, which ignores newer settings', async (t) => {
   const fleet = await waitingFleet(t);
-  const [, released] = bothVersions;
-  assert.ok(released);
+  const released = await versionOf('75970e6');
   const client = clientOf(fleet.cluster, released);
   const over = new AbortController();
   const { signal } = over;

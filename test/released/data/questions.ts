@@ -26,6 +26,8 @@ export const memberQuestions: readonly (readonly string[])[] = [
   ['inspect', 'election', 'elections/billing'],
   ['inspect', 'election', 'elections/reports'],
   ['inspect', 'election', 'jobs/cleanup'],
+  ['jobs'],
+  ['history', 'config/', '--prefix'],
   ['reboot', 'status'],
   ['reboot', 'groups', 'get'],
   ['reboot', 'fleet', 'get'],
@@ -42,6 +44,16 @@ export const userQuestions: readonly (readonly string[])[] = [
   ['role', 'list'],
   ['role', 'get', 'reading'],
   ['role', 'get', 'writing'],
+];
+
+export const settingsQuestions: readonly (readonly string[])[] = [
+  prefix(''),
+  prefix('app/', '--rev', '2'),
+  ['history', '', '--prefix', '--limit', '100'],
+  ['history', 'app/db/port'],
+  ['revert', 'app/', '--rev', '2', '--dry-run'],
+  ['schema', 'list'],
+  ['schema', 'get', 'app/'],
 ];
 
 /** The time of a gateway cannot be set, and the state of a fleet depends on the time. */

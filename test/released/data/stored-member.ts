@@ -5,12 +5,13 @@ import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { type RunningMember, type StartOptions, startMember } from '@lockstep/server';
+import { restoreBackup } from '@lockstep/server/backup';
 import { systemClock } from '../../../client/src/clock.ts';
 import { lockstep, startLockstep } from '../../support/command.ts';
 import type { Release } from '../command.ts';
 import { type Answer, commandLine, differences, documentsIn, type Expected } from './answers.ts';
 import { unpack } from './archive.ts';
-import { lastKey } from './stored-values.ts';
+import { lastKey, snapshotFile, users } from './stored-values.ts';
 
 interface TestLike {
   after(run: () => Promise<void> | void): void;
@@ -91,6 +92,24 @@ export async function compareAnswers(
     if (code !== answer.code) break;
   }
   return found;
+}
+
+/** Restores a stored snapshot file to a new data directory. */
+export async function restoreStored(t: TestLike, release: Release, name: string) {
+  const dataDir = join(temporaryDirectory(t), 'restored');
+  const { keys } = await restoreBackup({
+    file: join(storedDirectory(t, release, name), snapshotFile),
+    ...{ dataDir, name: 'a', segmentBytes: 64 * 1024, revisionBump: 0 },
+    initialCluster: [{ name: 'a', address: '127.0.0.1:2380' }],
+    initialClusterToken: 'lockstep',
+  });
+  return { dataDir, keys };
+}
+
+export async function tokenOfRoot(address: string): Promise<string> {
+  const body = JSON.stringify({ name: 'root', password: users.root });
+  const response = await fetch(`http://${address}/v1/auth.login`, { method: 'POST', body });
+  return (await response.json()).token;
 }
 
 export function command(address: string, ...args: readonly string[]) {

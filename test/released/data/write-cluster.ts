@@ -35,7 +35,7 @@ export async function writeCluster(flags: readonly string[]): Promise<RealCluste
   });
   const left = new RealCluster([a, b, ...joining]);
   left.member(2).start();
-  await left.caughtUp();
+  await new RealCluster([c, ...left.members]).caughtUp();
   const { memberId } = (await members.list()).find(({ name }) => name === 'c') ?? {};
   if (memberId === undefined) throw new Error('c is not a member');
   await members.remove(memberId);

@@ -5,6 +5,7 @@
  *
  * Run it once per release, with etcd installed. It takes ten minutes.
  */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +20,7 @@ import {
   temporaryDirectory,
   until,
 } from '../../support/processes.ts';
-import { type MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
 import { releasedCommand as command, latestRelease } from '../command.ts';
 import { type Answer, commandLine, documentsIn, type Expected } from './answers.ts';
 import { pack } from './archive.ts';
@@ -29,6 +30,7 @@ import {
   gatewayQuestions,
   memberQuestions,
   newMemberQuestions,
+  settingsQuestions,
   userQuestions,
   watchQuestion,
 } from './questions.ts';
@@ -36,13 +38,16 @@ import { lastKey, snapshotFile, users } from './stored-values.ts';
 import { writeCluster } from './write-cluster.ts';
 import { writeFleet } from './write-fleet.ts';
 import { makeOnceCalls, writeKeys } from './write-keys.ts';
-import { writeElections, writeLocks, writeRendezvous } from './write-recipes.ts';
+import { writeElections, writeJobs, writeLocks, writeRendezvous } from './write-recipes.ts';
+import { compactsSoon, writeSettings } from './write-settings.ts';
 import { writeEtcdUsers, writeUsers } from './write-users.ts';
 
 const folder = fileURLToPath(new URL(latestRelease, import.meta.url));
 
 /** Small, so that the data directory has several log segments and a snapshot. */
 const flags = ['--wal-segment-bytes', '65536', '--snapshot-bytes-min', '131072'];
+
+const asRoot = ['--user', `root:${users.root}`];
 
 const outputMax = 16 * 1024 * 1024;
 
@@ -81,8 +86,18 @@ async function askAll(
   return answers;
 }
 
-async function startAlone(): Promise<MemberProcess> {
-  const cluster = new RealCluster(await planMembers(1, flags));
+async function saveSnapshot(
+  address: string,
+  name: string,
+  login?: readonly string[],
+): Promise<void> {
+  const directory = temporaryDirectory();
+  await ask(address, ['snapshot', 'save', join(directory, snapshotFile)], login);
+  pack(directory, join(folder, `${name}.br`));
+}
+
+async function startAlone(more: readonly string[] = []): Promise<MemberProcess> {
+  const cluster = new RealCluster(await planMembers(1, [...flags, ...more]));
   await cluster.start(command);
   return cluster.member(0);
 }
@@ -93,6 +108,7 @@ async function writeMember(): Promise<void> {
   const processes = new OwnProcesses(member.address);
   await writeLocks(processes);
   await writeElections(processes);
+  await writeJobs(processes);
   await writeRendezvous(processes);
   await writeFleet(processes);
   const onceCalls = await makeOnceCalls(member.address);
@@ -104,9 +120,7 @@ async function writeMember(): Promise<void> {
   await waitForCheckpoint(member.address);
   const answers = await askAll(member.address, memberQuestions);
   save('member', { answers: [...answers, await watch(member.address)], onceCalls });
-  const directory = temporaryDirectory();
-  await ask(member.address, ['snapshot', 'save', join(directory, snapshotFile)]);
-  pack(directory, join(folder, 'snapshot.br'));
+  await saveSnapshot(member.address, 'snapshot');
   await member.stop();
   pack(member.plan.dataDir, join(folder, 'member.br'));
 }
@@ -145,10 +159,25 @@ async function writeOutput(): Promise<void> {
 async function writeUserDirectory(): Promise<void> {
   const member = await startAlone();
   await writeUsers(member.address);
-  const asRoot = ['--user', `root:${users.root}`];
   save('users', { answers: await askAll(member.address, userQuestions, asRoot), onceCalls: [] });
   await member.stop();
   pack(member.plan.dataDir, join(folder, 'users.br'));
+}
+
+async function writeSettingsDirectory(): Promise<void> {
+  const member = await startAlone(compactsSoon);
+  await writeSettings(member.address);
+  await member.stop();
+  // No further compaction may change the answers.
+  const again = new MemberProcess({ ...member.plan, flags, command });
+  await again.run();
+  save('settings', {
+    answers: await askAll(again.address, settingsQuestions, asRoot),
+    onceCalls: [],
+  });
+  await saveSnapshot(again.address, 'settings-snapshot', asRoot);
+  await again.stop();
+  pack(again.plan.dataDir, join(folder, 'settings.br'));
 }
 
 async function writeClusterDirectories(): Promise<void> {
@@ -168,18 +197,17 @@ async function writeEtcdDirectory(): Promise<void> {
   const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
   const gateway = new GatewayProcess(address, [`http://${etcd.address}`], [], { command });
-  gateway.start();
-  await gateway.ready();
+  await gateway.run();
   await writeKeys(address);
   const processes = new OwnProcesses(address);
   await writeLocks(processes);
   await writeElections(processes);
+  await writeJobs(processes);
   await writeRendezvous(processes);
   const onceCalls = await makeOnceCalls(address);
   await ask(address, ['put', lastKey, '']);
   processes.crashAll();
   await writeEtcdUsers(address);
-  const asRoot = ['--user', `root:${users.root}`];
   const answers = await askAll(address, gatewayQuestions, asRoot);
   save('gateway', { answers: [...answers, await watch(address, asRoot)], onceCalls });
   await gateway.kill();
@@ -192,6 +220,7 @@ const parts = {
   output: writeOutput,
   cluster: writeClusterDirectories,
   users: writeUserDirectory,
+  settings: writeSettingsDirectory,
   gateway: writeEtcdDirectory,
   member: writeMember,
 };

@@ -112,7 +112,7 @@ async function writePolicies(operator: Operator): Promise<void> {
     windows: ['Mon..Sat 00:00-24:00', 'Sun 00:00-24:00'],
     checks: ['tcp:127.0.0.1:5432', 'key:ready/{id}'],
   });
-  await operator.setGroup('db', { limit: { count: 1 }, breakAfter: 1 });
+  await operator.setGroup('db', { limit: { count: 1 }, breakAfter: 1, soakMs: 1 });
   await operator.setGroup('batch', { limit: { percent: 10 } });
   const tokenSha256 = 'b5bb9d8014a0f9b1d61e21e796d78dccdf1352f23cd32812f4850b878ae4944c';
   await operator.setGroup('fleetlock', { limit: { count: 1 }, tokenSha256 });

@@ -1,3 +1,4 @@
+import { until } from '../../support/processes.ts';
 import { released } from '../version.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
 
@@ -72,13 +73,38 @@ export async function writeElections(processes: OwnProcesses): Promise<void> {
   await queued((onQueued) => successor.election.campaign({ onQueued }));
   successor.crash();
   await term.transferTo('host-2');
+}
 
+/** Writes jobs whose last run has succeeded, has failed and is still running. */
+export async function writeJobs(processes: OwnProcesses): Promise<void> {
   const { client } = await processes.start();
-  await new Promise<void>((resolve, reject) => {
-    const options = { identity: 'host-1', ttl: longTtl, everyMs: longTtl * 1_000 };
-    const job = new PeriodicJob(client, 'jobs/cleanup', { ...options, task: () => resolve() });
-    job.run().catch(reject);
-  });
+  const start = (
+    name: string,
+    schedule: { everyMs: number } | { cron: string; timeZone: string },
+    task: () => Promise<void>,
+  ) => {
+    const job = new PeriodicJob(client, name, {
+      identity: 'host-1',
+      ttl: longTtl,
+      ...schedule,
+      task,
+    });
+    job.run({ onError: () => {} }).catch((error) => {
+      throw error;
+    });
+    return job;
+  };
+  const period = { everyMs: longTtl * 1_000 };
+  const leapDays = { cron: '0 3 29 2 *', timeZone: 'Europe/Berlin' };
+  const jobs = {
+    succeeded: start('jobs/cleanup', period, async () => {}),
+    failed: start('jobs/report', leapDays, () => Promise.reject(new Error('the printer is off'))),
+    running: start('jobs/export', period, () => new Promise(() => {})),
+  };
+  await jobs.failed.runNow();
+  for (const [state, job] of Object.entries(jobs)) {
+    await until(`a job has ${state}`, async () => (await job.status()).lastRun?.state === state);
+  }
 }
 
 export async function writeRendezvous(processes: OwnProcesses): Promise<void> {

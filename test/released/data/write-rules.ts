@@ -1,8 +1,11 @@
 /** Writes the records of rules that delay or refuse reboots, and of hosts that were lost, cloned or removed. */
+import assert from 'node:assert/strict';
 import { until } from '../../support/processes.ts';
 import { type FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 
 const dayMs = 24 * 3_600_000;
+/** A host counts as down until its checks have been green for this time. Groups without it keep such hosts. */
+const soakMs = 1;
 
 /** A condition that is not met. */
 export const backupIsIdle = 'http://backup.example/idle';
@@ -11,9 +14,9 @@ export const backupIsIdle = 'http://backup.example/idle';
 export async function writeRules(fleet: FleetWriter): Promise<void> {
   const { operator } = fleet;
   const limit = { count: 1 };
-  await operator.setGroup('early', { limit });
+  await operator.setGroup('early', { limit, soakMs });
   await operator.setGroup('late', {
-    ...{ limit: { count: 3 }, canary: 'early', canaryForMs: 2 * dayMs },
+    ...{ limit: { count: 3 }, soakMs, canary: 'early', canaryForMs: 2 * dayMs },
     ...{ gapMs: 600_000, decommissionAfterMs: 30 * dayMs },
   });
   await operator.setGroup('gated', { limit, conditions: [backupIsIdle] });
@@ -36,6 +39,8 @@ export async function writeRules(fleet: FleetWriter): Promise<void> {
   await before.stop();
   await fleet.agent('unplanned', 'idle', { ...noNeed, bootId: async () => 'boot-2' });
   await writeClone(fleet);
+  await writeConfirmed(fleet);
+  await fleet.agent('last', 'waiting', { isLast: async () => true }, { group: 'gated' });
 
   // Three hosts have failed with v2.
   await operator.setFleet({ breakAfter: 3 });
@@ -60,12 +65,24 @@ async function writeClone(fleet: FleetWriter): Promise<void> {
   );
   original.crash();
   const clone = await fleet.start('cloned', on('board 2'), { credential });
-  await clone.running.then(
-    () => {
-      throw new Error('the clone was accepted');
-    },
-    () => {},
+  await assert.rejects(clone.running);
+}
+
+/** An operator has confirmed that another machine is the host now. Its agent has not started again. */
+async function writeConfirmed(fleet: FleetWriter): Promise<void> {
+  const before = await fleet.agent('reinstalled', 'idle', noNeed, {
+    credential: 'hash of the lost secret',
+    ttl: 5,
+  });
+  before.crash();
+  await fleet.until('reinstalled', 'is disconnected', ({ isAlive }) => !isAlive);
+  const after = await fleet.start(
+    'reinstalled',
+    { ...noNeed, bootId: async () => 'boot-2' },
+    { credential: 'hash of the new secret' },
   );
+  await assert.rejects(after.running);
+  await fleet.operator.confirm('reinstalled', 'it has a new disk');
 }
 
 export async function writeRulesOfOperators(fleet: FleetWriter): Promise<void> {
@@ -77,10 +94,27 @@ export async function writeRulesOfOperators(fleet: FleetWriter): Promise<void> {
   await operator.pause({ version: 'v4' }, 'it loses packets');
   await operator.pause({ version: 'v5' }, 'it is not tested', { forMs: 7 * dayMs });
 
-  await operator.setGroup('closed', { limit, blackouts: ['2020-01-01 00:00 .. 2999-01-01 00:00'] });
+  await operator.setGroup('closed', {
+    limit,
+    soakMs,
+    blackouts: ['2020-01-01 00:00 .. 2999-01-01 00:00'],
+  });
   await fleet.agent('closed-1', 'waiting', {}, { group: 'closed' });
   await fleet.agent('urgent', 'idle', noNeed, { group: 'closed' });
   await operator.now('urgent', 'a hole in the kernel', { ignoresWindows: true });
+
+  await operator.setGroup('opened', {
+    limit,
+    soakMs,
+    blackouts: ['2020-01-01 00:00 .. 2999-01-01 00:00'],
+  });
+  const needsV6 = async () => ({ needed: 'yes', reason: 'v6 is installed', target: 'v6' }) as const;
+  await fleet.agent('opened-1', 'waiting', { needsReboot: needsV6 }, { group: 'opened' });
+  await operator.openGroup('opened', 'a hole in the kernel', { forMs: dayMs });
+
+  for (const id of ['closed-1', 'urgent', 'opened-1']) {
+    await fleet.until(id, 'has proven to be up', ({ isUnproven }) => isUnproven !== true);
+  }
 
   const holders = [{ id: 'imported-1', name: 'imported.example' }];
   await operator.importHolders({ group: 'imported', max: 1, holders, from: 'airlock' });
