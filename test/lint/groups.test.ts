@@ -36,8 +36,15 @@ test('isListed matches the whole name of a file', () => {
   assert.equal(isListed('test/system/always/leadership.test.ts', 'timed'), false);
 });
 
-test('a run without arguments skips only the groups that run on request', () => {
+test('a run without arguments skips only slow files and the groups that run on request', () => {
   const all = sortTests(files);
+  const quick = new Set([...defaultGroups(all).values()].flat());
+  const skipped = [...groupsForCi(all).values()].flat().filter((file) => !quick.has(file));
+  assert.ok(skipped.includes('test/simulation/swarm.test.ts'));
+  assert.deepEqual(
+    skipped.filter((file) => !isListed(file, 'slow') && !file.startsWith('test/system/')),
+    [],
+  );
   const left = [...all.byGroup.keys()].filter((group) => !defaultGroups(all).has(group));
   assert.deepEqual(
     left.map(({ name }) => name),

@@ -23,6 +23,7 @@ async function run(
 ) {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-runner-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const names = Object.keys(sources);
   for (const name of names) writeFileSync(join(folder, `${name}.ts`), header + sources[name]);
   const paths = names.map((name) => join(folder, `${name}.ts`));
@@ -88,6 +89,14 @@ test('tests that did not finish are reported as failures when their process is k
   assert.deepEqual([of('first').passed, of('dies').passed], [1, 1]);
   assert.match(failuresOf(of('dies')).join(), /the process ended in "c": .* killed by SIGKILL/);
   assert.equal(of('next').passed, 1, 'a new process takes the next file');
+});
+
+test('a property test without a seed has the same inputs in every run', async (t) => {
+  const sample = `import fc from '${import.meta.resolve('fast-check')}';
+    test('a', () => console.log(fc.sample(fc.integer(), 20).join()));`;
+  const { of } = await run(t, { one: sample, other: sample });
+  assert.match(of('one').output, /^(-?\d+,){19}/);
+  assert.equal(of('one').output, of('other').output);
 });
 
 test('a test that hangs is killed and reported by name', async (t) => {

@@ -5,6 +5,7 @@
 import { pathToFileURL } from 'node:url';
 import { atEndOf, consumption } from './consumption.ts';
 import { Queue } from './queue.ts';
+import './seed.ts';
 
 await import('./running-tests.ts');
 const { after, describe } = await import('node:test');

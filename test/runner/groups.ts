@@ -11,6 +11,8 @@ export interface Group {
   readonly long?: readonly string[];
   /** Names of files that measure times of real processes. They run last and one at a time. */
   readonly timed?: readonly string[];
+  /** Names of files that take seconds of CPU time, most of them searches. `npm test` without arguments skips them. */
+  readonly slow?: readonly string[];
   /** Whether `npm test` without arguments skips the group, to stay short. */
   readonly onRequest?: true;
   /** Whether `npm test -- all`, which CI runs, skips the group too. */
@@ -28,15 +30,23 @@ const packages = [
 
 /** Groups start in this order: the longest first, so that no core is idle at the end. */
 export const groups: readonly Group[] = [
-  { name: 'simulation', folders: ['test/simulation'] },
+  {
+    name: 'simulation',
+    folders: ['test/simulation'],
+    slow: [
+      ...['determinism', 'swarm', 'gateway-storm', 'old-disks', 'backups', 'two-builds'],
+      ...['planted', 'sim-tools'],
+    ],
+  },
   {
     name: 'unit',
     folders: [
       ...packages,
-      ...['examples', 'demo', 'test/bench', 'test/support', 'test/system/chaos'],
+      ...['examples', 'demo', 'test/bench', 'test/support', 'test/system/chaos/gateways'],
     ],
+    slow: ['schedule-by-the-minute'],
   },
-  { name: 'lint', folders: ['test/lint'] },
+  { name: 'lint', folders: ['test/lint'], slow: ['runner', 'typescript-blocks'] },
   {
     name: 'scripts',
     folders: ['server/test/scripts', 'recipes/reboot-coordinator/test/scripts'],
@@ -46,27 +56,33 @@ export const groups: readonly Group[] = [
     folders: packages
       .filter((at) => at !== 'console' && at !== 'editing')
       .map((at) => `${at}/test`),
+    slow: [
+      ...['wal-crash', 'auth-rights-random', 'json-and-grpc', 'grpc-limits', 'test-cluster'],
+      ...['lock-safety', 'cron-job', 'random', 'departures', 'outages'],
+    ],
   },
-  { name: 'released', folders: ['test/released'] },
+  { name: 'released', folders: ['test/released'], slow: ['contest-locks', 'contest-reboots'] },
   {
     name: 'always',
     folders: ['test/system/always'],
     ownProcesses: true,
+    slow: ['damage', 'full-disk'],
     notForChanges: true,
   },
   {
     name: 'system',
     folders: ['test/system'],
     ownProcesses: true,
-    long: ['gateway-tokens', 'toolchains', 'chaos', 'patroni', 'help-examples'],
+    long: ['chaos', 'manual', 'help-examples', 'scenes'],
     timed: ['cli-lock', 'leadership', 'leases', 'locks', 'slow-callers'],
     onRequest: true,
   },
-  // Tests that examine other tests, and slow ones that rarely find what others miss. `npm run release:check` runs them.
+  // Long tests with other programs and packages, and tests that examine other tests. `npm run release:check` runs them.
   {
     name: 'release',
     folders: ['test/system/release'],
     ownProcesses: true,
+    long: ['gateway-tokens', 'toolchains', 'patroni'],
     onRequest: true,
     forReleases: true,
   },
@@ -108,7 +124,7 @@ export function sortTests(files: readonly string[]): Sorted {
   }
   for (const [group, own] of byGroup) {
     if (own.length === 0) faults.push(`${group.name}: no test in ${group.folders.join(', ')}`);
-    for (const list of ['long', 'timed'] as const) {
+    for (const list of ['long', 'timed', 'slow'] as const) {
       for (const name of group[list] ?? []) {
         if (!own.some((file) => file.endsWith(`/${name}.test.ts`))) {
           faults.push(`${group.name}: no file ${name}.test.ts, which is listed as ${list}`);
@@ -120,13 +136,15 @@ export function sortTests(files: readonly string[]): Sorted {
 }
 
 /** Returns whether the group of the file names it in one of these lists. */
-export function isListed(file: string, list: 'long' | 'timed'): boolean {
+export function isListed(file: string, list: 'long' | 'timed' | 'slow'): boolean {
   const names = groupOf(file)?.[list] ?? [];
   return names.some((name) => file.endsWith(`/${name}.test.ts`));
 }
 
 export function defaultGroups({ byGroup }: Sorted): Sorted['byGroup'] {
-  return new Map([...byGroup].filter(([group]) => group.onRequest !== true));
+  const quick = (files: readonly string[]) => files.filter((file) => !isListed(file, 'slow'));
+  const chosen = [...byGroup].filter(([group]) => group.onRequest !== true);
+  return new Map(chosen.map(([group, files]) => [group, quick(files)]));
 }
 
 export function groupsForCi({ byGroup }: Sorted): Sorted['byGroup'] {

@@ -1,5 +1,5 @@
 import { isCi } from './ci.ts';
-import { sortTests } from './groups.ts';
+import { groupOf, sortTests } from './groups.ts';
 import { type Report, stopJobs } from './job.ts';
 import { References } from './references.ts';
 import { batchesOf, processesAtOnce, runBatches } from './schedule.ts';
@@ -46,9 +46,12 @@ export async function main(root: string, words: readonly string[]): Promise<numb
   const batches = batchesOf(whole ? times.longestFirst(selection.files) : selection.files, (file) =>
     references.imports(file, builtCommand),
   );
-  const report = remember(times, summary);
+  const cpuMs = new Map<string, number>();
+  const report = remember(times, cpuMs, summary);
   await runBatches(batches, { root, report, scripts: selection.scripts });
   times.save();
+  const spent = [...cpuMs].map(([group, ms]) => `${group} ${Math.round(ms / 1000)} s`);
+  if (whole) print(`\nCPU time: ${spent.join(', ')}`);
   return summary.end();
 }
 
@@ -75,12 +78,14 @@ function announce(files: readonly string[], times: Times): string {
   return `${count(files.length, 'test file')}${long}`;
 }
 
-/** Adds the times of files that passed to those of earlier runs. */
-function remember(times: Times, summary: Summary): Report {
+/** Adds the times of files that passed to those of earlier runs, and the CPU time of each file to that of its group. */
+function remember(times: Times, cpuMs: Map<string, number>, summary: Summary): Report {
   return {
     addFile(result, trace) {
       if (result.failures.length === 0 && result.stopped !== true)
         times.set(result.file, result.ms);
+      const group = groupOf(result.file)?.name ?? '';
+      cpuMs.set(group, (cpuMs.get(group) ?? 0) + trace.cpuMs);
       summary.addFile(result, trace);
     },
     addFault: (what, why) => summary.addFault(what, why),

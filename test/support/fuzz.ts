@@ -1,7 +1,6 @@
 import fc from 'fast-check';
+import '../runner/seed.ts';
 
-/** Reproduces a failed run. */
-const seed = Number(process.env.LOCKSTEP_FUZZ_SEED ?? 1);
 /** Some inputs are megabytes long; the seed reproduces them. */
 const shownMax = 4_000;
 const wantedRuns = process.env.LOCKSTEP_FUZZ_RUNS;
@@ -23,7 +22,7 @@ export async function fuzz<Input>(
   const numRuns = fuzzRuns(runs);
   const details = await fc.check(
     fc.asyncProperty(input, async (value) => check(value)),
-    { seed, numRuns, endOnFailure: numRuns > 20_000 },
+    { numRuns, endOnFailure: numRuns > 20_000 },
   );
   if (!details.failed) return;
   const replay = `LOCKSTEP_FUZZ_SEED=${details.seed} LOCKSTEP_FUZZ_RUNS=${numRuns}`;
