@@ -2,9 +2,20 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { freePorts, lockstep, Program, temporaryDirectory, until } from '../support/processes.ts';
-import { MemberProcess, RealCluster, smallFiles, startCluster } from '../support/real-cluster.ts';
-import { startLoad } from './faults/load.ts';
+import {
+  freePorts,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes.ts';
+import {
+  MemberProcess,
+  RealCluster,
+  smallFiles,
+  startCluster,
+} from '../../support/real-cluster.ts';
+import { startLoad } from '../faults/load.ts';
 
 async function member(endpoints: readonly string[], ...words: string[]): Promise<string> {
   const args = ['member', ...words, '--endpoints', endpoints.join(',')];

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { temporaryDirectory } from '../support/processes.ts';
-import { parse, planOf, UsageError } from './chaos/options.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+import { parse, planOf, UsageError } from '../chaos/options.ts';
 
-const program = fileURLToPath(new URL('./chaos/run.ts', import.meta.url));
+const program = fileURLToPath(new URL('../chaos/run.ts', import.meta.url));
 
 interface Ended {
   readonly code: number | null;

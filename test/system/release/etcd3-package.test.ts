@@ -11,10 +11,10 @@ import {
   type IOptions,
   type WatchBuilder,
 } from 'etcd3';
-import type { Deployment } from '../support/deployment.ts';
-import { noEtcd } from '../support/etcd-process.ts';
-import { until } from '../support/processes.ts';
-import { serveEtcd, serveLockstep } from './etcd-clients/served.ts';
+import type { Deployment } from '../../support/deployment.ts';
+import { noEtcd } from '../../support/etcd-process.ts';
+import { until } from '../../support/processes.ts';
+import { serveEtcd, serveLockstep } from '../etcd-clients/served.ts';
 
 type Serve = (count: number) => Promise<Deployment>;
 
