@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+// The exports are read from the build.
+import '../../support/built-command.ts';
 import { releasedSurface, subjects } from './surface.ts';
 
 const released = releasedSurface();
