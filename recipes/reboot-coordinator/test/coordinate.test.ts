@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ClosedError } from '@lockstep/client';
+import { Election } from '@lockstep/election';
 import { versionOf } from '../../../test/released/version.ts';
 import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
 import { clientOf } from '../../../test/support/versions.ts';
@@ -94,7 +95,7 @@ test('if all clocks differ from that of the store, one candidate stays elected',
 
 test('status names a coordinator of an earlier version, which ignores newer settings', async (t) => {
   const fleet = await waitingFleet(t);
-  const released = await versionOf('75970e6');
+  const released = await versionOf('a5d7deb');
   const client = clientOf(fleet.cluster, released);
   const over = new AbortController();
   const { signal } = over;
@@ -104,4 +105,23 @@ test('status names a coordinator of an earlier version, which ignores newer sett
   over.abort();
   await fleet.run(running);
   await fleet.run(client.close());
+});
+
+test('of many agents only a few stand, and a server takes over from them', async (t) => {
+  const fleet = await waitingFleet(t);
+  const over = new AbortController();
+  const { signal } = over;
+  const client = fleet.cluster.client();
+  const stand = (identity: string, priority = 0) =>
+    coordinate(client, { signal, identity, priority });
+  const running = Array.from({ length: 100 }, (_, at) => stand(`agent-${at}`));
+  const election = new Election(fleet.client, 'reboot.coordinator');
+  await fleet.pass(120_000);
+  const { length } = await fleet.run(election.candidates());
+  assert.ok(length >= 5 && length <= 7, `${length} candidates`);
+  running.push(stand('server', 10));
+  await fleet.pass(12_000);
+  assert.equal((await fleet.run(election.leader()))?.identity, 'server');
+  over.abort();
+  await fleet.run(Promise.all(running));
 });

@@ -3,6 +3,7 @@ import { Election, type ElectionCandidate } from '@lockstep/election';
 import { FleetKeys } from '../policy/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
+import { waitForBetter, waitForRoom } from './candidates.ts';
 import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 import { type ElectedOptions, whileElected } from './elected.ts';
 
@@ -12,10 +13,11 @@ export interface CoordinateOptions extends CoordinatorOptions, Omit<ElectedOptio
 const wrongClockPriority = -1_000_000_000;
 
 /**
- * Runs a coordinator while this process is elected. Each host of a fleet can be a candidate, so that only one process
- * follows all records. The election only reduces the load: several coordinators are safe, too.
+ * Runs a coordinator while this process is elected. Each host of a fleet can call it: a few of them stand, and only one
+ * process follows all records. The election only reduces the load: several coordinators are safe, too.
  *
- * A coordinator with a wrong clock cannot tell whether windows are open, so it resigns in favour of any other candidate.
+ * The coordinator resigns in favour of a candidate with a higher priority. One with a wrong clock cannot tell whether
+ * windows are open, so it has the lowest priority.
  * @throws ClosedError when the client is closed; never the signal's reason.
  */
 export async function coordinate(client: Client, options: CoordinateOptions): Promise<void> {
@@ -26,23 +28,23 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
     await clock.sync({ signal }).catch(() => {});
     const { error } = clock;
     if (error !== undefined) onTrouble?.(`the clock of this machine is ${error}: synchronize it`);
-    const own = error === undefined ? { priority } : { priority: wrongClockPriority };
     const over = new AbortController();
     const until = AbortSignal.any([signal, over.signal]);
-    let isElected = false;
+    const own = { priority: error === undefined ? priority : wrongClockPriority, signal: until };
     const checking = clock.keep(until, async () => {
-      const hasChanged = (clock.error === undefined) !== (error === undefined);
-      const givesWay =
-        isElected && error !== undefined && (await hasRightClocks(client, name, until));
-      if (hasChanged || givesWay) over.abort();
+      if ((clock.error === undefined) !== (error === undefined)) over.abort();
     });
-    const metadata = { rules, ...(error === undefined ? {} : { [clockErrorKey]: error }) };
+    const metadata = { ...rules, ...(error === undefined ? {} : { [clockErrorKey]: error }) };
     try {
-      await whileElected(client, name, { ...options, ...own, metadata, signal: until }, (term) => {
-        isElected = true;
-        return new Coordinator(client, options).run(term).finally(() => {
-          isElected = false;
+      await waitForRoom(client, name, own);
+      await whileElected(client, name, { ...options, ...own, metadata }, async (term) => {
+        const ended = new AbortController();
+        const signal = AbortSignal.any([term, ended.signal]);
+        const givingWay = waitForBetter(client, name, { ...own, signal }).then(() => {
+          if (!signal.aborted) over.abort();
         });
+        await new Coordinator(client, options).run(term).finally(() => ended.abort());
+        await givingWay;
       });
     } finally {
       over.abort();
@@ -51,16 +53,13 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
   }
 }
 
-/** Returns whether there is a candidate whose clock is right. */
-async function hasRightClocks(client: Client, name: string, signal: AbortSignal): Promise<boolean> {
-  const candidates = await new Election(client, name).candidates({ signal });
-  return candidates.some(({ metadata }) => metadata[clockErrorKey] === undefined);
-}
-
 /** In the metadata of a candidate. */
 const clockErrorKey = 'clockError';
-/** In the metadata of a candidate that follows all settings and orders. Increase it when there are new ones. */
-const rules = '1';
+/**
+ * In the metadata of a candidate that follows all settings and orders. Increase `level` when there are new ones. Version
+ * 1.0 requires `rules` to be 1.
+ */
+const rules = { rules: '1', level: '2' };
 
 export interface Coordination {
   readonly isRunning: boolean;
@@ -86,8 +85,8 @@ export async function readCoordination(
     };
     const leader = candidates.find(({ inOffice }) => inOffice);
     const error = leader && errorOf(leader);
-    const isOld = leader !== undefined && leader.metadata.rules !== rules;
-    const old = `${leader?.identity} runs an earlier version and coordinates: newer settings and orders have no effect until its lockstep-reboot-agent or "lockstep reboot serve" is restarted`;
+    const isOld = leader !== undefined && Number(leader.metadata.level ?? 0) < Number(rules.level);
+    const old = `${leader?.identity} runs an earlier version and coordinates: newer settings, orders and the second decision after a drain have no effect until its lockstep-reboot-agent or "lockstep reboot serve" is restarted`;
     // A program may run a Coordinator without an election, probably with the same clock as this process.
     const fault = leader === undefined ? clock.fault : error && `${error}, and it coordinates`;
     return {
