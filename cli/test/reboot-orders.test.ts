@@ -289,3 +289,49 @@ nothing was written: --apply does it
     assert.equal(new Set(grants).size, 90, 'each slot has a different id');
   });
 });
+
+describe('a fleet that is not patched', () => {
+  const member = new CommandedMember();
+  const reboot = (...args: string[]) => member.at('reboot', ...args);
+
+  test('patched exits with 0 only if there are hosts, and each is known to need no reboot', async () => {
+    const answer = async (...args: string[]): Promise<string> => {
+      const { exitCode, stdout } = await reboot('patched', ...args);
+      return `${exitCode} ${stdout}`;
+    };
+    assert.equal(await answer(), '5 not known to be patched\nno host has registered\n');
+    for (const group of ['web', 'db'])
+      await printed(member, 'groups', 'set', group, '--limit', '1');
+    await writeHost(member.client, { id: 'w1', group: 'web' });
+    assert.equal(await answer(), '0 patched: 1 host needs no reboot\n');
+    const unknownNeed = { since: Date.now(), why: 'exit code 127' };
+    await writeHost(member.client, { id: 'd1', group: 'db', unknownNeed, unfit: 'refused' });
+    await writeHost(member.client, { id: 'd2', group: 'db', ...waiting('a new kernel') });
+    const text = await answer();
+    assert.match(text, /^5 not patched\n/);
+    assert.match(text, /^the group db .* stands still: d2 cannot reboot: .* down: d1$/m);
+    assert.match(text, /^1 of 3 hosts wait .*\n {2}db\/d2 for /m);
+    assert.match(text, /^1 of 3 hosts cannot tell .*\n {2}db\/d1 for .*: exit code 127$/m);
+    assert.match(await answer('--group', 'web'), /^0 patched/);
+  });
+
+  test('now warns of a red host, and takes either a host or a group', async () => {
+    assert.match((await reboot('now', 'd1')).stderr, /a check of d1 is red, so it goes although/);
+    assert.deepEqual(await json(member, 'now', '--group', 'web'), {
+      ...{ order: 'now', group: 'web', hosts: ['w1'], reason: '' },
+    });
+    assert.match((await reboot('now', 'w1', '--group', 'web')).stderr, /cannot be used together/);
+    assert.match((await reboot('now', '--group', 'wbe')).stderr, /unknown group "wbe"/);
+  });
+
+  test('status names the command that confirms a limit above the number of hosts', async () => {
+    const { exitCode, stderr } = await reboot('groups', 'set', 'db', '--limit', '25');
+    assert.deepEqual([exitCode, /counts as 1/.test(stderr)], [0, true]);
+    assert.match(
+      await printed(member, 'status'),
+      /25 counts as 1.*: lockstep reboot groups set db --yes$/m,
+    );
+    await printed(member, 'groups', 'set', 'db', '--yes');
+    assert.match(await printed(member, 'status'), /^db: 1 of 25 slots taken/m);
+  });
+});

@@ -39,15 +39,15 @@ describe('changes of policies that let more hosts go down', () => {
   });
 
   test('elsewhere, groups set warns and lets only one more host go down at first', async () => {
-    const { stderr, exitCode } = await member.at('reboot', 'groups', 'set', 'db', '--limit', '25');
+    const { stderr, exitCode } = await member.at('reboot', 'groups', 'set', 'db', '--limit', '3');
     assert.equal(exitCode, 0);
-    assert.match(stderr, /25 of 3 hosts .* only one host more than before goes down/s);
+    assert.match(stderr, /3 of 3 hosts .* only one host more than before goes down/s);
     assert.match(stderr, /to take it back: lockstep reboot groups set db --limit 1\n$/);
     const { limit, past } = await limitOf('db');
-    assert.deepEqual([limit, past?.limit], [{ count: 25 }, { count: 1 }]);
+    assert.deepEqual([limit, past?.limit], [{ count: 3 }, { count: 1 }]);
     for (const again of [
       ['--soak', '1m'],
-      ['--limit', '25'],
+      ['--limit', '3'],
     ]) {
       await member.at('reboot', 'groups', 'set', 'db', ...again);
       assert.deepEqual((await limitOf('db')).past, past, `${again} does not end the wait`);

@@ -183,14 +183,14 @@ describe('status', () => {
     for (const line of [
       /^the fleet: 7 hosts, 2 groups, 2 hold a slot, 3 wait, \d down$/m,
       /^web: 4 of 2 slots taken, 6 hosts, open$/m,
-      /^ {2}nothing is granted: the group "web" has 4 of 2 slots taken, over its limit, \d of them by hosts that are down, which "lockstep reboot status" lists$/m,
+      /^ {2}nothing is granted: the group "web" has 4 of 2 slots taken, over its limit, 3 of them by hosts that are down: w2, w4, w6$/m,
       /^ {2}rebooting +web-1 +for 1 min +v1 +a new kernel$/m,
       /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; for a new kernel; if it cannot come back: lockstep reboot decommission w2$/m,
       /^ {2}1\. +web-3 +waits for 1 min: +see above$/m,
       /^ {2}- +w4 +waits for 1 min: +its agent is not connected: start it, or .* lockstep reboot decommission w4; see above$/m,
       /^ {2}down +w6 +its agent gives no sign of life; if it is gone: lockstep reboot decommission w6$/m,
       /^ {2}idle +w5$/m,
-      /^wbe: 0 of 0 slots taken, 1 host, not declared\n {2}nothing is granted: the group "wbe" is not declared: lockstep reboot groups set wbe --limit 1$/m,
+      /^wbe: 0 of 0 slots taken, 1 host, not declared, stands still\n {2}nothing is granted: the group "wbe" is not declared: lockstep reboot groups set wbe --limit 1$/m,
     ]) {
       assert.match(shown, line);
     }

@@ -112,6 +112,20 @@ groups:
         annotations:
           summary: 'Hosts wait for an operator because of {{ $labels.reason }}. Run "lockstep reboot status".'
 
+      - alert: LockstepRebootsStandStill
+        expr: lockstep_reboot_stands_still > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'No host of the group {{ $labels.group }} can reboot. Run "lockstep reboot patched".'
+
+      - alert: LockstepRebootNeedUnknown
+        expr: lockstep_reboot_hosts_cannot_tell > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} hosts of the group {{ $labels.group }} cannot tell whether they need a reboot.'
+
       - alert: LockstepRebootsOverdue
         expr: lockstep_reboot_oldest_waiting_seconds > 14 * 86400
         for: 1h

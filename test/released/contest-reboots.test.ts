@@ -6,7 +6,6 @@ import { clientOf, type Version, versionAt } from '../support/versions.ts';
 import { allVersions, eitherWay } from './all-versions.ts';
 import { versionOf } from './version.ts';
 
-/** For the 60 seconds of its lease, a disconnected host is treated as up and does not use up the limit. */
 const options = { group: 'web', pollMs: 1_000, ttl: 60 };
 const policy = { limit: { count: 1 }, soakMs: 1_000 };
 
@@ -91,7 +90,7 @@ for (const [first, second] of eitherWay) {
     const fleet = await startFleet(t, { versions: [second] });
     const client = clientOf(fleet.cluster, first);
     const operator = new first.rebootCoordinator.Operator(client, { by: 'tester' });
-    await fleet.run(operator.setGroup('web', { ...policy, startWithinMs: 5_000 }));
+    await fleet.run(operator.setGroup('web', { ...policy, startWithinMs: 5_000, writeOff: 1 }));
     await fleet.run(operator.pause('fleet', 'until both wait'));
     const out: string[] = [];
     const one = addHost(fleet, 'web-1', first, out);

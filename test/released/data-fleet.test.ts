@@ -134,6 +134,8 @@ for (const release of releasesSince('75970e6')) {
       const { client, signal } = await openMember(t, release);
       const operator = new Operator(client, { by: 'tester' });
       new Coordinator(client, { checkConditions }).run(signal).catch(() => {});
+      // The agent of the other host does not run, so it cannot answer.
+      await operator.setGroup('closed', { writeOff: 1 });
       await operator.resume('fleet');
       await inState(operator, 'urgent', 'granted');
       const { hosts } = await operator.status();

@@ -120,8 +120,13 @@ export const rebootBadUse: Readonly<Record<string, readonly BadUse[]>> = {
       'more than one target; give one of --host, --label, --group, --os-version and --all',
     ],
   ],
+  'reboot patched': [
+    ['--output table', /table/],
+    ['web', 'patched takes no arguments'],
+  ],
   'reboot now': [
-    ['', "missing required argument 'host'"],
+    ['', 'missing host; give a host or --group'],
+    ['--group web --ignore-windows', /is for a single host/],
     ['nobody', /unknown host "nobody"/],
     ['a b', 'now takes at most 1 argument; got 2'],
     ['a --ignore-windows', '--ignore-windows requires --reason, which the history records'],

@@ -31,6 +31,7 @@ export interface MachineHabits {
   drains: () => Promise<HookResult> | HookResult;
   undrains: () => Promise<HookResult> | HookResult;
   checks: () => CheckResult;
+  isReady: () => CheckResult;
   /** The result of a reboot request. A refusal with `times` ends after so many requests. */
   reboots: 'does' | 'ignores' | { readonly refused: string; readonly times?: number };
   /** Returns the version that runs after a boot, for rollbacks. */
@@ -98,6 +99,7 @@ export class Machine implements Host, ObservedMachine {
       drains: () => done,
       undrains: () => done,
       checks: () => ({ isGreen: true }),
+      isReady: () => ({ isGreen: true }),
       reboots: 'does',
       boots: undefined,
       hasHardwareId: true,
@@ -296,6 +298,10 @@ export class Machine implements Host, ObservedMachine {
     return this.habits.drains();
   }
 
+  async isReady(): Promise<CheckResult> {
+    return this.habits.isReady();
+  }
+
   async undrain(): Promise<HookResult> {
     return this.habits.undrains();
   }
@@ -343,6 +349,7 @@ export class TestFleet {
   readonly troubles: string[] = [];
   /** Why the conditions of groups and the fleet are not met. */
   unmet: string | undefined;
+  checkConditions = (_: readonly string[]): string | undefined => this.unmet;
   /** Whether each agent is also a candidate for the coordinator, as "lockstep reboot agent" is. */
   readonly hostsCoordinate: boolean;
   /** Whether processes of the released version run. */
@@ -373,7 +380,7 @@ export class TestFleet {
     const own = cuttableClient(this.cluster, endpoints, version);
     const over = new AbortController();
     const coordinator = new version.rebootCoordinator.Coordinator(own.client, {
-      checkConditions: async () => this.unmet,
+      checkConditions: async (conditions) => this.checkConditions(conditions),
       onTrouble: (message) => this.troubles.push(message),
     });
     coordinator.run(over.signal).catch((error: unknown) => {
@@ -388,7 +395,7 @@ export class TestFleet {
     const coordinating = version.rebootCoordinator.coordinate(own.client, {
       identity,
       signal: over.signal,
-      checkConditions: async () => this.unmet,
+      checkConditions: async (conditions) => this.checkConditions(conditions),
       onTrouble: (message) => this.troubles.push(message),
     });
     coordinating.catch((error: unknown) => {
@@ -524,11 +531,17 @@ export interface FleetOptions {
   readonly versions?: readonly Version[] | undefined;
   /** Whether the agents elect one of them as coordinator. By default, a process of its own coordinates. */
   readonly hostsCoordinate?: boolean;
+  /** Default 200. */
+  readonly heartbeatMs?: number;
 }
 
 export async function openFleet(options: FleetOptions = {}): Promise<TestFleet> {
-  const { seed = 7, members = 1 } = options;
-  const cluster = await createTestCluster({ members, seed, settings: { heartbeatMs: 200 } });
+  const { seed = 7, members = 1, heartbeatMs = 200 } = options;
+  const cluster = await createTestCluster({
+    members,
+    seed,
+    settings: { heartbeatMs, electionMs: 5 * heartbeatMs },
+  });
   const fleet = new TestFleet(cluster, options);
   fleet.monitor.start();
   if (!fleet.hostsCoordinate) fleet.addCoordinator();

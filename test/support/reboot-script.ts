@@ -63,7 +63,9 @@ export class RebootScript {
         this.#fleet.apply(`reboot/alive/${id}`, undefined, ++this.#revision);
     },
     red: (command) => {
-      for (const id of command.words()) this.#write(slots.fit(this.#record(id), 'it answers 500'));
+      const when = { session: '', at: this.#now };
+      for (const id of command.words())
+        this.#write(slots.fit(this.#record(id), 'it answers 500', when));
     },
     ask: (command) => {
       const target = command.option('target');
@@ -81,12 +83,11 @@ export class RebootScript {
     pause: (command) =>
       this.#put(this.#scope(command), { by: 'ann', reason: 'a doubt', at: this.#now }),
     resume: (command) => this.#fleet.apply(this.#scope(command), undefined, ++this.#revision),
-    order: (command) =>
-      this.#put(this.#keys.now(command.word('a host')), {
-        by: 'ann',
-        reason: 'now',
-        at: this.#now,
-      }),
+    order: (command) => {
+      const id = command.word('a host');
+      const isForRedHost = this.#record(id).unfit !== undefined;
+      this.#put(this.#keys.now(id), { by: 'ann', reason: 'now', at: this.#now, isForRedHost });
+    },
     failure: (command) => {
       const group = command.word('a group');
       const grant = command.word('a grant');

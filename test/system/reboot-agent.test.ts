@@ -78,6 +78,7 @@ esac
         ...['--state-dir', this.#path('state'), '--boot-id-file', this.#path('boot-id')],
         ...['--source', `file:${this.#path('need')}`, '--poll', '100ms', '--ttl', '60s'],
         ...['--drain', `${hook} drain`, '--reboot-command', `${hook} reboot`],
+        ...['--undrain', 'true', '--no-member', '--no-store-commands'],
         ...['--check', `command:test -e '${join(this.#path('gates'), 'check')}'`, ...more],
       ],
       { variables: { LOCKSTEP_ENDPOINTS: this.#endpoints } },
@@ -200,6 +201,7 @@ describe('a reboot agent', { concurrency: 3 }, () => {
     host.allow('reboot');
     const bootId = join(host.directory, 'boot-id');
     await until('the host went down', () => readFileSync(bootId, 'utf8').trim() === 'boot-2');
+    await until('the agent has closed its session', async () => !(await sessionOf(host.id)));
     // A reboot also kills the agent.
     await host.kill();
     host.start();

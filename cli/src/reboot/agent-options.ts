@@ -20,9 +20,11 @@ export interface AgentOptions {
   readonly id?: string | undefined;
   readonly name?: string | undefined;
   readonly label?: readonly string[] | undefined;
-  readonly member?: string | undefined;
+  /** False for --no-member. */
+  readonly member?: string | false | undefined;
   readonly source?: readonly string[] | undefined;
   readonly check?: readonly string[] | undefined;
+  readonly ready?: readonly string[] | undefined;
   readonly drain?: string | undefined;
   readonly undrain?: string | undefined;
   readonly rebootCommand?: string | undefined;
@@ -41,6 +43,7 @@ export interface AgentOptions {
   readonly hardwareIdFile?: string | undefined;
   readonly decommissionOnStop?: boolean | undefined;
   readonly coordinate: boolean;
+  readonly storeCommands: boolean;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -64,7 +67,8 @@ const ttlMin = 5;
 
 /** @throws UsageError; InvalidError if the id or the group is invalid; HostError if the machine id is invalid. */
 export async function agentSettings(options: AgentOptions): Promise<AgentSettings> {
-  const { source, check, zone, name, member } = options;
+  const { source, check, ready, zone, name } = options;
+  const member = options.member === false ? undefined : options.member;
   checkedGroup(options.group);
   const times = {
     pollMs: timeOf(options.poll, '--poll'),
@@ -74,6 +78,7 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
   const hookTimeoutMs = timeOf(options.hookTimeout, '--hook-timeout');
   const sources = source?.map((one) => orUsageError(() => parseSource(one), '--source'));
   for (const one of check ?? []) orUsageError(() => parseCheck(one), '--check');
+  for (const one of ready ?? []) orUsageError(() => parseCheck(one), '--ready');
   for (const [flag, text] of Object.entries({
     '--zone': zone,
     '--name': name,
@@ -85,6 +90,8 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
     hookTimeoutMs,
     sources,
     checks: check,
+    readyChecks: ready,
+    runsStoreCommands: options.storeCommands,
     ...commandsOf(options),
     userGraceMs:
       options.userGrace === undefined ? undefined : timeOf(options.userGrace, '--user-grace'),

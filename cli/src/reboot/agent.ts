@@ -3,6 +3,7 @@ import { Agent, coordinate } from '@lockstep/reboot-coordinator';
 import { utcTime } from '@lockstep/reboot-coordinator/description';
 import {
   conditionCheck,
+  findLocalMember,
   LinuxHost,
   type LinuxHostOptions,
   previewAgent,
@@ -20,13 +21,15 @@ import { onReload } from '../shell/on-reload.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './agent-options.ts';
+import { optionWarnings, storeWarnings } from './agent-warnings.ts';
 import { closeWithoutStore } from './close-without-store.ts';
 import { withoutRepeats } from './without-repeats.ts';
 
 export async function rebootAgent(context: Context, options: AgentOptions): Promise<number> {
   refuseTable(context, 'reboot agent');
   const settings = await agentSettings(options);
-  if (options.dryRun === true) return dryRun(context, settings, options.stateDir);
+  for (const warning of optionWarnings(options)) warn(context.io, warning);
+  if (options.dryRun === true) return dryRun(context, settings, options);
   context.io.dropUnwritable();
   const directory = await StateDirectory.open(options.stateDir);
   // The client reads its certificate for each connection, so there is nothing to reload.
@@ -65,14 +68,17 @@ export async function rebootAgent(context: Context, options: AgentOptions): Prom
 async function dryRun(
   context: Context,
   settings: AgentSettings,
-  stateDirectory: string,
+  options: AgentOptions,
 ): Promise<number> {
   const { io, output } = context;
   return withClient(context, async (client) => {
     const log = (line: string): void => warn(io, line);
     const host = hostOptions(context, settings, { client, log });
     const values: Record<string, unknown> = {};
-    for await (const finding of previewAgent(client, { ...settings, host, stateDirectory })) {
+    const { signal } = new AbortController();
+    const member = settings.member ?? (await memberFinder(context, client, options)?.(signal));
+    const preview = { ...settings, member, host, stateDirectory: options.stateDir };
+    for await (const finding of previewAgent(client, preview)) {
       const { name, value, lines } = finding;
       values[name === 'dry run' ? 'dryRun' : name] = value;
       if (output === 'json') continue;
@@ -83,6 +89,22 @@ async function dryRun(
     if (output === 'json') await print(io, json(values));
     return exitCodes.ok;
   });
+}
+
+/** Returns the option `findMember` of the agent. */
+function memberFinder(
+  { io }: Context,
+  client: Client,
+  { member }: AgentOptions,
+): ((signal: AbortSignal) => Promise<string | undefined>) | undefined {
+  if (member !== undefined) return undefined;
+  let lastWarning: string | undefined;
+  return async (signal) => {
+    const { name, warning } = await findLocalMember(client, signal);
+    if (warning !== undefined && warning !== lastWarning) warn(io, printableText(warning));
+    lastWarning = warning;
+    return name;
+  };
 }
 
 function hostOptions(
@@ -123,6 +145,7 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
     verifyWithinMs,
     zone,
     member,
+    findMember: memberFinder(context, client, options),
     labels,
     decommissionOnStop: options.decommissionOnStop ?? false,
     onEvent,
@@ -131,12 +154,17 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
   const over = new AbortController();
   const until = AbortSignal.any([signal, over.signal]);
   // If the agent or the coordinator fails, stop both, so that the service manager restarts them.
-  const tasks = [agent.run(until).finally(() => over.abort())];
+  const tasks = [
+    agent.run(until).finally(() => over.abort()),
+    storeWarnings(client, options, until).then((all) => {
+      for (const warning of all) warn(context.io, warning);
+    }),
+  ];
   if (options.coordinate) {
     const report = withoutRepeats(onEvent);
     const onTrouble = (message: string, error: unknown): void =>
       report(error instanceof DeniedError ? cannotCoordinate : `coordinator: ${message}`);
-    const checkConditions = conditionCheck(client, { ...context.io.env });
+    const checkConditions = conditionCheck(client, { ...context.io.env }, settings.host);
     const coordinating = coordinate(client, {
       signal: until,
       identity: name,

@@ -1,7 +1,7 @@
 import { Operator, type Scope } from '@lockstep/reboot-coordinator';
 import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
 import { policyDefaults, showLabels } from '@lockstep/reboot-coordinator/policy';
-import { json, refuseTable } from '../output/format.ts';
+import { counted, json, refuseTable } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
 import { durationMs } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
@@ -9,6 +9,7 @@ import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
 import { ourName } from '../shell/identity.ts';
 import { print, warn } from '../shell/io.ts';
+import { isAffirmed } from '../shell/question.ts';
 import { hostsWith, labelsOf } from './labelled-hosts.ts';
 
 export interface TargetOptions {
@@ -34,6 +35,7 @@ export interface ConfirmOptions extends ReasonOption {
 
 export interface NowOptions extends ReasonOption {
   readonly for?: string;
+  readonly group?: string;
   readonly ignoreWindows?: boolean;
 }
 
@@ -108,7 +110,41 @@ async function toTarget(
   return exitCodes.ok;
 }
 
-export async function now(
+export function now(
+  context: Context,
+  host: string | undefined,
+  options: NowOptions,
+): Promise<number> {
+  const { group } = options;
+  if (group === undefined && host !== undefined) return hostNow(context, host, options);
+  if (group !== undefined && host === undefined) return groupNow(context, group, options);
+  throw new UsageError(
+    host === undefined
+      ? 'missing host; give a host or --group'
+      : 'a host and --group cannot be used together',
+  );
+}
+
+async function groupNow(
+  context: Context,
+  group: string,
+  { reason = '', for: length, ignoreWindows = false }: NowOptions,
+): Promise<number> {
+  refuseTable(context, 'reboot now');
+  const name = printableText(group);
+  if (ignoreWindows) {
+    throw new UsageError(
+      `--ignore-windows is for a single host; for a group, add: lockstep reboot groups open ${name} --reason WHY`,
+    );
+  }
+  const time = lengthOf(length);
+  const hosts = await withOperator(context, (operator) => operator.nowInGroup(group, reason, time));
+  const line = `${counted(hosts.length, 'host')} of ${name} will reboot once; limits, windows, pauses and checks still apply`;
+  await say(context, line, { order: 'now', group, hosts, reason });
+  return exitCodes.ok;
+}
+
+async function hostNow(
   context: Context,
   host: string,
   { reason = '', for: length, ignoreWindows: ignoresWindows = false }: NowOptions,
@@ -124,13 +160,22 @@ export async function now(
   const until = end === undefined ? '' : `; without a slot, the order ends after ${end}`;
   const done = `is the next host of its group to reboot; ${rules} and checks still apply${until}`;
   return toHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
-    await operator.now(id, reason, { ignoresWindows, ...time });
     const status = await operator.status().catch(() => undefined);
-    const { paused } = status?.hosts.find((one) => one.id === id) ?? {};
+    const { paused, unfit, grant } = status?.hosts.find((one) => one.id === id) ?? {};
+    if (unfit !== undefined && grant === undefined) await agreeToRed(context, host, unfit);
+    await operator.now(id, reason, { ignoresWindows, ...time });
     if (paused === undefined) return;
     const cure = `lockstep reboot resume --host ${id}, and then give this order again`;
     warn(context.io, printableText(`${host} is paused by ${orderText(paused)}; first ${cure}`));
   });
+}
+
+/** @throws Error if the user says no. */
+async function agreeToRed({ io }: Context, host: string, why: string): Promise<void> {
+  const risk = 'it goes although other hosts are down, too, and even if it still serves';
+  warn(io, printableText(`a check of ${host} is red, so ${risk}: ${why}`));
+  if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Continue?')))
+    throw new Error('nothing was ordered');
 }
 
 export async function release(

@@ -28,7 +28,7 @@ import { exitCodes } from '../shell/failure.ts';
 import { ourName } from '../shell/identity.ts';
 import { print, warn } from '../shell/io.ts';
 import { lengthOf, type ReasonOption } from './orders.ts';
-import { agreed, previewLines, warnHowToTakeBack } from './policy-effects.ts';
+import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './policy-effects.ts';
 import { fleetChange, groupChange } from './policy-options.ts';
 import type { SettingOptions } from './setting-options.ts';
 
@@ -55,7 +55,8 @@ export async function groupsSet(
     if (preview !== undefined && how === undefined) return exitCodes.refused;
     const policy = await operator.setGroup(name, change, how);
     const { io, output } = context;
-    await print(io, output === 'json' ? json({ name, ...policy }) : show(policy));
+    await print(io, output === 'json' ? json(groupValue(name, policy)) : show(policy));
+    if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
     if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
     warnOfZones(context, policy);
     warnIfNeverOpen(context, `the group ${name}`, [await operator.fleetPolicy(), policy]);
@@ -122,7 +123,7 @@ export async function groupsGet(context: Context, name: string | undefined): Pro
     throw new Error(unknownGroupText(name, [...groups.keys()]));
   }
   if (output === 'json') {
-    const values = shown.map(([name, policy]) => ({ name, ...policy }));
+    const values = shown.map(([name, policy]) => groupValue(name, policy));
     await print(io, json(name === undefined ? values : values[0]));
   } else if (output === 'table') {
     const head = ['group', ...groupSettings({ limit: { count: 1 } }).map(([name]) => name)];
@@ -192,6 +193,11 @@ export async function fleetGet(context: Context): Promise<number> {
 
 function operatorOf(client: Client): Operator {
   return new Operator(client, { by: ourName() });
+}
+
+/** Scripts compare this with the settings that they have given. */
+function groupValue(name: string, { unconfirmedCount: _, ...policy }: GroupPolicy): object {
+  return { name, ...policy };
 }
 
 function groupText(name: string, policy: GroupPolicy): string {

@@ -2,12 +2,18 @@
 import { nearest } from '@lockstep/client/protocol';
 import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
 import { durationOption, hostName, reasonText } from '@lockstep/reboot-coordinator/description';
-import { type FleetPolicy, type Limit, showLimit } from '@lockstep/reboot-coordinator/policy';
+import {
+  type FleetPolicy,
+  type GroupPolicy,
+  type Limit,
+  showLimit,
+} from '@lockstep/reboot-coordinator/policy';
 import { printableText } from '../output/printable.ts';
 import { type Io, warn } from '../shell/io.ts';
 import { isAffirmed } from '../shell/question.ts';
 
 const holdBackMs = 5 * 60_000;
+const unasked: PolicyOptions = { holdBackMs };
 const atOnce: PolicyOptions = { holdBackMs: 0 };
 
 /**
@@ -16,23 +22,46 @@ const atOnce: PolicyOptions = { holdBackMs: 0 };
  */
 export async function agreed(
   io: Io,
-  preview: PolicyPreview<object>,
+  preview: PolicyPreview<FleetPolicy>,
   { yes = false, group }: { readonly yes?: boolean | undefined; readonly group?: string },
 ): Promise<PolicyOptions | undefined> {
   if (yes) return atOnce;
   const effects = effectLines(preview, group);
-  if (effects.length === 0) return { holdBackMs };
+  if (effects.length === 0) return unasked;
   for (const line of effects) warn(io, line);
   if (io.stdin.isTTY === true) {
     if (await isAffirmed(io, 'Continue?')) return atOnce;
     warn(io, 'nothing was written');
     return undefined;
   }
-  if (preview.raises.some(({ isByMany }) => isByMany)) {
+  if (preview.raises.some(({ isByMany }) => isByMany) && !exceedsGroup(preview, group)) {
     const time = durationOption(holdBackMs);
     warn(io, `for the next ${time}, only one host more than before goes down; with --yes, all`);
   }
-  return { holdBackMs };
+  return unasked;
+}
+
+/** Returns whether the limit is a count above the number of the group's hosts, which all have an agent. */
+function exceedsGroup(
+  { policy, status }: PolicyPreview<FleetPolicy>,
+  group: string | undefined,
+): boolean {
+  const hosts = status.hosts.filter((host) => host.group === group);
+  const count = policy.limit !== undefined && 'count' in policy.limit ? policy.limit.count : 0;
+  return hosts.length > 0 && hosts.length < count && hosts.every(({ via }) => via === 'agent');
+}
+
+export function warnIfUnconfirmed(
+  io: Io,
+  { unconfirmedCount: count }: GroupPolicy,
+  { preview, group }: { readonly preview: PolicyPreview<FleetPolicy>; readonly group: string },
+): void {
+  if (count === undefined || !exceedsGroup(preview, group)) return;
+  const cure = `lockstep reboot groups set ${printableText(group)} --yes`;
+  warn(
+    io,
+    `the limit counts as 1 while the group has fewer than ${count} hosts; to confirm it: ${cure}`,
+  );
 }
 
 /** Prints the command that restores the limits, while a change that was written without a question is held back. */

@@ -14,6 +14,7 @@ import {
   refusalTexts,
   roundedDuration,
   stateText,
+  unknownNeedText,
   versionText,
 } from '@lockstep/reboot-coordinator/description';
 import { showLimit } from '@lockstep/reboot-coordinator/policy';
@@ -45,12 +46,14 @@ function fleetLines(
   const holding = hosts.filter(({ grant }) => grant !== undefined).length;
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
+  const unknown = hosts.filter(({ unknownNeed }) => unknownNeed !== undefined).length;
   const parts = [
     counted(hosts.length, 'host'),
     counted(groups.length, 'group'),
     `${holding} hold${holding === 1 ? 's' : ''} a slot`,
     `${waiting} wait${waiting === 1 ? 's' : ''}`,
     ...(down === 0 ? [] : [colours.red(`${down} down`)]),
+    ...(unknown === 0 ? [] : [colours.yellow(`${unknown} cannot tell`)]),
     ...(policy.limit === undefined ? [] : [`limit ${showLimit(policy.limit)}`]),
     ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} a zone`]),
   ];
@@ -80,9 +83,12 @@ function groupLines(
     // The line of the closed window follows.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
     ...(group.isBreakerOpen ? [colours.red('breaker open')] : []),
+    ...(group.standstill === undefined ? [] : [colours.red('stands still')]),
     ...(group.paused === undefined ? [] : [colours.yellow('paused')]),
   ];
   const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
+  if (group.heldBack !== undefined)
+    lines.push(colours.yellow(printableText(`  ${group.heldBack}`)));
   lines.push(...blockLines(group.blocks, at, colours));
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   lines.push(...aligned(holders.map((host) => holderCells(host, at))));
@@ -157,23 +163,27 @@ function idleLines(
   hosts: readonly HostStatus[],
   { shownMax }: StatusView,
 ): string[] {
-  // Paused and quarantined hosts do not reboot when they need to.
-  const held = hosts.filter(({ paused, isQuarantined }) => paused !== undefined || isQuarantined);
+  // These hosts do not reboot when they need to.
+  const held = hosts.filter(
+    ({ paused, isQuarantined, unknownNeed }) =>
+      isQuarantined || (paused ?? unknownNeed) !== undefined,
+  );
   const isShort = hosts.length <= shownMax;
   const shown = isShort ? hosts : held.slice(0, shownMax);
   const rows = shown.map((host) => {
     const marks = marksOf(host).join(', ');
     const notes = marks === '' ? [] : [`${marks}: lockstep reboot resume --host ${host.id}`];
+    const unknown = unknownNeedText(host);
+    if (unknown !== undefined) notes.push(unknown);
     // It is in service, but with another version than expected.
     if (host.state === 'failed' && host.failure !== undefined) notes.unshift(host.failure.reason);
     return [host.state, hostName(host), versionText(host), notes.join('; ')];
   });
   const rest = hosts.length - shown.length;
+  const what = held.length > shown.length ? 'have not asked for a reboot' : 'need no reboot';
   return [
     ...aligned(rows),
-    ...(rest === 0
-      ? []
-      : [`  ${rest} ${held.length === 0 ? '' : 'more '}need no reboot: ${more(group)}`]),
+    ...(rest === 0 ? [] : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${more(group)}`]),
   ];
 }
 

@@ -13,18 +13,21 @@ import {
   hostName,
   isDown,
   openingText,
+  patchLines,
+  patchReport,
   reasonText,
   refusalTexts,
   roundedDuration,
   StatusChanges,
   stateText,
   unknownGroupText,
+  unknownNeedText,
   utcTime,
   versionText,
 } from '@lockstep/reboot-coordinator/description';
 import { type Labels, showLimit } from '@lockstep/reboot-coordinator/policy';
 import { coloursOf } from '../output/colours.ts';
-import { json } from '../output/format.ts';
+import { json, refuseTable } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
 import { Screen } from '../output/screen.ts';
 import { table } from '../output/table.ts';
@@ -88,6 +91,18 @@ export async function rebootStatus(
   else if (output === 'table') await print(io, await statusTables(io, filtered(status, shown)));
   else await print(io, `${linesOf(context, status, shown).join('\n')}\n`);
   return exitCodes.ok;
+}
+
+export async function rebootPatched(context: Context, { group }: StatusOptions): Promise<number> {
+  refuseTable(context, 'reboot patched');
+  const { io, output } = context;
+  const status = await withClient(context, async (client) =>
+    withCoordinator(client, await operatorOf(client).status()),
+  );
+  const report = patchReport(filtered(status, { group, labels: undefined, host: undefined }));
+  const lines = patchLines(report, group === undefined ? shownMax : Number.POSITIVE_INFINITY);
+  await print(io, output === 'json' ? json(report) : `${lines.map(printableText).join('\n')}\n`);
+  return report.isPatched ? exitCodes.ok : exitCodes.different;
 }
 
 function operatorOf(client: Client): Operator {
@@ -185,9 +200,10 @@ const groupHead = ['group', 'taken', 'slots', 'limit', 'hosts', 'waiting', 'wind
 const holderHead = ['group', 'holder', 'step', 'for', 'slot', 'version', 'reason'];
 const waitHead = ['group', 'place', 'waiting', 'for', 'reason', 'why not'];
 const downHead = ['group', 'down', 'why'];
+const unknownHead = ['group', 'unknown', 'why'];
 const refusedHead = ['group', 'refused', 'why'];
 
-/** Returns a table of the groups, and tables of holders, waiting hosts, hosts that are down and refused machines, if any. */
+/** Returns a table of the groups, and tables of holders, waiting hosts, hosts that are down or cannot tell, and refused machines, if any. */
 async function statusTables(io: Io, status: FleetStatus): Promise<string> {
   const { at, groups, hosts, blocks } = status;
   const holders = hosts.filter(({ grant }) => grant !== undefined);
@@ -199,6 +215,7 @@ async function statusTables(io: Io, status: FleetStatus): Promise<string> {
     [holderHead, holders.map((host) => holderCells(host, at))],
     [waitHead, waiting.map((host) => waitCells(host, at))],
     [downHead, down.map((host) => [host.group, hostName(host), downText(host, at)])],
+    [unknownHead, hosts.flatMap(unknownRows)],
     [refusedHead, hosts.flatMap((host) => refusedRows(host, at))],
   ];
   const drawn: string[] = [];
@@ -213,6 +230,7 @@ async function statusTables(io: Io, status: FleetStatus): Promise<string> {
 function groupCells(group: GroupStatus, fleet: readonly string[], at: number): string[] {
   const { name, policy, taken, slots, hosts, waiting, blocks } = group;
   const why = [...blocks.map((block) => reasonText(block, at)), ...fleet];
+  if (group.heldBack !== undefined) why.push(group.heldBack);
   return [
     name,
     ...[taken, slots].map(String),
@@ -229,6 +247,11 @@ function holderCells(host: HostStatus, at: number): string[] {
     ...[group, hostName(host), stateText(host), roundedDuration(at - since), grant?.id ?? ''],
     ...[versionText(host), causeText(host)],
   ];
+}
+
+function unknownRows(host: HostStatus): string[][] {
+  const text = unknownNeedText(host);
+  return text === undefined ? [] : [[host.group, hostName(host), text]];
 }
 
 function refusedRows(host: HostStatus, at: number): string[][] {

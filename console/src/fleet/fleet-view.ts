@@ -152,7 +152,7 @@ function groupSection({ status, hosts, slots }: GroupPicture, shown: Shown): Tem
         <span class="quiet">${countOf(status.hosts, 'host')}</span>
         ${groupTags(status)}
       </div>
-      ${status.blocks.filter(isWorthASentence).map(({ message }) => html`<p class="quiet">${message}</p>`)}
+      ${sentencesOf(status).map((text) => html`<p class="quiet">${text}</p>`)}
       <ul class="cells">
         ${repeat(
           hosts,
@@ -161,6 +161,14 @@ function groupSection({ status, hosts, slots }: GroupPicture, shown: Shown): Tem
         )}
       </ul>
     </section>`;
+}
+
+function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
+  const texts = blocks.filter(isWorthASentence).map(({ message }) => message);
+  if (standstill !== undefined && !isWorthASentence(standstill.block)) {
+    texts.push(`${standstill.name} cannot reboot: ${standstill.block.message}`);
+  }
+  return heldBack === undefined ? texts : [...texts, heldBack];
 }
 
 function isWorthASentence({ kind }: Block): boolean {
@@ -256,6 +264,7 @@ function facts(host: HostStatus): readonly (TemplateResult | typeof nothing)[] {
   const moment = (time: number | undefined) => (time === undefined ? undefined : momentText(time));
   return [
     fact('Reason', request?.reason),
+    fact('Cannot tell its need', host.unknownNeed?.why),
     fact('Asked', moment(request?.at)),
     fact('Position', position === undefined ? undefined : `${countText(position)} in its group`),
     fact('Grant', grant?.id),

@@ -78,3 +78,16 @@ test('a canary group must exist, must not wait for its own group, and cannot be 
     /the group web waits for it; first lockstep reboot groups set web --no-canary/,
   );
 });
+
+test('a canary that is dead has not tried its version, and after a crash its time begins anew', async (t) => {
+  const { fleet, canary, first } = await startGroups(t);
+  await fleet.group('web', { canaryForMs: 10 * minuteMs });
+  for (const { habits } of [canary, first]) habits.installed = 'v2';
+  await fleet.inState('early-1', 'done');
+  canary.crash(12 * minuteMs);
+  await fleet.pass(11 * minuteMs);
+  assert.equal(await whyNot(fleet, 'web-1'), 'early-1 of the group early is down');
+  await fleet.pass(5 * minuteMs);
+  assert.equal(await whyNot(fleet, 'web-1'), 'the group early still tries v2');
+  await fleet.inState('web-1', 'done');
+});

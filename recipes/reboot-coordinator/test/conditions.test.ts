@@ -67,8 +67,9 @@ test('a condition is checked again after the host before has drained', async (t)
           resolve({ isDone: true });
         });
       });
-    habits.comesUp = () => {
+    habits.undrains = () => {
       fleet.unmet = undefined;
+      return { isDone: true };
     };
     habits.installed = 'v2';
   }

@@ -344,3 +344,13 @@ test('a waiting pre-reboot request returns 409 when its host sends steady-state'
   await lock.fleet.pass(5_000);
   assert.equal((await lock.record('b'))?.grant, undefined);
 });
+
+test('the fourth reboot of a host within a day is a loop', async (t) => {
+  const lock = await startLock(t);
+  const statuses = [];
+  for (const _ of [1, 2, 3, 4]) {
+    await lock.steady('one');
+    statuses.push((await lock.pre('one')).status);
+  }
+  assert.deepEqual([statuses, await lock.rows('quarantined')], [[200, 200, 200, 423], 1]);
+});

@@ -121,7 +121,7 @@ test('a host also waits longer if its checks are red after each drain that fails
 
 test('a grant is released when the host does not use it in time', async (t) => {
   const fleet = await startFleet(t);
-  await fleet.group('web', { limit: { count: 1 }, startWithinMs: 30_000 });
+  await fleet.group('web', { limit: { count: 1 }, startWithinMs: 30_000, writeOff: 1 });
   const [first, second] = fleet.addGroup('web', 2, { ttl: 120 });
   assert.ok(first && second);
   await ready(fleet, 2);

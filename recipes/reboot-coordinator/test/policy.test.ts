@@ -58,7 +58,7 @@ test('only one host more than before goes down for some time if the limit is rai
   await ready(fleet, 4);
   for (const { habits } of machines) Object.assign(habits, { downMs: 250_000, installed: 'v2' });
   await fleet.until(({ hosts }) => hosts.filter(({ state }) => state === 'waiting').length === 3);
-  const change = { limit: { count: 25 } };
+  const change = { limit: { count: 4 } };
   await fleet.run(fleet.operator.setGroup('web', change, { holdBackMs: 200_000 }));
   await fleet.pass(100_000);
   const { groups, hosts } = await fleet.status();
@@ -82,9 +82,9 @@ test('a further raise is held back for its whole time', async (t) => {
     fleet.run(fleet.operator.setGroup('web', { limit: { count } }, { holdBackMs: 100_000 }));
   await raise(4);
   await fleet.pass(90_000);
-  await raise(40);
+  await raise(9);
   await fleet.pass(50_000);
-  await raise(40);
+  await raise(9);
   assert.equal((await fleet.status()).groups[0]?.taken, 2);
   await fleet.pass(60_000);
   assert.equal((await fleet.status()).groups[0]?.taken, 9);
@@ -95,7 +95,7 @@ test('the first limit of a group is held back, also if it is set again', async (
   const machines = fleet.addGroup('web', 4);
   await ready(fleet, 4);
   for (const { habits } of machines) Object.assign(habits, { downMs: 200_000, installed: 'v2' });
-  await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'waiting'));
+  await fleet.until(({ hosts }) => hosts.every(({ position }) => position !== undefined));
   for (const _ of [1, 2]) {
     const change = { limit: { count: 4 } };
     await fleet.run(fleet.operator.setGroup('web', change, { holdBackMs: 100_000 }));

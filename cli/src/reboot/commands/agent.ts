@@ -16,9 +16,15 @@ export function addRebootAgent(reboot: Command, { context, run }: Cli): void {
     .option('--id <id>', 'id of this host in the fleet (a hash of the machine id)')
     .option('--name <name>', 'name of this host in reports (the host name)')
     .option('--label <label>', 'NAME=VALUE, to select hosts by; can be repeated', repeated)
-    .option('--member <name>', 'name of the store member on this host')
+    .option('--member <name>', 'name of the store member on this host (found by its address)')
+    .option('--no-member', 'do not look for a member of the store on this host')
     .option('--source <source>', 'how to detect that a reboot is needed; can be repeated', repeated)
-    .option('--check <check>', 'check that must pass after a reboot; can be repeated', repeated)
+    .option(
+      '--check <check>',
+      'check that passes while this host serves; can be repeated',
+      repeated,
+    )
+    .option('--ready <check>', 'check that must pass before the undrain; can be repeated', repeated)
     .option('--drain <command>', 'command that drains the host before the reboot')
     .option('--undrain <command>', 'command that reverses the drain after the reboot')
     .option(
@@ -63,6 +69,10 @@ export function addRebootAgent(reboot: Command, { context, run }: Cli): void {
       'remove this host from the fleet when the agent is stopped without a slot, for machines that are deleted',
     )
     .option('--no-coordinate', 'do not run the coordinator, which grants slots, on this host')
+    .option(
+      '--no-store-commands',
+      'refuse checks and conditions of the kind command: from policies',
+    )
     .option('--dry-run', 'print what the agent would find and do, then exit')
     .addHelpText('after', agentHelp)
     .action(async (options: AgentOptions) =>
@@ -71,7 +81,7 @@ export function addRebootAgent(reboot: Command, { context, run }: Cli): void {
   withExamples(
     withHostFiles(agent),
     `
-lockstep reboot agent --group web --id w2 --dry-run
+lockstep reboot agent --group web --id w2 --no-member --dry-run
 # only prints a line instead of rebooting; needs no privileges
 lockstep reboot agent --group web --id w2 --state-dir agent --reboot-command 'echo now'`,
   );

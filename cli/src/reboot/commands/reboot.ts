@@ -30,9 +30,11 @@ export function addRebootCommands(cli: Cli): void {
   addRebootPolicies(reboot, cli);
   reboot.commandsGroup('Inspect:');
   addStatus(reboot, cli);
+  addPatched(reboot, cli);
   addHistory(reboot, cli);
   reboot.commandsGroup('Intervene:');
   addTargetOrders(reboot, cli);
+  addNow(reboot, cli);
   addHostOrders(reboot, cli);
   reboot.commandsGroup('Run agents and servers:');
   addRebootAgent(reboot, cli);
@@ -64,6 +66,25 @@ lockstep reboot status
 lockstep reboot status --group web --output table
 # until Ctrl-C
 lockstep reboot status --watch`,
+  );
+}
+
+function addPatched(reboot: Command, { context, run }: Cli): void {
+  const patched = reboot
+    .command('patched')
+    .summary('tell whether all hosts have rebooted for their updates')
+    .description(
+      'Prints the hosts that wait for a reboot and since when, the hosts that cannot tell whether they need ' +
+        'one, and the groups that stand still. Exits with 0 if there are none, and otherwise with 5.',
+    )
+    .option('--group <name>', 'look only at this group, and print all its hosts')
+    .action(async (options: StatusOptions) =>
+      run((await import('../status.ts')).rebootPatched(context(), options)),
+    );
+  withExamples(
+    patched,
+    `
+lockstep reboot patched || echo 'not yet'`,
   );
 }
 
@@ -138,14 +159,18 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
   );
 }
 
-function addHostOrders(reboot: Command, cli: Cli): void {
-  const { context, run } = cli;
+function addNow(reboot: Command, { context, run }: Cli): void {
   const now = reboot
-    .command('now <host>')
-    .summary('reboot a host before all others of its group')
+    .command('now [host]')
+    .summary('reboot a host before all others, or each host of a group once')
     .description(
       'Reboots a host before all others of its group, even if no reboot is needed. Limits, windows, pauses ' +
-        'and checks still apply.',
+        'and checks still apply. Only a host whose checks are red when you give the order goes although other ' +
+        'hosts are down, too: make sure that it serves nothing.',
+    )
+    .option(
+      '--group <name>',
+      'instead of a host: reboot each host of this group once, as for an update',
     )
     .option('--reason <text>', 'reason, for the history')
     .option(
@@ -156,7 +181,7 @@ function addHostOrders(reboot: Command, cli: Cli): void {
       '--for <duration>',
       'end the order after this time if the host got no slot (1h with --ignore-windows, otherwise never)',
     )
-    .action(async (host: string, options: NowOptions) =>
+    .action(async (host: string | undefined, options: NowOptions) =>
       run((await import('../orders.ts')).now(context(), host, options)),
     );
   withExamples(
@@ -165,6 +190,10 @@ function addHostOrders(reboot: Command, cli: Cli): void {
 lockstep reboot now web-1 --reason 'a new kernel'
 lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
   );
+}
+
+function addHostOrders(reboot: Command, cli: Cli): void {
+  const { context, run } = cli;
   const release = reboot
     .command('release <host>')
     .summary('release the slot of a host that cannot release it')

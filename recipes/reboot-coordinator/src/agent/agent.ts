@@ -1,13 +1,13 @@
 import { type Client, InvalidError, invalid, LockstepError, pause } from '@lockstep/client';
+import { isAsked } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import type { HostRecord } from '../policy/records.ts';
 import { refused } from '../policy/refusals.ts';
-import { type GroupPolicy, policyDefaults } from '../policy/settings.ts';
 import { readOrder } from '../policy/shapes.ts';
 import {
-  fit,
   type HostFacts,
   left,
+  needKnown,
   orderedReason,
   registered,
   requested,
@@ -17,13 +17,15 @@ import {
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore, orInvalid } from '../store/fleet-store.ts';
-import { type AgentContext, checksOf, factsOf } from './context.ts';
+import type { AgentContext } from './context.ts';
+import { Fitness } from './fitness.ts';
 import type { MachineFacts, Need } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-record.ts';
 import { RebootSteps } from './reboot-steps.ts';
 import { RetryPause } from './retry-pause.ts';
+import { undrainWhenReady } from './undrain.ts';
 import { Verification } from './verification.ts';
 
 const retryMs = 2_000;
@@ -43,6 +45,7 @@ export class Agent {
   #fitness = new Fitness();
   readonly #retryPause = new RetryPause();
   #machine: MachineFacts = {};
+  #member: string | undefined;
   #isRunning = false;
   #lastEvent = '';
 
@@ -92,6 +95,7 @@ export class Agent {
     const bootId = await host.bootId();
     const version = await host.version();
     this.#machine = await host.machine();
+    await this.#findMember(signal);
     const { uptimeMs } = this.#machine;
     const bootedAt = uptimeMs === undefined ? undefined : this.#clock.now() - uptimeMs;
     const identity = await claimIdentity(this.#store, { id, group, bootId, instance, ttl }, signal);
@@ -153,7 +157,7 @@ export class Agent {
   }
 
   #facts({ bootId, version }: Pick<AgentContext, 'bootId' | 'version'>): HostFacts {
-    const { id, group, zone, name, labels, member, credential } = this.#settings;
+    const { id, group, zone, name, labels, credential } = this.#settings;
     return {
       id,
       group,
@@ -163,9 +167,14 @@ export class Agent {
       zone,
       name,
       labels,
-      member,
+      member: this.#member,
       credential,
     };
+  }
+
+  async #findMember(signal: AbortSignal): Promise<void> {
+    const { member, findMember } = this.#settings;
+    this.#member = member ?? (await findMember?.(signal));
   }
 
   /** @returns true after the reboot command. */
@@ -174,7 +183,6 @@ export class Agent {
     identity: Identity,
     now: Pick<AgentContext, 'bootId' | 'version' | 'until' | 'stopped'>,
   ): Promise<boolean> {
-    const { until } = now;
     const own = await record.read();
     this.#retryPause.follow(own);
     const context = {
@@ -193,36 +201,75 @@ export class Agent {
       }
       return new RebootSteps(context).run(own);
     }
-    if (own.isDrained === true) await this.#undrain(own, record, until);
+    if (own.isDrained === true) await this.#undrain(own, context);
     // The record of a host that holds a slot keeps its group, zone and hardware. Apply the changes now.
     const { group, zone } = this.#settings;
     const hasNewHardware = own.hardware !== hardwareOf(this.#machine, own);
     if (own.group !== group || own.zone !== zone || hasNewHardware) {
       await this.#register(record, this.#facts(now), false);
     }
-    await this.#updateRequest(own, record, until);
+    await this.#checkDuring(this.#updateRequest(own, context), context);
+    await this.#checkUntilPoll(context);
+    return false;
+  }
+
+  /** Runs the checks while a slow source runs, because other hosts may wait for their result. */
+  async #checkDuring(task: Promise<void>, context: AgentContext): Promise<void> {
+    const over = new AbortController();
+    const signal = AbortSignal.any([over.signal, context.until]);
+    const checking = async (): Promise<void> => {
+      for (;;) {
+        await pause(this.#client.clock, this.#settings.checkEveryMs, signal);
+        if (signal.aborted) return;
+        const own = await context.record.read();
+        await this.#fitness.run(own, await this.#store.readPolicy(own.group), context);
+      }
+    };
+    const results = await Promise.allSettled([task.finally(() => over.abort()), checking()]);
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+  }
+
+  /** Runs the checks until the sources are due, or another process has changed more than to ask for the checks. */
+  async #checkUntilPoll(context: AgentContext): Promise<void> {
+    const { record, identity, until } = context;
+    const { clock } = this.#client;
+    const pollAt = clock.now() + this.#settings.pollMs;
+    let own = await record.read();
     const policy = await this.#store.readPolicy(own.group, { signal: until });
-    const { pollMs } = this.#settings;
-    for (;;) {
-      const waitMs = await this.#fitness.run(await record.read(), policy, context);
-      const isChanged = await record.nextChange(Math.min(waitMs, pollMs));
-      if (isChanged || until.aborted || waitMs >= pollMs) return false;
+    while (own.grant === undefined) {
+      const waitMs = await this.#fitness.run(own, policy, context);
+      const isChanged = await record.nextChange(
+        Math.max(1, Math.min(waitMs, pollAt - clock.now())),
+      );
+      if (until.aborted || clock.now() >= pollAt) return;
+      own = isChanged ? await record.read() : (record.latest ?? own);
+      if (isChanged && !isAsked(own, identity.session.leaseId)) return;
     }
   }
 
-  async #undrain(own: HostRecord, record: OwnRecord, until: AbortSignal): Promise<void> {
-    const done = await this.#settings.host.undrain(factsOf(own), until);
-    if (until.aborted) return;
+  async #undrain(own: HostRecord, context: AgentContext): Promise<void> {
+    const done = await undrainWhenReady(own, context);
+    if (context.until.aborted) return;
     if (!done.isDone) return this.#report(`undraining failed: ${done.why}`);
-    await record.change(({ record: now }) => (now === undefined ? undefined : undrained(now)));
+    await context.record.change(({ record: now }) =>
+      now === undefined ? undefined : undrained(now),
+    );
   }
 
-  async #updateRequest(own: HostRecord, record: OwnRecord, until: AbortSignal): Promise<void> {
+  async #updateRequest(own: HostRecord, context: AgentContext): Promise<void> {
+    const { record, until } = context;
     const need = await this.#need(own, until);
+    if (until.aborted) return;
+    const why = need.needed === 'unknown' ? need.why : undefined;
+    if ((why ?? own.unknownNeed) !== undefined) {
+      await record.change(({ record: now }) => now && needKnown(now, why, this.#clock.now()));
+    }
     if (need.needed === 'unknown') {
       this.#report(`cannot determine whether a reboot is needed: ${need.why}`);
       return;
     }
+    if (need.needed === 'yes') await this.#findMember(until);
+    if (own.member !== this.#member) await this.#register(record, this.#facts(context), false);
     const isLast = need.needed === 'yes' && (await this.#settings.host.isLast(until));
     const before = own.state;
     const next = await record.change((kept) => {
@@ -270,58 +317,4 @@ function hardwareOf(
 
 function isPermanent(error: LockstepError): boolean {
   return error instanceof HostRefusedError || error.code === 'closed';
-}
-
-/** A single red check may be a restart of a service. */
-const redMin = 2;
-
-/**
- * Runs the checks of a host that holds no slot. The host is up once they have been green for the soak time, and until they
- * are red twice in a row. Meanwhile the host uses up a slot of its group, so that no other host reboots in addition.
- */
-class Fitness {
-  #red = 0;
-  #greenSince: number | undefined;
-
-  /** @returns the time until the next run, in milliseconds; at most the interval of polls if nothing is in doubt. */
-  async run(
-    own: HostRecord,
-    policy: GroupPolicy | undefined,
-    context: AgentContext,
-  ): Promise<number> {
-    const { settings, until, store, identity } = context;
-    const { pollMs, checkEveryMs } = settings;
-    const found = await settings.host.check(checksOf(policy, own.id), until);
-    if (until.aborted || own.grant !== undefined) return pollMs;
-    const now = store.client.clock.now();
-    this.#red = found.isGreen ? 0 : this.#red + 1;
-    this.#greenSince = found.isGreen ? (this.#greenSince ?? now) : undefined;
-    const isKnown = own.unfit !== undefined;
-    if (!found.isGreen) {
-      if (this.#red < redMin && !isKnown) return checkEveryMs;
-      if (!isKnown) await this.#write(found.why, context);
-      return pollMs;
-    }
-    if (!isKnown && own.provenIn === identity.session.leaseId) return pollMs;
-    const leftMs = (this.#greenSince ?? now) + (policy?.soakMs ?? policyDefaults.soakMs) - now;
-    if (leftMs > 0) return Math.min(checkEveryMs, leftMs);
-    await this.#write(undefined, context);
-    return pollMs;
-  }
-
-  async #write(
-    why: string | undefined,
-    { settings, record, identity }: AgentContext,
-  ): Promise<void> {
-    settings.onEvent(
-      why === undefined
-        ? 'the checks are green, so the host is up'
-        : `a check is red, so the host uses up a slot: ${why}`,
-    );
-    await record.change(({ record: now }) =>
-      now === undefined || now.grant !== undefined
-        ? undefined
-        : fit(now, why, identity.session.leaseId),
-    );
-  }
 }

@@ -56,6 +56,8 @@ export interface Host {
   isLast?(signal: AbortSignal): Promise<boolean>;
   /** Moves work off the host before a reboot. */
   drain(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
+  /** Returns whether the host can take work. The undrain waits for it. Without this method, it does not wait. */
+  isReady?(signal: AbortSignal): Promise<CheckResult>;
   /** Lets the host accept work again, after a reboot or when the reboot is cancelled. */
   undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
   /** Runs the checks of the host and the given checks of its group. Green if all of them pass. */
@@ -91,6 +93,7 @@ export class CompleteHost implements Host {
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
     const need = await this.#host.needsReboot(signal);
+    if (need.needed === 'unknown') return { needed: 'unknown', why: givenReason(need.why) };
     if (need.needed !== 'yes') return need;
     const { target, ...others } = need;
     return { ...others, reason: givenReason(need.reason), target: target || undefined };
@@ -108,18 +111,25 @@ export class CompleteHost implements Host {
     return reasoned(await this.#host.drain(facts, signal));
   }
 
+  async isReady(signal: AbortSignal): Promise<CheckResult> {
+    return explained((await this.#host.isReady?.(signal)) ?? { isGreen: true });
+  }
+
   async undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
     return reasoned(await this.#host.undrain(facts, signal));
   }
 
   async check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult> {
-    const found = await this.#host.check(extra, signal);
-    return found.isGreen ? found : { isGreen: false, why: givenReason(found.why) };
+    return explained(await this.#host.check(extra, signal));
   }
 
   async reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
     return reasoned(await this.#host.reboot(facts, signal));
   }
+}
+
+function explained(result: CheckResult): CheckResult {
+  return result.isGreen ? result : { isGreen: false, why: givenReason(result.why) };
 }
 
 function reasoned(result: HookResult): HookResult {

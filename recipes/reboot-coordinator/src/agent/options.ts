@@ -15,6 +15,8 @@ export interface AgentOptions {
   readonly labels?: Labels | undefined;
   /** The name of the store member that runs on this host, if any. */
   readonly member?: string | undefined;
+  /** Without `member`, returns that name when the agent connects, and while the host needs a reboot. */
+  readonly findMember?: ((signal: AbortSignal) => Promise<string | undefined>) | undefined;
   /** A hash of a secret that only this machine has, to detect a cloned machine with the same id. */
   readonly credential?: string | undefined;
   /** The fleet's name in the store. Default `reboot`. */
@@ -24,7 +26,7 @@ export interface AgentOptions {
    * deleted, as in an autoscaled group. Default false.
    */
   readonly decommissionOnStop?: boolean | undefined;
-  /** The interval of checks whether a reboot is needed. Default 1 min. */
+  /** The interval of checks whether a reboot is needed. Default 1 min. Health checks run at least every 10 s. */
   readonly pollMs?: number | undefined;
   /** The interval of the health checks after a reboot. Default 2 s. */
   readonly checkEveryMs?: number | undefined;

@@ -19,6 +19,8 @@ export class OwnRecord {
   /** The latest revision that this agent has read or written. */
   #seenRevision = 0;
   #changedRevision = 0;
+  /** The record as this agent has last read or written it. */
+  latest: HostRecord | undefined;
   readonly #changes = new ChangeSignal();
 
   constructor(store: FleetStore, options: OwnRecordOptions) {
@@ -43,7 +45,8 @@ export class OwnRecord {
       signal.throwIfAborted();
       throw new HostRefusedError(`another agent runs for the host ${id} now`);
     }
-    return recordIn(kv);
+    this.latest = recordIn(kv);
+    return this.latest;
   }
 
   /** Writes the step that `make` returns. @returns undefined if `make` returned undefined, or a condition is false. */
@@ -55,7 +58,9 @@ export class OwnRecord {
     const options = { by: 'agent', if: [isOurs, ...conditions], signal };
     const written = await this.#store.change(id, make, options);
     // `nextChange` must ignore the agent's own writes: otherwise each poll would trigger the next one immediately.
-    if (written !== undefined) this.#seenRevision = Math.max(this.#seenRevision, written.revision);
+    if (written === undefined) return undefined;
+    this.#seenRevision = Math.max(this.#seenRevision, written.revision);
+    this.latest = written.record;
     return written;
   }
 

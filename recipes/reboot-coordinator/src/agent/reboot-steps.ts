@@ -1,11 +1,28 @@
 import { compare, InvalidError, pause } from '@lockstep/client';
 import { unused } from '../policy/deadlines.ts';
-import type { HostRecord } from '../policy/records.ts';
-import { draining, failed, givenBack, rebooting, type Step } from '../policy/slots.ts';
+import type { HostRecord, Verdict } from '../policy/records.ts';
+import { policyDefaults } from '../policy/settings.ts';
+import { readOrder } from '../policy/shapes.ts';
+import {
+  asked,
+  drained,
+  draining,
+  failed,
+  givenBack,
+  rebooting,
+  type Step,
+} from '../policy/slots.ts';
+import { orInvalid } from '../store/fleet-store.ts';
 import { memberFaultOf } from '../store/member-health.ts';
-import { type AgentContext, factsOf } from './context.ts';
+import { type AgentContext, checksOf, factsOf } from './context.ts';
+import { undrainWhenReady } from './undrain.ts';
 
-/** Performs the steps from the grant to the reboot: drains the host, confirms the grant, and reboots. */
+/** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
+const verdictMsMax = 2 * 60_000;
+
+type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
+
+/** Performs the steps from the grant to the reboot: drains the host, asks for the verdict, and reboots. */
 export class RebootSteps {
   readonly #context: AgentContext;
 
@@ -43,39 +60,91 @@ export class RebootSteps {
 
   async #drain(own: HostRecord, grant: string): Promise<boolean> {
     const { settings, until, store, record } = this.#context;
-    const { host } = settings;
-    let fault = await this.#becameLast(own);
-    if (fault === undefined) {
-      const drained = await host.drain(factsOf(own), until);
+    let objection: Objection = { whyNot: await this.#becameLast(own) };
+    if (objection.whyNot === undefined) {
+      const result = await settings.host.drain(factsOf(own), until);
       if (until.aborted) return false;
-      if (!drained.isDone) fault = `draining failed: ${drained.why}`;
+      if (!result.isDone) {
+        await this.#returnSlot(own, grant, `draining failed: ${result.why}`);
+        return false;
+      }
+      objection = await this.#decideAgain(own, grant);
     }
-    // The drain may have taken long.
-    fault ??= await this.#becameLast(own);
-    if (own.member !== undefined) fault ??= await memberFaultOf(store.client, { signal: until });
     if (until.aborted) return false;
-    if (fault !== undefined) {
-      await this.#returnSlot(own, grant, fault);
-      return false;
-    }
-    // Confirm the grant right before the reboot. This fails if the host, group or fleet was paused or the breaker
-    // opened since the grant, and if the store is unreachable.
-    const stops = store.keys.stops(own.group, own.id, own.request?.target);
-    const next = await this.#step(
-      own,
-      (now) => rebooting(now, grant, store.clock.now()),
-      stops.map((key) => compare.missing(key)),
-    );
-    if (next !== undefined) return false;
-    const now = await record.read();
-    if (now.grant?.id === grant && now.state === 'draining') {
-      await this.#returnSlot(
-        now,
-        grant,
-        'after draining, the reboot was no longer permitted: paused, breaker open, or window closed',
+    if (objection.whyNot === undefined) {
+      // This fails if the host, group or fleet was paused or the breaker opened since the verdict, and if the store is
+      // unreachable.
+      const stops = store.keys.stops(own.group, own.id, own.request?.target);
+      const next = await this.#step(
+        own,
+        (now) => rebooting(now, grant, store.clock.now()),
+        stops.map((key) => compare.missing(key)),
       );
+      if (next !== undefined) return false;
     }
+    const now = await record.read();
+    if (now.grant?.id !== grant || now.state !== 'draining') return false;
+    const stopped = 'paused, breaker open, window closed, or the decision too old';
+    const { whyNot = `after draining, the reboot was no longer permitted: ${stopped}` } = objection;
+    await this.#waitAgain(now, grant, whyNot, objection.suspects);
     return false;
+  }
+
+  /** Returns what speaks against the reboot after the drain, which may have taken long. */
+  async #decideAgain(own: HostRecord, grant: string): Promise<Objection> {
+    const { store, until } = this.#context;
+    let whyNot = await this.#becameLast(own);
+    if (own.member !== undefined) {
+      whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
+    }
+    if (whyNot !== undefined || own.grant?.needsVerdict !== true) return { whyNot };
+    const verdict = await this.#verdict(own, grant);
+    if (verdict.whyNot === undefined) return {};
+    return {
+      ...verdict,
+      whyNot: `after draining, the reboot was no longer permitted: ${verdict.whyNot}`,
+    };
+  }
+
+  async #verdict(own: HostRecord, grant: string): Promise<Objection> {
+    const { settings, until, store, record } = this.#context;
+    const { clock } = store.client;
+    const policy = await store.readPolicy(own.group, { signal: until });
+    const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
+    const target = own.request?.target && (await settings.host.target(until));
+    const end = { at: store.clock.now(), isRed: !isGreen, target: target || undefined };
+    await this.#step(own, (now) => drained(now, grant, end));
+    const timeoutAt = clock.now() + verdictMsMax;
+    while (clock.now() < timeoutAt && !until.aborted) {
+      const { grant: held } = await record.read();
+      if (held?.id !== grant) return { whyNot: 'the slot was released' };
+      if (held.verdict !== undefined) return held.verdict;
+      await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
+    }
+    return { whyNot: `no coordinator has decided within ${verdictMsMax / 60_000} min` };
+  }
+
+  /** Undrains a host that may not reboot now, and returns its slot. Nothing has failed, so an order of the host lasts. */
+  async #waitAgain(
+    own: HostRecord,
+    grant: string,
+    reason: string,
+    suspects: Verdict['suspects'],
+  ): Promise<void> {
+    const { settings, until, store, identity } = this.#context;
+    settings.onEvent(`returning the slot: ${reason}`);
+    const undrained = await undrainWhenReady(own, this.#context);
+    if (until.aborted) return;
+    if (!undrained.isDone)
+      return this.#keepSlot(own, grant, `${reason}; then undraining failed: ${undrained.why}`);
+    // The objection itself holds the host back. Only one that comes and goes needs a pause.
+    const pauseMs = own.request?.gaveBack === undefined ? 0 : await this.#nextPauseMs(own);
+    const at = store.clock.now();
+    const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
+    await this.#step(own, (now) => {
+      const step = givenBack(now, back);
+      return { ...step, ...asked(step.record, identity.session.leaseId), keepsOrder: true };
+    });
   }
 
   /**
@@ -93,6 +162,11 @@ export class RebootSteps {
     const { clock } = store.client;
     const { host, leaveWithinMs, onEvent } = settings;
     const leftMs = own.since + leaveWithinMs - store.clock.now();
+    if (leftMs > 0 && store.clock.now() > own.since + policyDefaults.decisionAgeMs) {
+      onEvent('the permission to reboot is too old; waiting whether the command has already run');
+      await pause(clock, leftMs, until);
+      return false;
+    }
     if (leftMs > 0) {
       onEvent(`rebooting: ${own.request?.reason ?? ''}`);
       const ordered = await host.reboot(factsOf(own), until);
@@ -130,14 +204,8 @@ export class RebootSteps {
     const fault = await this.#faultAfterUndrain(own);
     if (until.aborted) return;
     const pauseMs = await this.#nextPauseMs(own);
+    if (fault !== undefined) return this.#keepSlot(own, grant, `${reason}; then ${fault}`);
     const at = store.clock.now();
-    if (fault !== undefined) {
-      const why = `${reason}; then ${fault}`;
-      await this.#step(own, (now) =>
-        failed(now, { grant, at, reason: why, isInService: false, hasRebooted: false }),
-      );
-      return;
-    }
     settings.onEvent(`next try in ${pauseMs / 60_000} min`);
     const notBefore = at + pauseMs;
     await this.#step(own, (now) =>
@@ -145,20 +213,28 @@ export class RebootSteps {
     );
   }
 
+  /** Marks a host as failed that has not gone down, and is not back in service. */
+  async #keepSlot(own: HostRecord, grant: string, reason: string): Promise<void> {
+    const what = { grant, at: this.#context.store.clock.now(), reason, hasRebooted: false };
+    await this.#step(own, (now) => failed(now, { ...what, isInService: false }));
+  }
+
   /** Returns how long the host waits after an attempt in vain. */
   async #nextPauseMs({ id }: HostRecord): Promise<number> {
     return this.#context.retryPause.next({ isOrdered: await this.#isOrdered(id) });
   }
 
+  /** Returns whether an operator has ordered this very host to reboot. */
   async #isOrdered(id: string): Promise<boolean> {
     const { store, until } = this.#context;
-    return (await store.client.get(store.keys.now(id), { signal: until })) !== undefined;
+    const kv = await store.client.get(store.keys.now(id), { signal: until });
+    return kv !== undefined && orInvalid(() => readOrder(kv.value)).isForGroup !== true;
   }
 
   /** Undrains the host. Returns why it is not back in service. */
   async #faultAfterUndrain(own: HostRecord): Promise<string | undefined> {
     const { settings, until } = this.#context;
-    const undrained = await settings.host.undrain(factsOf(own), until);
+    const undrained = await undrainWhenReady(own, this.#context);
     if (!undrained.isDone) return `undraining failed: ${undrained.why}`;
     const checked = await settings.host.check([], until);
     return checked.isGreen ? undefined : `a check failed: ${checked.why}`;

@@ -2,7 +2,8 @@ import { pause } from '@lockstep/client';
 import type { HostRecord } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
 import { checked, failed, finished, verifying } from '../policy/slots.ts';
-import { type AgentContext, checksOf, factsOf } from './context.ts';
+import { type AgentContext, checksOf } from './context.ts';
+import { undrainWhenReady } from './undrain.ts';
 
 /**
  * Verifies a host after its reboot: releases the slot once all checks have been green for the soak time. After a
@@ -24,7 +25,7 @@ export class Verification {
       await this.#change(grant, (now, at) => verifying(now, { grant, at, bootId, version }));
       settings.onEvent(`rebooted into ${version}; running checks`);
     }
-    const undrained = await settings.host.undrain(factsOf(own), until);
+    const undrained = await undrainWhenReady(own, this.#context);
     if (until.aborted) return;
     if (!undrained.isDone) {
       await this.#fail(own, grant, {

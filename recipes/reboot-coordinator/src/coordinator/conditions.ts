@@ -2,6 +2,7 @@ import { type CallOptions, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import { givenReason } from '../policy/given-reason.ts';
 import type { UnmetCondition } from '../policy/records.ts';
+import type { Unmet } from '../policy/second-decision.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** Returns why one of the conditions is not met; undefined if all are. */
@@ -13,7 +14,7 @@ export type ConditionCheck = (
 const noCheck: ConditionCheck = async () =>
   'the coordinator was started without the option checkConditions';
 
-/** Checks the conditions of groups and of the fleet before a grant, and records those that are not met. */
+/** Checks the conditions of groups and of the fleet. */
 export class Conditions {
   readonly #store: FleetStore;
   readonly #check: ConditionCheck;
@@ -24,7 +25,7 @@ export class Conditions {
   }
 
   /**
-   * Checks the conditions of the fleet and of the groups with these names.
+   * Checks the conditions of the fleet and of the groups with these names, and records those that are not met.
    * @returns undefined if slots may be granted, or else the revision of the last result that was written.
    */
   async unmetAt(
@@ -47,6 +48,28 @@ export class Conditions {
     );
     const revisions = results.filter((revision) => revision !== undefined);
     return revisions.length === 0 ? undefined : Math.max(...revisions);
+  }
+
+  /** Returns for each group the conditions that are not met, also those of the fleet. Runs each condition once. */
+  async unmetIn(
+    fleet: Fleet,
+    groups: ReadonlySet<string>,
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<string, readonly Unmet[]>> {
+    const conditionsOf = (group: string): string[] =>
+      [fleet.policy, fleet.group(group).policy].flatMap((policy) => policy?.conditions ?? []);
+    const wanted = [...groups].map((group) => [group, conditionsOf(group)] as const);
+    const results = await Promise.all(
+      [...new Set(wanted.flatMap(([, conditions]) => conditions))].map(async (condition) => {
+        const why = await this.#check([condition], signal);
+        return why === undefined ? [] : [{ condition, why: givenReason(why) }];
+      }),
+    );
+    signal.throwIfAborted();
+    const unmet = results.flat();
+    return new Map(
+      wanted.map(([group, own]) => [group, unmet.filter((one) => own.includes(one.condition))]),
+    );
   }
 
   async #checkOne(

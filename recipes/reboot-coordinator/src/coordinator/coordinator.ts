@@ -8,16 +8,14 @@ import {
   pause,
 } from '@lockstep/client';
 import { durationOption } from '../description/time.ts';
-import { alertsIn } from '../policy/alerts.ts';
 import type { Circumstances } from '../policy/blocks.ts';
 import { type Due, dueOf } from '../policy/deadlines.ts';
-import { decide, type Granting } from '../policy/decision.ts';
+import { decide } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/keys.ts';
-import type { HistoryEntry, HostRecord } from '../policy/records.ts';
+import type { HostRecord } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
-import { granted } from '../policy/slots.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
@@ -25,7 +23,9 @@ import { FleetFeed } from '../store/fleet-feed.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { trimHistory } from '../store/history.ts';
 import { asksForMember, MemberHealth, memberCheckMs } from '../store/member-health.ts';
-import { type ConditionCheck, Conditions } from './conditions.ts';
+import { AlertRows } from './alert-rows.ts';
+import type { ConditionCheck } from './conditions.ts';
+import { Decisions } from './decisions.ts';
 import { removeHost } from './remove-host.ts';
 
 export interface CoordinatorOptions {
@@ -34,7 +34,7 @@ export interface CoordinatorOptions {
   /** The maximum number of history rows. Older rows are deleted. Default 10,000. */
   readonly historyMax?: number | undefined;
   /**
-   * Checks the conditions of groups and the fleet before a grant; `conditionCheck` of the entry `node` makes it. Without
+   * Checks the conditions of groups and the fleet before a grant and after a drain; `conditionCheck` of the entry `node` makes it. Without
    * it, groups with conditions get no slots.
    */
   readonly checkConditions?: ConditionCheck | undefined;
@@ -64,7 +64,7 @@ export class Coordinator {
   readonly #keys: FleetKeys;
   readonly #members: MemberHealth;
   readonly #alerts: AlertRows;
-  readonly #conditions: Conditions;
+  readonly #decisions: Decisions;
   readonly #historyMax: number;
   readonly #onTrouble: (message: string, error?: unknown) => void;
   /** The revision of the last write. The next decision waits until the feed includes it. */
@@ -87,7 +87,7 @@ export class Coordinator {
     this.#feed = new FleetFeed(client, this.#keys);
     this.#members = new MemberHealth(client);
     this.#alerts = new AlertRows(client);
-    this.#conditions = new Conditions(this.#store, options.checkConditions);
+    this.#decisions = new Decisions(this.#store, options.checkConditions);
     this.#historyMax = historyMax;
     this.#onTrouble = onTrouble;
   }
@@ -162,15 +162,16 @@ export class Coordinator {
     }
     const ends = this.#clock.fault === undefined ? await this.#endTimes(fleet, now, signal) : [];
     if (await this.#markBreakers(fleet, revision, signal)) return 0;
+    const seen = { fleet, revision, signal };
+    const judgedAt = await this.#decisions.judge(this.circumstances, seen);
+    if (judgedAt !== undefined) return this.#goOnAt(judgedAt);
     const decision = decide(fleet, this.circumstances);
-    if (decision.grants.length > 0) {
-      const groups = new Set(decision.grants.map(({ host }) => host.record.group));
-      const unmetAt = await this.#conditions.unmetAt(fleet, groups, { signal });
-      if (unmetAt !== undefined) this.#setWrittenRevision(unmetAt);
-      else await this.#grant(decision.grants, { fleet, seen: revision }, signal);
-      return 0;
+    const grantedAt = await this.#decisions.grant(decision.grants, seen);
+    if (grantedAt !== undefined) {
+      this.#entriesSinceTrim += decision.grants.length;
+      return this.#goOnAt(grantedAt);
     }
-    this.#entriesSinceTrim += await this.#alerts.write(fleet, now, signal);
+    this.#entriesSinceTrim += await this.#alerts.write(fleet, this.circumstances, signal);
     if (this.#entriesSinceTrim >= trimEvery || now - this.#trimmedAt >= trimMsMax) {
       this.#entriesSinceTrim = 0;
       this.#trimmedAt = now;
@@ -179,7 +180,7 @@ export class Coordinator {
     }
     const next = Math.min(
       ...[due.next, decision.wakeAt, ...ends].map((at) => at ?? Infinity),
-      now + checkMs,
+      ...[this.#decisions.dueAt, this.#alerts.dueAt, now + checkMs],
     );
     return Math.max(1, next - now);
   }
@@ -228,43 +229,10 @@ export class Coordinator {
     return false;
   }
 
-  async #grant(
-    grants: readonly Granting[],
-    { fleet: { guard }, seen }: { readonly fleet: Fleet; readonly seen: number },
-    signal: AbortSignal,
-  ): Promise<void> {
-    const keys = this.#keys;
-    const at = this.#clock.now();
-    const pace = JSON.stringify({ grantedAt: at });
-    const groups = new Set(grants.map(({ host }) => host.record.group));
-    const reply = await this.#client.txn(
-      {
-        compare: [
-          compare.modRevision(keys.guard, '=', guard.revision),
-          ...grants.map(({ host }) =>
-            compare.modRevision(keys.host(host.record.id), '=', host.revision),
-          ),
-          // No policy, pause, failure or breaker was written since the decision. Deletions can only permit more grants.
-          ...[keys.groups, keys.pauses, keys.allFailures, keys.breakers].map((prefix) =>
-            compare.modRevision({ prefix }, '<', seen + 1),
-          ),
-          compare.modRevision(keys.fleet, '<', seen + 1),
-        ],
-        success: [
-          ...grants.flatMap(({ host, ...times }, index) => {
-            const id = String(guard.grants + index + 1);
-            const step = granted(host.record, { id, at, ...times });
-            return this.#store.operations(step, { by: 'coordinator' });
-          }),
-          ...[...groups].map((group) => op.put(keys.pace(group), pace)),
-          op.put(keys.fleetPace, pace),
-          op.put(keys.guard, String(guard.grants + grants.length)),
-        ],
-      },
-      { signal },
-    );
-    this.#setWrittenRevision(reply.succeeded ? reply.header.revision : seen + 1);
-    this.#entriesSinceTrim += grants.length;
+  /** @returns the time until the next step, which waits for this revision. */
+  #goOnAt(revision: number): number {
+    this.#setWrittenRevision(revision);
+    return 0;
   }
 
   #setWrittenRevision(revision: number): void {
@@ -291,22 +259,20 @@ async function removeDepartedHosts(
     if (host.record.grant === undefined) departed.set(host, 'its agent was stopped for good');
   }
   let next: number | undefined;
-  for (const { policy, hosts } of fleet.groups.values()) {
-    const afterMs = policy?.decommissionAfterMs;
+  for (const host of fleet.absent.values()) {
+    const afterMs = fleet.groups.get(host.record.group)?.policy?.decommissionAfterMs;
     if (afterMs === undefined) continue;
-    for (const host of hosts.values()) {
-      const { lostAt, ...record } = host.record;
-      const isLost = record.via === 'agent' && host.alive === undefined;
-      if (!isLost || record.grant !== undefined) {
-        // An agent of the released version keeps the time of an earlier loss.
-        if (lostAt !== undefined) changed.set(host, record);
-        continue;
-      }
-      if (lostAt === undefined) changed.set(host, { ...record, lostAt: now });
-      const at = (lostAt ?? now) + afterMs;
-      if (at > now) next = Math.min(next ?? at, at);
-      else departed.set(host, `its agent was disconnected for ${durationOption(afterMs)}`);
+    const { lostAt, ...record } = host.record;
+    const isLost = record.via === 'agent' && host.alive === undefined;
+    if (!isLost || record.grant !== undefined) {
+      // An agent of 0.1.0 keeps the time of an earlier loss.
+      if (lostAt !== undefined) changed.set(host, record);
+      continue;
     }
+    if (lostAt === undefined) changed.set(host, { ...record, lostAt: now });
+    const at = (lostAt ?? now) + afterMs;
+    if (at > now) next = Math.min(next ?? at, at);
+    else departed.set(host, `its agent was disconnected for ${durationOption(afterMs)}`);
   }
   for (const [{ record, revision }, reason] of [...departed].slice(0, writesMax)) {
     await removeHost(store, { host: record.id, reason, by: 'coordinator', revision }, call);
@@ -315,43 +281,6 @@ async function removeDepartedHosts(
     await store.write(host, { record }, { by: 'coordinator', ...call });
   }
   return next;
-}
-
-const checkEveryMs = 10_000;
-
-/** Adds a history row for each new alert, so that webhooks send it. */
-class AlertRows {
-  readonly #client: Client;
-  #written: ReadonlySet<string> = new Set();
-  #checkedAt = 0;
-
-  constructor(client: Client) {
-    this.#client = client;
-  }
-
-  /** Checks at most every 10 s, because a check reads all hosts. @returns the number of rows written. */
-  async write(fleet: Fleet, now: number, signal: AbortSignal): Promise<number> {
-    if (now - this.#checkedAt < checkEveryMs) return 0;
-    this.#checkedAt = now;
-    const current = new Set<string>();
-    let rows = 0;
-    for (const { since, ...alert } of alertsIn(fleet)) {
-      const subject = alert.version ?? (alert.kind === 'unknown group' ? alert.group : alert.host);
-      // The same key for all coordinators, so that only one of them adds the row.
-      const name = encodeURIComponent(JSON.stringify([alert.kind, subject]));
-      const key = `${fleet.keys.history}${String(since).padStart(15, '0')}-${name}`;
-      current.add(key);
-      if (this.#written.has(key)) continue;
-      const entry: HistoryEntry = { ...alert, at: now, by: 'coordinator' };
-      const reply = await this.#client.txn(
-        { compare: [compare.missing(key)], success: [op.put(key, JSON.stringify(entry))] },
-        { signal },
-      );
-      if (reply.succeeded) rows++;
-    }
-    this.#written = current;
-    return rows;
-  }
 }
 
 /** Deletes the pauses and the orders to reboot now whose time is over. @returns when the next one ends. */

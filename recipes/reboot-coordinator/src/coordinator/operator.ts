@@ -190,11 +190,30 @@ export class Operator {
 
   /**
    * Orders a host to reboot next in its group, even if no reboot is needed. Limits, checks and, by default, windows still
-   * apply.
+   * apply. A host whose checks are red at the time of the order goes although other hosts are down, too.
    */
   async now(host: string, reason: string, options: NowOptions = {}): Promise<void> {
     await this.#sync(options);
     await this.#orders.now(host, reason, options);
+  }
+
+  /**
+   * Orders one reboot of each host of a group that has an agent and holds no slot, as if all had got an update.
+   * @returns the ids of these hosts.
+   * @throws InvalidError when the group is not declared, or has no such host.
+   */
+  async nowInGroup(group: string, reason: string, options: PauseOptions = {}): Promise<string[]> {
+    const { forMs, ...call } = options;
+    await this.#sync(call);
+    const { policy, hosts } = (await this.#read(call)).group(group);
+    const ids = [...hosts.values()]
+      .filter(({ record }) => record.via === 'agent' && record.grant === undefined)
+      .map(({ record }) => record.id);
+    if (policy !== undefined && ids.length === 0) {
+      throw invalid(`the group ${group} has no host with an agent and without a slot`);
+    }
+    await this.#orders.nowInGroup(group, ids, { ...options, reason });
+    return ids;
   }
 
   /**

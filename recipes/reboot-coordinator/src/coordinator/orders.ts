@@ -43,6 +43,8 @@ export interface ConfirmOptions extends CallOptions {
   readonly bootId?: string | undefined;
 }
 
+const ordersAtOnce = 100;
+
 /** Writes the orders of an operator. Each order is one transaction, which also adds a history row. */
 export class Orders {
   readonly #store: FleetStore;
@@ -88,7 +90,8 @@ export class Orders {
       success.push(op.delete(keys.now(scope.host)));
       await this.#store.change(
         scope.host,
-        ({ record }) => (record?.loop === undefined ? undefined : unquarantined(record)),
+        ({ record }) =>
+          record && (record.loop ?? record.repeats) ? unquarantined(record) : undefined,
         { by: this.#by, ...call },
       );
     }
@@ -124,36 +127,65 @@ export class Orders {
     if (ignoresWindows && reason.trim() === '') {
       throw invalid('a reboot outside of the windows requires a reason');
     }
-    const { clock, keys } = this.#store;
+    // The agent and the coordinator write the record often.
+    for (let isWritten = false; !isWritten; ) {
+      const { clock, keys } = this.#store;
+      const { record, revision } = await this.#store.read(host, call);
+      if (record === undefined) throw unknownHost(host);
+      const at = clock.now();
+      const order: Order = {
+        by: this.#by,
+        reason,
+        at,
+        ignoresWindows: ignoresWindows || undefined,
+        isForRedHost: (record.unfit !== undefined && record.grant === undefined) || undefined,
+        until: forMs === undefined ? undefined : at + forMs,
+      };
+      // Request the reboot here, without waiting for the agent's next poll.
+      const step =
+        record.via === 'agent' && record.state !== 'waiting'
+          ? requested(record, { reason: orderedReason(order) }, at)
+          : undefined;
+      const key = keys.host(host);
+      isWritten = await this.#write(
+        {
+          kind: 'ordered',
+          scope: { host },
+          reason: ignoresWindows ? `outside of the windows: ${reason}` : reason,
+          if: [compare.modRevision(key, '=', revision)],
+          success: [
+            op.put(keys.now(host), JSON.stringify(order)),
+            ...(step === undefined ? [] : [op.put(key, JSON.stringify(step.record))]),
+          ],
+        },
+        call,
+      );
+    }
+  }
+
+  /** Orders these hosts of a group to request a reboot. An earlier order of a host stays. */
+  async nowInGroup(
+    group: string,
+    hosts: readonly string[],
+    { reason, forMs, ...call }: PauseOptions & { readonly reason: string },
+  ): Promise<void> {
+    checkLength(forMs);
+    await this.#requireTarget({ group }, call);
+    const { client, clock, keys } = this.#store;
     const at = clock.now();
-    const order: Order = {
-      by: this.#by,
-      reason,
-      at,
-      ignoresWindows: ignoresWindows || undefined,
-      until: forMs === undefined ? undefined : at + forMs,
-    };
-    const key = keys.host(host);
-    const { record, revision } = await this.#store.read(host, call);
-    if (record === undefined) throw unknownHost(host);
-    // Request the reboot here, without waiting for the agent's next poll.
-    const step =
-      record.via === 'agent' && record.state !== 'waiting'
-        ? requested(record, { reason: orderedReason(order) }, at)
-        : undefined;
-    await this.#write(
-      {
-        kind: 'ordered',
-        scope: { host },
-        reason: ignoresWindows ? `outside of the windows: ${reason}` : reason,
-        if: [compare.modRevision(key, '=', revision)],
-        success: [
-          op.put(keys.now(host), JSON.stringify(order)),
-          ...(step === undefined ? [] : [op.put(key, JSON.stringify(step.record))]),
-        ],
-      },
-      call,
-    );
+    const until = forMs === undefined ? undefined : at + forMs;
+    const order: Order = { by: this.#by, reason, at, until, isForGroup: true };
+    const about = `one reboot of each host${reason === '' ? '' : `: ${reason}`}`;
+    await this.#write({ kind: 'ordered', scope: { group }, reason: about, success: [] }, call);
+    for (let from = 0; from < hosts.length; from += ordersAtOnce) {
+      const some = hosts.slice(from, from + ordersAtOnce).map((id) => keys.now(id));
+      const success = (key: string) => [op.put(key, JSON.stringify(order))];
+      await Promise.all(
+        some.map((key) =>
+          client.txn({ compare: [compare.missing(key)], success: success(key) }, call),
+        ),
+      );
+    }
   }
 
   async release(host: string, reason: string, call: CallOptions): Promise<void> {
@@ -188,7 +220,8 @@ export class Orders {
     return machine;
   }
 
-  async #write(order: OrderToWrite, call: CallOptions): Promise<void> {
+  /** @returns whether the conditions of the order were true. */
+  async #write(order: OrderToWrite, call: CallOptions): Promise<boolean> {
     const { kind, scope, reason, success, if: conditions = [] } = order;
     const about = scope === 'fleet' ? {} : scope;
     const at = this.#store.clock.now();
@@ -197,7 +230,7 @@ export class Orders {
       { compare: conditions, success: [...success, entry] },
       call,
     );
-    if (!reply.succeeded) throw invalid('the host was changed concurrently; try again');
+    return reply.succeeded;
   }
 
   #pauseKey(scope: Scope): string {
@@ -240,6 +273,6 @@ export function checkLength(forMs: number | undefined): void {
   if (forMs !== undefined && !(forMs > 0)) throw invalid(`forMs is ${forMs}; it must be above 0`);
 }
 
-function unquarantined({ loop: _, ...record }: HostRecord): Step {
+function unquarantined({ loop: _, repeats: __, ...record }: HostRecord): Step {
   return { record };
 }

@@ -22,6 +22,8 @@ export interface PolicyOptions extends CallOptions {
   /**
    * If the change lets more hosts go down than before, only one more goes down during this time, so that the change can be
    * taken back. 0 also ends the wait after an earlier change. Default 0 for a change of limits.
+   *
+   * With more than 0, a new limit of a group is not confirmed: it counts as 1 while the group has fewer agents. 0 confirms it.
    */
   readonly holdBackMs?: number | undefined;
 }
@@ -161,7 +163,8 @@ export class Policies {
     const isAboutLimits = ['limit', 'zoneLimit', 'writeOff'].some((name) => name in change);
     const { fleet } = holdBackMs ? await this.#read(call) : {};
     return this.#write(this.#keyOf(group), about, call, (was) => {
-      const { before, policy } = make(was);
+      const { before, policy: changed } = make(was);
+      const policy = group === undefined ? changed : withDoubt(changed, before, holdBackMs);
       if (!isAboutLimits && holdBackMs === undefined) return policy;
       const now = this.#store.clock.now();
       const next = { by: this.#by, until: now + (holdBackMs ?? 0) };
@@ -224,6 +227,19 @@ function fleetSubject(change: Change<FleetPolicy>): Subject<FleetPolicy> {
       return { before, policy: checkedPolicy({ ...before, ...change }, readFleet) };
     },
   };
+}
+
+/** Notes a count that nobody has confirmed. To set the same limit again changes nothing. */
+function withDoubt<Policy extends FleetPolicy>(
+  policy: Policy,
+  before: FleetPolicy | undefined,
+  holdBackMs: number | undefined,
+): Policy {
+  const { limit } = policy;
+  if (holdBackMs !== 0 && JSON.stringify(limit) === JSON.stringify(before?.limit)) return policy;
+  const count = holdBackMs && limit !== undefined && 'count' in limit ? limit.count : 1;
+  const { unconfirmedCount: _, ...confirmed } = policy as Policy & GroupPolicy;
+  return (count > 1 ? { ...policy, unconfirmedCount: count } : confirmed) as Policy;
 }
 
 /** Returns the limits that still apply for some time, if more than one more host could go down than by them. */

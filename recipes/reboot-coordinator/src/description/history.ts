@@ -36,6 +36,8 @@ const sentences: Partial<Readonly<Record<HistoryKind, string>>> = {
   released: 'had its slot taken away',
   'unknown group': 'asks for a group that is not declared',
   'id in use twice': 'has an id that two machines use',
+  'stands still': 'cannot reboot, and its group stands still',
+  'cannot tell': 'cannot tell whether it needs a reboot',
   confirmed: 'goes on as another machine',
 };
 

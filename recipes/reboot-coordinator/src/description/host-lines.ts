@@ -1,4 +1,3 @@
-import type { Block } from '../policy/blocks.ts';
 import { localTimeText } from '../policy/calendar/shown-time.ts';
 import { showLabels } from '../policy/labels.ts';
 import { orderText } from '../policy/order-text.ts';
@@ -11,6 +10,7 @@ import {
   reasonText,
   refusalTexts,
   stateText,
+  unknownNeedText,
   versionText,
 } from './host.ts';
 import { roundedDuration } from './time.ts';
@@ -42,12 +42,16 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   }
   if (state !== 'waiting') return [...lines, ...nextStepLines(host)];
   const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
-  return [...lines, 'why it does not reboot:', ...reasons, ...orderLines(id, whyNot)];
+  return [...lines, 'why it does not reboot:', ...reasons, ...orderLines(host)];
 }
 
 /** Returns the orders that let a waiting host go earlier. */
-function orderLines(id: string, whyNot: readonly Block[]): string[] {
+function orderLines({ id, unfit, isAlive, whyNot = [] }: HostStatus): string[] {
   const lines: string[] = [];
+  const isAmongDown = whyNot.some(({ kind, isLasting }) => kind.endsWith('full') && isLasting);
+  if (unfit !== undefined && isAlive && isAmongDown) {
+    lines.push(`only if it serves nothing: lockstep reboot now ${id}`);
+  }
   // A host whose agent has just started has nothing to try again.
   if (whyNot.some(({ kind, until }) => kind === 'later' && until !== undefined)) {
     lines.push(`to try again at once: lockstep reboot now ${id}`);
@@ -69,7 +73,7 @@ function nextStepLines(host: HostStatus): string[] {
   } else if (grant === undefined) {
     lines.push(
       via === 'agent'
-        ? 'its agent sees no need for a reboot'
+        ? (unknownNeedText(host) ?? 'its agent sees no need for a reboot')
         : 'its client has not asked for a slot',
     );
   }

@@ -1,5 +1,6 @@
-import type { Block } from '../policy/blocks.ts';
+import type { Block } from '../policy/block.ts';
 import { refusedMachines, replacementHint } from '../policy/refusals.ts';
+import { awaitsVerdict } from '../policy/slots.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { roundedDuration } from './time.ts';
 
@@ -32,7 +33,13 @@ export function delayText(host: HostStatus): string | undefined {
   const isOn = state === 'granted' || state === 'draining' || state === 'verifying';
   if (!isOn) return undefined;
   if (via === 'agent' && !isAlive) return 'its agent gives no sign of life: start it';
+  if (awaitsVerdict(host)) return 'it has drained, and waits for the second decision';
   return unfit === undefined ? undefined : `a check is red: ${unfit}`;
+}
+
+/** Returns why the sources of the host give no answer; undefined if they do. */
+export function unknownNeedText({ unknownNeed }: HostStatus): string | undefined {
+  return unknownNeed && `cannot tell whether it needs a reboot: ${unknownNeed.why}`;
 }
 
 /** Describes each machine that was refused for this host, and names the commands that end this. */

@@ -25,6 +25,7 @@ export {
   reasonText,
   refusalTexts,
   stateText,
+  unknownNeedText,
   versionText,
 } from './host.ts';
 export { hostLines } from './host-lines.ts';
@@ -36,6 +37,7 @@ export {
   signsOf,
   signText,
 } from './host-signs.ts';
+export { type PatchReport, patchLines, patchReport } from './patch-report.ts';
 export {
   fleetSettings,
   groupSettings,

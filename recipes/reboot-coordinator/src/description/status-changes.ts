@@ -6,6 +6,7 @@ import {
   isDown,
   ownReasons,
   stateText,
+  unknownNeedText,
   versionText,
 } from './host.ts';
 
@@ -50,6 +51,7 @@ function hostFact(status: FleetStatus, host: HostStatus): string {
     return `${title}: waits for a slot, ${causeText(host)}${why}`;
   }
   if (isDown(host) && host.grant === undefined) return `${title}: down, ${downText(host, 0)}`;
-  const about = [versionText(host), causeText(host)].filter((text) => text !== '').join(', ');
+  const texts = [versionText(host), causeText(host), unknownNeedText(host) ?? ''];
+  const about = texts.filter((text) => text !== '').join(', ');
   return `${title}: ${stateText(host)}${about === '' ? '' : `, ${about}`}`;
 }

@@ -1,5 +1,6 @@
 /** The parts that need Node: the agent's Linux host, the HTTP server and webhooks. */
 export { type Host, unknownVersion } from '../agent/host.ts';
+export { findLocalMember, type LocalMember } from './agent/local-member.ts';
 export { type AgentPreviewOptions, type Finding, previewAgent } from './agent/preview.ts';
 export { StateDirectory } from './agent/state-directory.ts';
 export { storeKeyCheck } from './agent/store-key-check.ts';

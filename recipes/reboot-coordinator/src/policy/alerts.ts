@@ -1,16 +1,24 @@
 import type { Fleet } from './fleet.ts';
-import { isQuarantined } from './fleet-host.ts';
+import { type FleetHost, isQuarantined } from './fleet-host.ts';
 import { versionOption } from './order-text.ts';
 import type { HistoryEntry } from './records.ts';
 
 /** A condition that stops hosts until an operator acts. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
-  readonly kind: 'quarantined' | 'version blocked' | 'unknown group';
+  readonly kind:
+    | 'quarantined'
+    | 'version blocked'
+    | 'unknown group'
+    | 'cannot tell'
+    | 'stands still';
   /** When the condition began. Unchanged while it lasts. */
   readonly since: number;
 };
 
-/** Returns quarantined hosts, undeclared groups with waiting hosts, and blocked versions. */
+/** A repository that is down can break the sources of all hosts at once. */
+const unknownNeedsMax = 10;
+
+/** Returns quarantined hosts, hosts that cannot tell their need, undeclared groups with waiting hosts, and blocked versions. */
 export function alertsIn(fleet: Fleet): Alert[] {
   const alerts: Alert[] = [];
   for (const { name: group, policy, hosts } of fleet.groups.values()) {
@@ -28,6 +36,7 @@ export function alertsIn(fleet: Fleet): Alert[] {
       alerts.push({ kind: 'quarantined', ...about, reason });
     }
     if (first !== undefined) alerts.push(first);
+    alerts.push(...unknownNeeds(hosts.values()));
   }
   for (const version of fleet.blockedVersions) {
     const failures = [...fleet.groups.values()]
@@ -38,4 +47,15 @@ export function alertsIn(fleet: Fleet): Alert[] {
     alerts.push({ kind: 'version blocked', version, since, reason });
   }
   return alerts;
+}
+
+function unknownNeeds(hosts: Iterable<FleetHost>): Alert[] {
+  const alerts: Alert[] = [];
+  for (const { record } of hosts) {
+    const { id: host, name = host, group, unknownNeed } = record;
+    if (unknownNeed === undefined) continue;
+    const { since, why: reason } = unknownNeed;
+    alerts.push({ kind: 'cannot tell', group, host, name, since, reason });
+  }
+  return alerts.sort((a, b) => a.since - b.since).slice(0, unknownNeedsMax);
 }

@@ -1,43 +1,14 @@
+import { type Block, lasting, present } from './block.ts';
 import { localTimeText, shownTimeZone } from './calendar/shown-time.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
-import { isConnected, isQuarantined, isUnproven, useOf } from './fleet-host.ts';
-import { showLimit } from './limit.ts';
+import { isConnected, isQuarantined, isUnproven, notBeforeOf, useOf } from './fleet-host.ts';
+import { fleetBudget, fullBlock, groupBudget, zoneBudget } from './limit-blocks.ts';
 import { orderText, versionOption } from './order-text.ts';
 import type { Order, PaceRecord, UnmetCondition } from './records.ts';
-import { type GroupPolicy, type Limit, type PastLimits, policyDefaults } from './settings.ts';
-import type { Usage } from './usage.ts';
-
-/** The kind of a block. Also a metric label, so the set must stay small. */
-export type BlockKind =
-  | 'unreadable'
-  | 'clock'
-  | 'no_coordinator'
-  | 'undeclared_group'
-  | 'paused'
-  | 'window_closed'
-  | 'breaker_open'
-  | 'gap'
-  | 'full'
-  | 'zone_full'
-  | 'fleet_full'
-  | 'members'
-  | 'quarantined'
-  | 'version_blocked'
-  | 'canary'
-  | 'condition'
-  | 'absent'
-  | 'later'
-  | 'behind'
-  | 'next';
-
-/** A reason why a slot is not granted. `until` is set if the reason expires by itself or is checked again then. */
-export interface Block {
-  readonly kind: BlockKind;
-  readonly message: string;
-  readonly until?: number | undefined;
-}
+import { type GroupPolicy, type PastLimits, policyDefaults } from './settings.ts';
+import type { Ignored } from './usage.ts';
 
 /** The inputs of a decision that are not in the records. */
 export interface Circumstances {
@@ -62,30 +33,34 @@ export function circumstances(
   };
 }
 
-export function fleetBlocks(fleet: Fleet, { now }: Circumstances): Block[] {
+/** Returns why no host of the fleet gets a slot. */
+export function fleetBlocks(fleet: Fleet, { now }: Circumstances, ignored?: Ignored): Block[] {
+  const { policy, usage } = fleet;
+  return present([
+    ...fleetStops(fleet),
+    fullBlock(fleetBudget(fleet), ignored),
+    raisedBlock('the fleet', policy.past, {
+      now,
+      cure: raisedFleetCure,
+      holders: holdersIn(fleet),
+      wasFull: (past) => usage.isFull(past.limit, past.writeOff ?? 0),
+    }),
+    paceBlock('the fleet', fleet.pace, policy.gapMs, now),
+    conditionBlock(policy.conditions, fleet.unmet, now),
+  ]);
+}
+
+/** Returns the blocks of the fleet that also stop a host with a slot, besides limits and conditions. */
+export function fleetStops(fleet: Fleet): Block[] {
   const blocks: Block[] = [];
   for (const [key, why] of fleet.unreadable) {
-    const message = `${key} cannot be read: ${why}; ${unreadableCure(fleet, key)}`;
-    blocks.push({ kind: 'unreadable', message });
+    blocks.push(
+      lasting('unreadable', `${key} cannot be read: ${why}; ${unreadableCure(fleet, key)}`),
+    );
   }
   if (fleet.paused !== undefined) {
     blocks.push(pausedBlock('the fleet', fleet.paused, '--all', shownTimeZone([fleet.policy])));
   }
-  const { limit, writeOff = policyDefaults.writeOff, gapMs } = fleet.policy;
-  if (limit !== undefined && fleet.usage.isFull(limit, writeOff)) {
-    blocks.push(full('fleet_full', 'the fleet', { limit, usage: fleet.usage, writeOff }));
-  }
-  const raised = raisedBlock('the fleet', fleet.policy.past, {
-    now,
-    cure: raisedFleetCure,
-    holders: holdersIn(fleet),
-    wasFull: (past) => fleet.usage.isFull(past.limit, past.writeOff ?? 0),
-  });
-  if (raised !== undefined) blocks.push(raised);
-  const pace = paceBlock('the fleet', fleet.pace, gapMs, now);
-  if (pace !== undefined) blocks.push(pace);
-  const unmet = conditionBlock(fleet.policy.conditions, fleet.unmet, now);
-  if (unmet !== undefined) blocks.push(unmet);
   return blocks;
 }
 
@@ -96,61 +71,70 @@ function unreadableCure({ keys }: Fleet, key: string): string {
   return `correct it, or lockstep del ${key}`;
 }
 
-export function groupBlocks(fleet: Fleet, group: FleetGroup, what: Circumstances): Block[] {
-  const { now, clockFault } = what;
-  const name = JSON.stringify(group.name);
-  const { policy } = group;
-  if (policy === undefined) {
-    const message = `the group ${name} is not declared: lockstep reboot groups set ${group.name} --limit 1`;
-    return [{ kind: 'undeclared_group', message }];
-  }
-  const blocks: Block[] = [];
-  if (group.paused !== undefined) {
-    const timeZone = shownTimeZone([policy, fleet.policy]);
-    blocks.push(pausedBlock(`the group ${name}`, group.paused, `--group ${group.name}`, timeZone));
-  }
-  const window = windowBlock(fleet, group, now);
-  if (window !== undefined) blocks.push(window);
-  if (clockFault !== undefined && hasCalendar(fleet, group) && !group.isOpened(now)) {
-    blocks.push({ kind: 'clock', message: `its windows cannot open: ${clockFault}` });
-  }
-  if (group.isBreakerOpen) blocks.push(breakerBlock(group));
-  const pace = paceBlock(`the group ${name}`, group.pace, policy.gapMs, now);
-  if (pace !== undefined) blocks.push(pace);
-  const { limit, writeOff = policyDefaults.writeOff } = policy;
-  const { usage } = group;
-  if (usage.isFull(limit, writeOff)) {
-    blocks.push(full('full', `the group ${name}`, { limit, usage, writeOff }));
-  }
-  const raised = raisedBlock(`the group ${name}`, policy.past, {
-    now,
-    cure: `lockstep reboot groups set ${group.name} --yes`,
-    holders: group.holders.values(),
-    // Without a limit, the group was not declared.
-    wasFull: (past) => past.limit === undefined || usage.isFull(past.limit, past.writeOff ?? 0),
-  });
-  if (raised !== undefined) blocks.push(raised);
-  const draining = drainingBlock(group);
-  if (draining !== undefined) blocks.push(draining);
-  const unmet = conditionBlock(policy.conditions, group.unmet, now);
-  if (unmet !== undefined) blocks.push(unmet);
-  return blocks;
+/** Returns why no host of the group gets a slot. */
+export function groupBlocks(
+  fleet: Fleet,
+  group: FleetGroup,
+  what: Circumstances,
+  ignored?: Ignored,
+): Block[] {
+  const { now } = what;
+  const { policy, usage } = group;
+  const stops = groupStops(fleet, group, what);
+  if (policy === undefined) return stops;
+  const name = `the group ${JSON.stringify(group.name)}`;
+  return present([
+    ...stops,
+    paceBlock(name, group.pace, policy.gapMs, now),
+    fullBlock(groupBudget(group), ignored),
+    raisedBlock(name, policy.past, {
+      now,
+      cure: `lockstep reboot groups set ${group.name} --yes`,
+      holders: group.holders.values(),
+      // Without a limit, the group was not declared.
+      wasFull: (past) => past.limit === undefined || usage.isFull(past.limit, past.writeOff ?? 0),
+    }),
+    drainingBlock(group),
+    conditionBlock(policy.conditions, group.unmet, now),
+  ]);
 }
 
-export function zoneBlock(fleet: Fleet, zone: string | undefined, now: number): Block | undefined {
-  const { zoneLimit: limit, past } = fleet.policy;
+/** Returns the blocks of a group that also stop a host with a slot, besides limits and conditions. */
+export function groupStops(fleet: Fleet, group: FleetGroup, what: Circumstances): Block[] {
+  const { now, clockFault } = what;
+  const name = `the group ${JSON.stringify(group.name)}`;
+  const { policy, paused } = group;
+  if (policy === undefined) {
+    const cure = `lockstep reboot groups set ${group.name} --limit 1`;
+    return [lasting('undeclared_group', `${name} is not declared: ${cure}`)];
+  }
+  const timeZone = shownTimeZone([policy, fleet.policy]);
+  const needsClock = clockFault !== undefined && hasCalendar(fleet, group) && !group.isOpened(now);
+  return present([
+    paused && pausedBlock(name, paused, `--group ${group.name}`, timeZone),
+    windowBlock(fleet, group, now),
+    needsClock ? lasting('clock', `its windows cannot open: ${clockFault}`) : undefined,
+    group.isBreakerOpen ? breakerBlock(group) : undefined,
+  ]);
+}
+
+export function zoneBlock(
+  fleet: Fleet,
+  zone: string | undefined,
+  now: number,
+  ignored?: Ignored,
+): Block | undefined {
   const usage = zone === undefined ? undefined : fleet.zones.get(zone);
   if (usage === undefined) return undefined;
-  const what = `the zone ${JSON.stringify(zone)}`;
-  if (limit !== undefined && usage.isFull(limit, 0)) {
-    return full('zone_full', what, { limit, usage, writeOff: 0 });
-  }
-  return raisedBlock(what, past, {
-    now,
-    cure: raisedFleetCure,
-    holders: holdersIn(fleet, zone),
-    wasFull: ({ zoneLimit }) => usage.isFull(zoneLimit, 0),
-  });
+  return (
+    fullBlock(zoneBudget(fleet, zone), ignored) ??
+    raisedBlock(`the zone ${JSON.stringify(zone)}`, fleet.policy.past, {
+      now,
+      cure: raisedFleetCure,
+      holders: holdersIn(fleet, zone),
+      wasFull: ({ zoneLimit }) => usage.isFull(zoneLimit, 0),
+    })
+  );
 }
 
 function holdersIn(fleet: Fleet, zone?: string): FleetHost[] {
@@ -216,25 +200,6 @@ export function lastBlock(
   return { kind: 'behind', message: 'it reboots last, and others may ask, too', until };
 }
 
-/** Blocks a host in service while queued hosts with red checks use up the limit of its group, its zone or the fleet. */
-export function unfitBlock(
-  fleet: Fleet,
-  { policy, usage }: FleetGroup,
-  { record }: FleetHost,
-): Block | undefined {
-  if (record.unfit !== undefined) return undefined;
-  const { limit, zoneLimit, writeOff = policyDefaults.writeOff } = fleet.policy;
-  const isFull = (one: Usage | undefined, max: Limit | undefined, ignored: number): boolean =>
-    one !== undefined && one.unfit > 0 && one.isFull(max, ignored - one.unfit);
-  if (
-    !isFull(usage, policy?.limit, policy?.writeOff ?? policyDefaults.writeOff) &&
-    !isFull(fleet.zones.get(record.zone ?? ''), zoneLimit, 0) &&
-    !isFull(fleet.usage, limit, writeOff)
-  )
-    return undefined;
-  return { kind: 'full', message: 'hosts with red checks, which reboot first, use up the slots' };
-}
-
 /**
  * Blocks a host that runs a store member unless all members are healthy and no other such host is down: a cluster of
  * three loses its quorum without two of them.
@@ -243,21 +208,22 @@ export function memberBlock(
   fleet: Fleet,
   { record }: FleetHost,
   { memberFault }: Circumstances,
+  { ids = [] }: Ignored = {},
 ): Block | undefined {
   if (record.member === undefined) return undefined;
-  const message = (why: string): Block => ({
-    kind: 'members',
-    message: `it runs the store's member ${record.member}, and ${why}`,
-  });
-  if (memberFault !== undefined) return message(memberFault);
-  for (const other of fleet.members.values()) {
-    const { id, member, name = id } = other.record;
-    if (id === record.id) continue;
-    if (useOf(other) !== 'up') {
-      return message(`${name} with the member ${member} is down or about to be`);
-    }
-  }
-  return undefined;
+  const others = [...fleet.members.values()].filter(
+    ({ record: { id } }) => id !== record.id && !ids.includes(id),
+  );
+  const isRebooting = others.some((other) => useOf(other) === 'busy');
+  const block = (why: string): Block => {
+    const message = `it runs the store's member ${record.member}, and ${why}`;
+    return isRebooting ? { kind: 'members', message } : lasting('members', message);
+  };
+  if (memberFault !== undefined) return block(memberFault);
+  const down = others.find((other) => useOf(other) === 'busy' || useOf(other) === 'lost');
+  if (down === undefined) return undefined;
+  const { id, member, name = id } = down.record;
+  return block(`${name} with the member ${member} is down or about to be`);
 }
 
 /** A store with one or two voters has no quorum without one of them. */
@@ -277,38 +243,46 @@ export function versionBlocks(fleet: Fleet, version: string, timeZone: string): 
   }
   if (fleet.blockedVersions.has(version)) {
     const message = `too many hosts failed with ${version}; lockstep reboot resume ${scope}`;
-    blocks.push({ kind: 'version_blocked', message });
+    blocks.push(lasting('version_blocked', message));
   }
   return blocks;
 }
 
-export function hostBlocks(fleet: Fleet, host: FleetHost, now: number): Block[] {
-  const { record, paused, ordered } = host;
-  const blocks: Block[] = [];
+/** Returns the blocks of a host that also stop it if it holds a slot. */
+export function hostStops(fleet: Fleet, { record, paused }: FleetHost): Block[] {
   const { policy } = fleet.groups.get(record.group) ?? {};
   const timeZone = shownTimeZone([policy ?? {}, fleet.policy]);
-  if (paused !== undefined) {
-    blocks.push(pausedBlock('the host', paused, `--host ${record.id}`, timeZone));
-  }
+  const { target } = record.request ?? {};
+  return present([
+    paused && pausedBlock('the host', paused, `--host ${record.id}`, timeZone),
+    ...(target === undefined ? [] : versionBlocks(fleet, target, timeZone)),
+  ]);
+}
+
+export function hostBlocks(fleet: Fleet, host: FleetHost, now: number): Block[] {
+  const { record } = host;
+  const blocks = hostStops(fleet, host);
+  const { policy } = fleet.groups.get(record.group) ?? {};
   if (isQuarantined(record, policy?.bootsMax)) {
     const { boots = 0, cause = '' } = record.loop ?? {};
     const message = `quarantined: ${boots} reboots for ${cause} did not help; lockstep reboot resume --host ${record.id}`;
-    blocks.push({ kind: 'quarantined', message });
+    // Scripts read the first reason.
+    blocks.splice(host.paused === undefined ? 0 : 1, 0, lasting('quarantined', message));
   }
-  const { target, notBefore, gaveBack = 'it gave its slot back' } = record.request ?? {};
-  if (target !== undefined) blocks.push(...versionBlocks(fleet, target, timeZone));
   if (!isConnected(host)) {
-    const message =
+    const cure = `start it, or if the host is gone, lockstep reboot decommission ${record.id}`;
+    blocks.push(
       record.via === 'agent'
-        ? 'its agent is not connected: start it, or if the host is gone, lockstep reboot decommission ' +
-          record.id
-        : 'it does not ask at the moment';
-    blocks.push({ kind: 'absent', message });
+        ? lasting('absent', `its agent is not connected: ${cure}`)
+        : { kind: 'absent', message: 'it does not ask at the moment' },
+    );
   }
   if (isUnproven(host)) {
     blocks.push({ kind: 'later', message: unprovenText(policy) });
   }
-  if (notBefore !== undefined && notBefore > now && ordered === undefined) {
+  const notBefore = notBeforeOf(host);
+  if (notBefore !== undefined && notBefore > now) {
+    const { gaveBack = 'it gave its slot back' } = record.request ?? {};
     blocks.push({ kind: 'later', message: `it waits after ${gaveBack}`, until: notBefore });
   }
   return blocks;
@@ -334,6 +308,7 @@ function windowBlock(fleet: Fleet, group: FleetGroup, now: number): Block | unde
       ? 'does not open within ten years: change the windows'
       : `opens at ${localTimeText(opensAt, shownTimeZone([group.policy ?? {}, fleet.policy]))}`;
   const message = `${both.because === 'blackout' ? 'blackout' : 'outside of its windows'} (${both.text}), ${when}`;
+  if (opensAt === undefined) return lasting('window_closed', message);
   return { kind: 'window_closed', message, until: opensAt };
 }
 
@@ -342,7 +317,7 @@ function breakerBlock(group: FleetGroup): Block {
   const named = all.slice(-3).map(({ host, reason }) => `${host}: ${reason}`);
   const count = all.length === 1 ? '1 failure' : `${all.length} failures`;
   const message = `the breaker is open after ${count} (${named.join('; ')}); lockstep reboot resume --group ${group.name}`;
-  return { kind: 'breaker_open', message };
+  return lasting('breaker_open', message);
 }
 
 function paceBlock(
@@ -375,26 +350,7 @@ function conditionBlock(
   if (conditions.length === 0 || unmet === undefined) return undefined;
   if (now >= unmet.at + policyDefaults.conditionAgeMs) return undefined;
   const message = `a condition is not met: ${unmet.why}`;
-  return { kind: 'condition', message, until: unmet.at + policyDefaults.conditionRetryMs };
-}
-
-interface Budget {
-  readonly limit: Limit;
-  readonly usage: Usage;
-  readonly writeOff: number;
-}
-
-function full(kind: BlockKind, what: string, { limit, usage, writeOff }: Budget): Block {
-  const taken = usage.taken(writeOff);
-  const slots = usage.slots(limit);
-  const over = taken > slots ? ', over its limit' : '';
-  const down = Math.max(0, usage.lost - writeOff);
-  const lost =
-    down === 0
-      ? ''
-      : `, ${down} of them by hosts that are down, which "lockstep reboot status" lists`;
-  const share = 'percent' in limit ? ` (${showLimit(limit)})` : '';
-  return { kind, message: `${what} has ${taken} of ${slots} slots${share} taken${over}${lost}` };
+  return { ...lasting('condition', message), until: unmet.at + policyDefaults.conditionRetryMs };
 }
 
 /** @param scope the options of `lockstep reboot resume` that end the pause. */

@@ -1,21 +1,21 @@
+import { type Block, isOfWindows, present } from './block.ts';
 import {
-  type Block,
-  type BlockKind,
   type Circumstances,
   fleetBlocks,
   groupBlocks,
   hostBlocks,
   lastBlock,
   memberBlock,
-  unfitBlock,
   zoneBlock,
 } from './blocks.ts';
+import { canaryBlocks } from './canary.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, ignoresWindows, useOf } from './fleet-host.ts';
 import { compareWaiting, type Waiting } from './host-queue.ts';
-import type { HostRecord } from './records.ts';
+import { budgetInDoubt, budgetsOf, doubtText, fullBlock, ignoredBy } from './limit-blocks.ts';
 import { policyDefaults } from './settings.ts';
+import type { Ignored } from './usage.ts';
 
 export interface Granting {
   readonly host: FleetHost;
@@ -31,6 +31,9 @@ export interface Decision {
 
 /** Limits the size of the transaction that writes the grants. */
 export const grantsMax = 16;
+
+/** For the blocks that all hosts share. Which hosts that are down count, depends on the host that asks. */
+const busyOnly: Ignored = { allDown: true };
 
 /**
  * Returns the slots to grant now. Examines only the first hosts of each queue, so the cost depends on the number of
@@ -50,7 +53,7 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
   });
   try {
     while (grants.length < grantsMax && waiting.length > closed.size) {
-      const held = fleetBlocks(fleet, what).filter((block) => isBlocking(block, what));
+      const held = fleetBlocks(fleet, what, busyOnly).filter((block) => isBlocking(block, what));
       for (const { until } of held) wake(until);
       if (held.length > 0) break;
       const next = nextOf(fleet, { waiting, closed, what, wake });
@@ -83,7 +86,9 @@ function nextOf(fleet: Fleet, { waiting, closed, what, wake }: Search): Candidat
   let best: Candidate | undefined;
   for (const group of waiting) {
     if (closed.has(group)) continue;
-    const blocks = groupBlocks(fleet, group, what).filter((block) => isBlocking(block, what));
+    const blocks = groupBlocks(fleet, group, what, busyOnly).filter((block) =>
+      isBlocking(block, what),
+    );
     for (const { until } of blocks) wake(until);
     const first = firstOf(fleet, group, { ...what, blocks, wake });
     if (first === undefined) closed.add(group);
@@ -103,11 +108,11 @@ function firstOf(
 ): Candidate | undefined {
   const canaryBlock = canaryBlocks(fleet, group, what.now);
   const isClosed = what.blocks.length > 0;
-  if (what.blocks.some(({ kind }) => !isOfWindows(kind))) return undefined;
+  if (!what.blocks.every(isOfWindows)) return undefined;
   let best: Candidate | undefined;
   for (const [zone, queue] of group.queues) {
     if (queue.length === 0) continue;
-    const full = zoneBlock(fleet, zone === '' ? undefined : zone, what.now);
+    const full = zoneBlock(fleet, zone === '' ? undefined : zone, what.now, busyOnly);
     if (full !== undefined) {
       what.wake(full.until);
       continue;
@@ -117,16 +122,16 @@ function firstOf(
       if (isClosed && !one.isOrdered) break;
       const host = group.hosts.get(one.host);
       if (host === undefined || (isClosed && !ignoresWindows(host, what.now))) continue;
+      if (!hasRoom(fleet, host)) {
+        if (one.isOrdered) continue;
+        // Red hosts come first, so the hosts that follow have no more room.
+        break;
+      }
       if (memberBlock(fleet, host, what) !== undefined) continue;
       const last = lastBlock(group, host, what.now);
       if (last !== undefined) {
         what.wake(last.until);
         continue;
-      }
-      if (unfitBlock(fleet, group, host) !== undefined) {
-        if (one.isOrdered) continue;
-        // Only hosts in service follow.
-        break;
       }
       const tried = canaryBlock(host.record.request?.target);
       if (tried !== undefined) {
@@ -141,6 +146,14 @@ function firstOf(
   return best;
 }
 
+/** Returns whether the other hosts leave a slot free in each limit of the host, even if the asked ones are down. */
+function hasRoom(fleet: Fleet, host: FleetHost): boolean {
+  const budgets = budgetsOf(fleet, host.record);
+  const ignored = ignoredBy(host);
+  const isFull = budgets.some((budget) => fullBlock(budget, ignored) !== undefined);
+  return !isFull && budgetInDoubt(budgets, ignored) === undefined;
+}
+
 function goesBefore(a: Candidate, b: Candidate): boolean {
   const of = ({ group }: Candidate): number => group.policy?.priority ?? 0;
   if (a.one.isOrdered !== b.one.isOrdered) return a.one.isOrdered;
@@ -150,11 +163,6 @@ function goesBefore(a: Candidate, b: Candidate): boolean {
 /** A condition that was not met blocks until it is time to check it again. */
 function isBlocking({ kind, until = Infinity }: Block, { now }: Circumstances): boolean {
   return kind !== 'condition' || now < until;
-}
-
-/** An operator can order a host to reboot although its windows are closed. */
-function isOfWindows(kind: BlockKind): boolean {
-  return kind === 'window_closed' || kind === 'clock';
 }
 
 function times(
@@ -180,8 +188,8 @@ function takeSlot(
   const was = useOf(host);
   const count = (from: typeof was, to: typeof was): void => {
     for (const usage of usages) {
-      usage?.add(from, -1);
-      usage?.add(to, 1);
+      usage?.add(host.record, from, -1);
+      usage?.add(host.record, to, 1);
     }
   };
   const paces = { fleet: fleet.pace, group: group.pace };
@@ -226,28 +234,29 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
     whyNot(host) {
       const { record } = host;
       if (record.state !== 'waiting') return [];
-      const zone = zoneBlock(fleet, record.zone, what.now);
-      const member = memberBlock(fleet, host, what);
-      const canary = canaryBlock(record.request?.target);
+      const ignored = ignoredBy(host);
+      // A red host does not count against itself.
+      const isRed = record.unfit !== undefined;
+      const ofGroup = isRed ? groupBlocks(fleet, group, what, ignored) : shared.group;
       const passesWindows = ignoresWindows(host, what.now);
-      const blocks = [
+      const blocks = present([
         ...hostBlocks(fleet, host, what.now),
-        ...shared.group.filter(({ kind }) => !passesWindows || !isOfWindows(kind)),
-        ...(zone === undefined ? [] : [zone]),
-        ...[
-          member,
-          canary,
-          unfitBlock(fleet, group, host),
-          lastBlock(group, host, what.now),
-        ].filter((block) => block !== undefined),
-        ...shared.fleet,
-      ];
+        ...ofGroup.filter((block) => !passesWindows || !isOfWindows(block)),
+        zoneBlock(fleet, record.zone, what.now, ignored),
+        memberBlock(fleet, host, what),
+        canaryBlock(record.request?.target),
+        lastBlock(group, host, what.now),
+        ...(isRed ? fleetBlocks(fleet, what, ignored) : shared.fleet),
+      ]);
       const before = (positions.get(record.id) ?? 1) - 1;
       if (before > 0) {
         const message = `${before} ${before === 1 ? 'host is' : 'hosts are'} before it in the group`;
         blocks.push({ kind: 'behind', message });
       }
-      return blocks.length > 0 ? blocks : [{ kind: 'next', message: 'it is next' }];
+      if (blocks.length > 0) return blocks;
+      const doubt = budgetInDoubt(budgetsOf(fleet, record), ignored);
+      const but = doubt === undefined ? '' : `, but ${doubtText(doubt, ignored)}`;
+      return [{ kind: 'next', message: `it is next${but}` }];
     },
   };
 }
@@ -257,75 +266,4 @@ export function whyNot(fleet: Fleet, id: string, what: Circumstances): readonly 
   const host = fleet.hosts.get(id);
   if (host === undefined) return [];
   return reasonsIn(fleet, fleet.group(host.record.group), what).whyNot(host);
-}
-
-/**
- * Returns a function that tells why hosts of a group must not reboot into a version yet: the canary group has not run it
- * for long enough, or it failed there.
- */
-function canaryBlocks(
-  fleet: Fleet,
-  { policy }: FleetGroup,
-  now: number,
-): (target: string | undefined) => Block | undefined {
-  const { canary, canaryForMs = policyDefaults.canaryForMs } = policy ?? {};
-  if (canary === undefined) return () => undefined;
-  const known = new Map<string | undefined, Block | undefined>();
-  return (target) => {
-    if (!known.has(target)) {
-      known.set(target, blockFor(target, { fleet, canary, canaryForMs, now }));
-    }
-    return known.get(target);
-  };
-}
-
-function blockFor(
-  target: string | undefined,
-  what: {
-    readonly fleet: Fleet;
-    readonly canary: string;
-    readonly canaryForMs: number;
-    readonly now: number;
-  },
-): Block | undefined {
-  const { fleet, canary, canaryForMs, now } = what;
-  const block = (message: string, until?: number): Block => ({
-    kind: 'canary',
-    message,
-    until,
-  });
-  if (target === undefined) {
-    return block(
-      `its next version is unknown, so it cannot wait for the group ${canary}: start its agent with --target-command; FleetLock reports no versions`,
-    );
-  }
-  const group = fleet.groups.get(canary);
-  for (const { host, version, reason } of group?.failures.values() ?? []) {
-    if (version !== target) continue;
-    return block(
-      `${host} of the group ${canary} failed: ${reason}; lockstep reboot resume --group ${canary}`,
-    );
-  }
-  let since: number | undefined;
-  for (const { record } of group?.hosts.values() ?? []) {
-    const before = record.earlier?.find(({ version }) => version === target);
-    if (before !== undefined && before.ms >= canaryForMs) return undefined;
-    if (record.version !== target || record.grant !== undefined) continue;
-    if (record.unfit !== undefined) {
-      return block(
-        `${record.name ?? record.id} of the group ${canary} has a red check: ${record.unfit}`,
-      );
-    }
-    const at = runningSince(record);
-    if (at !== undefined) since = Math.min(since ?? at, at);
-  }
-  if (since === undefined) return block(`no host of the group ${canary} runs ${target} yet`);
-  const until = since + canaryForMs;
-  return until > now ? block(`the group ${canary} still tries ${target}`, until) : undefined;
-}
-
-/** Agents of the released version update `version` alone. */
-function runningSince({ running, version, state, since }: HostRecord): number | undefined {
-  if (running !== undefined && running.version === version) return running.since;
-  return state === 'done' ? since : undefined;
 }

@@ -2,7 +2,7 @@ import { composed, type Opening, Schedule } from './calendar/schedule.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
 import type { FailureRecord, Order, PaceRecord, UnmetCondition } from './records.ts';
-import type { GroupPolicy } from './settings.ts';
+import type { GroupPolicy, Limit } from './settings.ts';
 import { policyDefaults } from './settings.ts';
 import { Usage } from './usage.ts';
 
@@ -54,6 +54,26 @@ export class FleetGroup {
 
   get #openedUntil(): number {
     return this.policy?.opened?.until ?? 0;
+  }
+
+  /** The limit that applies now; undefined if the group is not declared. */
+  get limit(): Limit | undefined {
+    return this.isLimitHeldBack ? { count: 1 } : this.policy?.limit;
+  }
+
+  /** Whether the limit counts as 1, because it may be a percentage without its sign. */
+  get isLimitHeldBack(): boolean {
+    const { limit, unconfirmedCount: count } = this.policy ?? {};
+    // Version 1.0 changes the limit alone.
+    if (limit === undefined || !('count' in limit) || limit.count !== count) return false;
+    // Hosts without an agent are unknown until they ask, so their number says nothing.
+    const { hosts, agents } = this.usage;
+    return agents > 0 && agents === hosts && count > agents;
+  }
+
+  get slots(): number {
+    const { limit } = this;
+    return limit === undefined ? 0 : this.usage.slots(limit);
   }
 
   queue(zone: string): HostQueue {

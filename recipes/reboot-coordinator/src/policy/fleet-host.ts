@@ -21,17 +21,31 @@ export function useOf({ record, alive }: FleetHost): HostUse {
   }
   if (record.via === 'agent' && (alive === undefined || isUnproven({ record, alive })))
     return 'lost';
-  return record.unfit === undefined ? 'up' : 'unfit';
+  if (record.unfit !== undefined) return 'lost';
+  return isAsked(record, alive?.session) ? 'asked' : 'up';
 }
 
 /** Returns whether the agent has begun a session, and the checks have not been green in it for the soak time yet. */
 export function isUnproven({ record, alive }: Pick<FleetHost, 'record' | 'alive'>): boolean {
+  return lacksProof(record, alive?.session) && record.askedIn !== alive?.session;
+}
+
+/** Returns whether the host must run its checks once more in this session of its agent. */
+export function isAsked(record: HostRecord, session: string | undefined): boolean {
+  return lacksProof(record, session) && record.askedIn === session;
+}
+
+function lacksProof({ provenIn, unfit, grant }: HostRecord, session: string | undefined): boolean {
   return (
-    alive?.session !== undefined &&
-    record.provenIn !== alive.session &&
-    record.unfit === undefined &&
-    record.grant === undefined
+    session !== undefined && provenIn !== session && unfit === undefined && grant === undefined
   );
+}
+
+/** Returns the earliest time of the next grant. An order lets a host try at once, but only once. */
+export function notBeforeOf({ record, ordered }: FleetHost): number | undefined {
+  return ordered !== undefined && ordered.at >= record.since
+    ? undefined
+    : record.request?.notBefore;
 }
 
 /** Returns whether an operator has ordered the host to reboot outside of the windows, and the order has not ended. */

@@ -6,6 +6,7 @@ import {
   isConnected,
   isQuarantined,
   isUnproven,
+  notBeforeOf,
   placeOf,
   useOf,
 } from './fleet-host.ts';
@@ -48,6 +49,8 @@ export class Fleet {
   readonly members = new Map<string, FleetHost>();
   /** Hosts that have left for good, by id. */
   readonly left = new Map<string, FleetHost>();
+  /** Hosts whose agent is not connected, or was not when their record was last written, by id. */
+  readonly absent = new Map<string, FleetHost>();
   /** Errors of invalid records, by key. Nothing is granted while there are any. */
   readonly unreadable = new Map<string, string>();
   /** Versions with too many failed reboots. Hosts that would reboot into these versions get no slot. */
@@ -122,10 +125,11 @@ export class Fleet {
         return this.#annotate(what.host, {
           paused: value === undefined ? undefined : readOrder(value),
         });
-      case 'now':
-        return this.#annotate(what.host, {
-          ordered: value === undefined ? undefined : readOrder(value),
-        });
+      case 'now': {
+        const order = value === undefined ? undefined : readOrder(value);
+        // The agent requests a reboot for the order of a group, as for an update.
+        return this.#annotate(what.host, { ordered: order?.isForGroup ? undefined : order });
+      }
       default:
         return this.#applyToGroup(what, value);
     }
@@ -222,6 +226,7 @@ export class Fleet {
       if (counted.waiting !== undefined) group.queue(record.zone ?? '').delete(counted.waiting);
       this.members.delete(id);
       this.left.delete(id);
+      this.absent.delete(id);
       if (group.isEmpty) this.groups.delete(group.name);
       return;
     }
@@ -229,16 +234,15 @@ export class Fleet {
     if (record.grant !== undefined) group.holders.set(id, host);
     if (record.member !== undefined) this.members.set(id, host);
     if (record.leftAt !== undefined) this.left.set(id, host);
+    const isAbsent = record.via === 'agent' && host.alive === undefined;
+    if (isAbsent || record.lostAt !== undefined) this.absent.set(id, host);
     const waiting = this.#isCandidate(host, group) ? waitingOf(host) : undefined;
-    const { notBefore } = record.request ?? {};
-    const isLater = notBefore !== undefined && waiting?.isOrdered !== true;
-    // An unfit host that is queued does not use up the slot that it waits for.
-    const isDown = record.unfit !== undefined && record.grant === undefined;
-    const use = isDown && (waiting === undefined || isLater) ? 'lost' : useOf(host);
+    const notBefore = notBeforeOf(host);
+    const use = useOf(host);
     this.#tally(host, group, use, 1);
     this.#counted.set(id, { use, waiting });
     if (waiting === undefined) return;
-    if (isLater) group.later.set(id, notBefore);
+    if (notBefore !== undefined) group.later.set(id, notBefore);
     else group.queue(record.zone ?? '').add(waiting);
   }
 
@@ -252,26 +256,23 @@ export class Fleet {
       }
       group.later.delete(id);
       const host = group.hosts.get(id);
-      const { waiting, use } = this.#counted.get(id) ?? {};
-      if (host === undefined || waiting === undefined || use === undefined) continue;
-      this.#tally(host, group, use, -1);
-      this.#tally(host, group, useOf(host), 1);
-      this.#counted.set(id, { use: useOf(host), waiting });
+      const { waiting } = this.#counted.get(id) ?? {};
+      if (host === undefined || waiting === undefined) continue;
       group.queue(host.record.zone ?? '').add(waiting);
     }
     return next;
   }
 
   #tally({ record }: FleetHost, group: FleetGroup, use: Counted['use'], by: 1 | -1): void {
-    this.usage.add(use, by);
-    group.usage.add(use, by);
+    this.usage.add(record, use, by);
+    group.usage.add(record, use, by);
     if (record.zone === undefined) return;
     let zone = this.zones.get(record.zone);
     if (zone === undefined) {
       zone = new Usage();
       this.zones.set(record.zone, zone);
     }
-    zone.add(use, by);
+    zone.add(record, use, by);
     if (zone.hosts === 0) this.zones.delete(record.zone);
   }
 

@@ -1,7 +1,8 @@
 /**
  * Decides which hosts may reboot, from the records of a fleet and the time. Has no I/O, so it also runs in browsers.
  */
-export { type Block, type BlockKind, type Circumstances, voterFault } from './blocks.ts';
+export type { Block, BlockKind } from './block.ts';
+export { type Circumstances, voterFault } from './blocks.ts';
 export { type Opening, Schedule } from './calendar/schedule.ts';
 export { storedCalendar } from './calendar/typed-window.ts';
 export { parseWindow, type Window } from './calendar/window.ts';
@@ -27,6 +28,7 @@ export {
   type PaceRecord,
   type RebootRequest,
   type RefusedMachine,
+  type Verdict,
 } from './records.ts';
 export {
   type Calendar,
@@ -42,4 +44,5 @@ export {
   readSlotsElsewhere,
   type SlotsElsewhereOptions,
 } from './slots-elsewhere.ts';
+export type { Standstill } from './standstill.ts';
 export { type FleetStatus, type GroupStatus, type HostStatus, statusOf } from './status.ts';

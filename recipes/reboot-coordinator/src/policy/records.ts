@@ -44,6 +44,17 @@ export interface RebootRequest {
   readonly notBefore?: number | undefined;
   /** Why the host returned its last slot. */
   readonly gaveBack?: string | undefined;
+  /** The {@link Verdict.suspects} of the last attempt. */
+  readonly suspects?: readonly string[] | undefined;
+}
+
+/** The second decision about a slot, which the coordinator makes after the drain. */
+export interface Verdict {
+  readonly at: number;
+  /** Why the host must not reboot; undefined if it may. */
+  readonly whyNot?: string | undefined;
+  /** The hosts that turned red during the drain, and the conditions that were not met. The drain may be the cause. */
+  readonly suspects?: readonly string[] | undefined;
 }
 
 /** A granted slot. Each step of the host names the `id`, so that a delayed step of an earlier grant is refused. */
@@ -57,6 +68,11 @@ export interface Grant {
   /** The boot id at the time of the grant. A different one proves that the host has rebooted. */
   readonly bootId?: string | undefined;
   readonly version?: string | undefined;
+  /** Whether the agent must wait for a verdict after the drain. Coordinators before 1.1 give none. */
+  readonly needsVerdict?: boolean | undefined;
+  /** Set by the agent to ask for the verdict. `isRed`: whether the checks of the drained host fail. */
+  readonly drained?: { readonly at: number; readonly isRed: boolean } | undefined;
+  readonly verdict?: Verdict | undefined;
 }
 
 export interface Failure {
@@ -122,14 +138,25 @@ export interface HostRecord {
   readonly lostAt?: number | undefined;
   /** Why the checks are red. A host without a slot then uses up one. */
   readonly unfit?: string | undefined;
+  /** When the checks turned red. Missing for agents before 1.1. */
+  readonly unfitSince?: number | undefined;
   /** The session of the agent in which the checks were green for the soak time. In any other session, the host is down. */
   readonly provenIn?: string | undefined;
+  /**
+   * The session in which the host is asked to run its checks once more. To ask, `provenIn` is removed: agents of 1.0 then
+   * answer, too.
+   */
+  readonly askedIn?: string | undefined;
+  /** Set while the sources cannot tell whether the host needs a reboot. */
+  readonly unknownNeed?: { readonly since: number; readonly why: string } | undefined;
   /** For how long the host ran earlier versions, newest first. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** The failure of the last reboot. Removed by the next grant. */
   readonly failure?: Failure | undefined;
   /** The number of consecutive reboots for the same cause. */
   readonly loop?: { readonly cause: string; readonly boots: number } | undefined;
+  /** The reboots within a day from `since` that brought no other version, whatever their causes. */
+  readonly repeats?: { readonly since: number; readonly boots: number } | undefined;
 }
 
 /** `alive/<id>`, attached to the lease of the agent's session. */
@@ -153,6 +180,10 @@ export interface Order {
   readonly until?: number | undefined;
   /** For an order to reboot now: whether the host may reboot outside of the windows. */
   readonly ignoresWindows?: boolean | undefined;
+  /** For an order to reboot now: whether the host was red. It then goes although other hosts are down, too. */
+  readonly isForRedHost?: boolean | undefined;
+  /** For an order to reboot now: whether all hosts of the group got it. They then keep their usual order. */
+  readonly isForGroup?: boolean | undefined;
 }
 
 /** `failures/<group>/<grant id>`. Counted by the breakers, and deleted when the group is resumed. */
@@ -199,6 +230,8 @@ export const historyKinds = [
   'unknown group',
   'quarantined',
   'version blocked',
+  'stands still',
+  'cannot tell',
 ] as const;
 export type HistoryKind = (typeof historyKinds)[number];
 

@@ -35,7 +35,7 @@ export interface GroupPolicy extends Calendar {
   readonly writeOff?: number | undefined;
   /** The time after which a host without a slot is removed whose agent is disconnected. */
   readonly decommissionAfterMs?: number | undefined;
-  /** The number of consecutive reboots for the same cause after which the host is quarantined. */
+  /** The number of reboots in vain, for the same cause or within a day, after which the host is quarantined. */
   readonly bootsMax?: number | undefined;
   /** A group that must run a version before the hosts of this group may reboot into it. */
   readonly canary?: string | undefined;
@@ -45,12 +45,14 @@ export interface GroupPolicy extends Calendar {
   readonly priority?: number | undefined;
   /** Checks that each host must pass after its reboot, in addition to the checks of its agent. */
   readonly checks?: readonly string[] | undefined;
-  /** Checks that must pass before each grant, run by the coordinator. */
+  /** Checks that must pass before each grant and after each drain, run by the coordinator. */
   readonly conditions?: readonly string[] | undefined;
   /** The SHA-256, in hexadecimal, of the token that FleetLock clients of this group must send. */
   readonly tokenSha256?: string | undefined;
   /** Until the end of this order, hosts may reboot outside of the windows, too. */
   readonly opened?: Order | undefined;
+  /** The count of a limit that no person has confirmed. It counts as 1 while the group has fewer agents. */
+  readonly unconfirmedCount?: number | undefined;
   readonly past?: PastLimits | undefined;
 }
 
@@ -63,7 +65,7 @@ export interface FleetPolicy extends Calendar {
   /** The number of hosts that failed with one version, across all groups, that blocks the version. */
   readonly breakAfter?: number | undefined;
   readonly writeOff?: number | undefined;
-  /** Checks that must pass before each grant, run by the coordinator. */
+  /** Checks that must pass before each grant and after each drain, run by the coordinator. */
   readonly conditions?: readonly string[] | undefined;
   readonly past?: PastLimits | undefined;
 }
@@ -95,6 +97,10 @@ export const policyDefaults = {
   /** The time after which an order to reboot outside of the windows ends. */
   ignoresWindowsForMs: 3_600_000,
   retryAfterMs: 5 * 60_000,
+  /** A decision that is older permits no reboot command. */
+  decisionAgeMs: 15_000,
+  /** The time within which reboots without a new version are counted. */
+  repeatsWithinMs: 24 * 3_600_000,
   /** A host that must go last gets no slot earlier after its request. */
   lastAfterMs: 2 * 60_000,
   /** While hosts wait, the coordinator checks unmet conditions again after this time. */
@@ -152,7 +158,7 @@ type KindOf<Value> = {
 
 /** A row for each setting of a policy. */
 type RowsOf<Policy> = {
-  readonly [Name in Exclude<keyof Policy, 'opened' | 'past'>]-?: SettingRow & {
+  readonly [Name in Exclude<keyof Policy, 'opened' | 'past' | 'unconfirmedCount'>]-?: SettingRow & {
     readonly kind: KindOf<NonNullable<Policy[Name]>>;
   };
 };

@@ -64,6 +64,8 @@ const order: Shape = {
   at: isTime,
   until: maybe(isTime),
   ignoresWindows: maybe(isTrue),
+  isForRedHost: maybe(isTrue),
+  isForGroup: maybe(isTrue),
 };
 
 const pastLimits: Shape = {
@@ -89,6 +91,16 @@ const refusedMachine: Shape = {
   hardware: maybe(isText),
 };
 
+const grant: Shape = {
+  id: isText,
+  at: isTime,
+  startBy: isTime,
+  rebootBy: maybe(isTime),
+  needsVerdict: maybe(isTrue),
+  drained: maybe(isLike({ at: isTime, isRed: isTrue })),
+  verdict: maybe(isLike({ at: isTime, whyNot: maybe(isText), suspects: maybe(isTexts) })),
+};
+
 const host: Shape = {
   id: isText,
   group: isText,
@@ -105,7 +117,10 @@ const host: Shape = {
   hardware: maybe(isText),
   isDrained: maybe(isTrue),
   unfit: maybe(isText),
+  unfitSince: maybe(isTime),
   provenIn: maybe(isText),
+  askedIn: maybe(isText),
+  unknownNeed: maybe(isLike({ since: isTime, why: isText })),
   earlier: maybe(
     (value) => Array.isArray(value) && value.every(isLike({ version: isText, ms: isTime })),
   ),
@@ -123,9 +138,11 @@ const host: Shape = {
       isLast: maybe(isTrue),
       isAsking: isTrue,
       notBefore: maybe(isTime),
+      suspects: maybe(isTexts),
     }),
   ),
-  grant: maybe(isLike({ id: isText, at: isTime, startBy: isTime, rebootBy: maybe(isTime) })),
+  grant: maybe(isLike(grant)),
+  repeats: maybe(isLike({ since: isTime, boots: isCount })),
   loop: maybe(isLike({ cause: (value) => typeof value === 'string', boots: isCount })),
 };
 
@@ -156,6 +173,7 @@ export const readGroup = reader<GroupPolicy>('policy of the group', {
   ...policyShape(groupRows),
   limit: isLimit,
   opened: maybe(isLike(order)),
+  unconfirmedCount: maybe(isCount),
 });
 export const readFleet = reader<FleetPolicy>('policy of the fleet', policyShape(fleetRows));
 export const readAlive = reader<AliveRecord>('session record of the agent', {

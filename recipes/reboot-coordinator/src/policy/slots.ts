@@ -10,6 +10,7 @@ import type {
   HostState,
   Order,
   RebootRequest,
+  Verdict,
 } from './records.ts';
 import { policyDefaults } from './settings.ts';
 
@@ -21,6 +22,8 @@ export interface Step {
   readonly reason?: string | undefined;
   readonly failure?: FailureRecord | undefined;
   readonly releases?: Grant | undefined;
+  /** Whether an order to reboot now outlasts the release of the slot. */
+  readonly keepsOrder?: boolean | undefined;
 }
 
 /** The properties that a host reports when it registers. */
@@ -69,10 +72,14 @@ export function registered(
   ]);
   const placed = record.grant === undefined ? facts : { group: record.group, zone: record.zone };
   const { bootId = record.bootId, version = record.version, hardware = record.hardware } = facts;
-  const next = withRunning({ ...kept, ...facts, ...placed, bootId, version, hardware }, at);
+  const next = { ...kept, ...facts, ...placed, bootId, version, hardware };
   const rebooted = record.bootId !== undefined && facts.bootId !== record.bootId;
-  if (!rebooted || facts.bootId === undefined || isExpected(record)) return { record: next };
-  return { record: next, kind: 'unplanned reboot', reason: 'it has another boot id' };
+  if (!rebooted || facts.bootId === undefined || isExpected(record)) {
+    return { record: withRunning(next, at) };
+  }
+  // The version may have crashed the host, and nobody knows when. So its time does not count for a canary.
+  const anew = withRunning(without(next, ['running']), at);
+  return { record: anew, kind: 'unplanned reboot', reason: 'it has another boot id' };
 }
 
 const earlierMax = 10;
@@ -140,8 +147,7 @@ export function requested(
     target,
     isLast: isLast || undefined,
   };
-  const cause = causeOf(request);
-  const loop = record.loop?.cause === cause ? record.loop : { cause, boots: 0 };
+  const loop = loopOf(record, request);
   if (record.state !== 'waiting' || record.request === undefined) {
     const { failure, ...rest } = record;
     return {
@@ -157,6 +163,30 @@ export function requested(
 }
 
 /**
+ * Returns how many reboots have not helped. The need may vanish for some seconds after each boot, or its text may change.
+ * So without a target, all reboots of the day count that brought no other version.
+ */
+function loopOf(record: HostRecord, request: RebootRequest): NonNullable<HostRecord['loop']> {
+  const cause = causeOf(request);
+  const forCause = record.loop?.cause === cause ? record.loop.boots : 0;
+  const isCounted = request.target === undefined && !isByOrder(request);
+  const today = isCounted ? (repeatsAt(record, request.at)?.boots ?? 0) : 0;
+  return { cause, boots: Math.max(forCause, today) };
+}
+
+function repeatsAt({ repeats }: HostRecord, at: number): HostRecord['repeats'] {
+  return repeats && at < repeats.since + policyDefaults.repeatsWithinMs ? repeats : undefined;
+}
+
+/** Returns `repeats` after a reboot. */
+function repeatsAfter(record: HostRecord, grant: Grant, at: number): HostRecord['repeats'] {
+  if (record.version !== grant.version) return undefined;
+  if (record.request === undefined || isByOrder(record.request)) return record.repeats;
+  const { since = at, boots = 0 } = repeatsAt(record, at) ?? {};
+  return { since, boots: boots + 1 };
+}
+
+/**
  * Delays the next grant of a host that has failed: otherwise a single host could open the breaker of its group within
  * seconds.
  */
@@ -166,8 +196,27 @@ function delayed(request: RebootRequest, failure: Failure | undefined): RebootRe
   return { ...request, notBefore, gaveBack: `it failed: ${failure.reason}` };
 }
 
+const orderedBy = 'ordered by ';
+
 export function orderedReason(order: Order): string {
-  return `ordered by ${orderText(order)}`;
+  return orderedBy + orderText(order);
+}
+
+function isByOrder({ reason }: RebootRequest): boolean {
+  return reason.startsWith(orderedBy);
+}
+
+/** Records why the sources cannot tell the need; undefined if they can. Returns undefined if nothing changes. */
+export function needKnown(
+  record: HostRecord,
+  why: string | undefined,
+  at: number,
+): Step | undefined {
+  const { unknownNeed: was, ...rest } = record;
+  const text = why?.slice(0, 500);
+  if (text === was?.why) return undefined;
+  if (text === undefined) return { record: rest };
+  return { record: { ...rest, unknownNeed: { since: was?.since ?? at, why: text } } };
 }
 
 /**
@@ -206,7 +255,7 @@ export function withdrawn(record: HostRecord, at: number): Step | undefined {
 /** @throws PolicyError when the host is not waiting. */
 export function granted(record: HostRecord, grant: Grant): Step {
   requireState(record, ['waiting']);
-  const { failure: _, overdueIn: __, unfit: ___, ...rest } = record;
+  const rest = without(record, ['failure', 'overdueIn', 'unfit', 'unfitSince', 'askedIn']);
   const held: Grant = {
     ...grant,
     bootId: record.bootId,
@@ -228,6 +277,7 @@ export function givenBack(record: HostRecord, back: GivenBackSlot): Step {
     isAsking: back.isAsking,
     notBefore: back.notBefore,
     gaveBack: back.reason,
+    suspects: back.suspects,
   };
   return {
     record: { ...rest, state: 'waiting', since: back.at, request: waiting },
@@ -244,6 +294,7 @@ export interface GivenBackSlot {
   /** The host gets no slot before this time, so that other hosts go first. */
   readonly notBefore: number;
   readonly isAsking: boolean;
+  readonly suspects?: Verdict['suspects'];
 }
 
 /** @throws PolicyError when the host holds another slot, or `startBy` has passed. */
@@ -251,6 +302,30 @@ export function draining(record: HostRecord, grantId: string, at: number): Step 
   const grant = requireGrant(record, grantId, ['granted']);
   if (at > grant.startBy) throw new PolicyError('the deadline to begin draining has passed');
   return { record: { ...record, state: 'draining', since: at }, kind: 'draining' };
+}
+
+/**
+ * Asks for the verdict.
+ * @param target the version that the host would run now. Another one may have been installed during the drain.
+ * @throws PolicyError when the host holds another slot, or is not draining.
+ */
+export function drained(
+  record: HostRecord,
+  grantId: string,
+  { target, ...end }: NonNullable<Grant['drained']> & Pick<RebootRequest, 'target'>,
+): Step {
+  const { verdict: _, ...grant } = requireGrant(record, grantId, ['draining']);
+  const request = record.request && { ...record.request, target: target ?? record.request.target };
+  return { record: { ...record, request, grant: { ...grant, drained: end } } };
+}
+
+/** Returns whether the host has drained, and waits for the verdict. */
+export function awaitsVerdict({ state, grant }: HostRecord): boolean {
+  return state === 'draining' && grant?.drained !== undefined && grant.verdict === undefined;
+}
+
+export function judged(record: HostRecord, verdict: Verdict): Step {
+  return { record: { ...record, grant: record.grant && { ...record.grant, verdict } } };
 }
 
 /**
@@ -262,6 +337,9 @@ export function rebooting(record: HostRecord, grantId: string, at: number): Step
   const by = record.state === 'granted' ? grant.startBy : grant.rebootBy;
   if (by !== undefined && at > by)
     throw new PolicyError('the deadline to begin the reboot has passed');
+  if (grant.verdict !== undefined && at > grant.verdict.at + policyDefaults.decisionAgeMs) {
+    throw new PolicyError('the permission to reboot is too old');
+  }
   return { record: { ...record, state: 'rebooting', since: at }, kind: 'rebooting' };
 }
 
@@ -294,7 +372,8 @@ export function verifying(record: HostRecord, { grant: id, at, bootId, version }
 export function finished(record: HostRecord, grantId: string, at: number): Step {
   const grant = requireGrant(record, grantId, holding);
   const { grant: _, overdueIn: __, request: ___, ...rest } = record;
-  const done = withRunning({ ...rest, state: 'done', since: at }, at);
+  const repeats = repeatsAfter(record, grant, at);
+  const done = withRunning({ ...rest, repeats, state: 'done', since: at }, at);
   return { record: done, kind: 'done', releases: grant };
 }
 
@@ -347,14 +426,29 @@ function failureOf({ request, version }: HostRecord, reason: string, at: number)
  * @param why the checks are red; undefined if they have been green for the soak time.
  * @param session the session of the agent.
  */
-export function fit(record: HostRecord, why: string | undefined, session: string): Step {
-  const step = checked(record, why);
-  return why === undefined ? { record: { ...step.record, provenIn: session } } : step;
+export function fit(
+  record: HostRecord,
+  why: string | undefined,
+  { session, at }: { readonly session: string; readonly at: number },
+): Step {
+  const { askedIn: _, ...next } = checked(record, why).record;
+  return {
+    record:
+      why === undefined
+        ? { ...next, provenIn: session }
+        : { ...next, unfitSince: record.unfitSince ?? at },
+  };
 }
 
 /** Records why the checks are red; undefined if they are green. */
-export function checked({ unfit: _, ...record }: HostRecord, why: string | undefined): Step {
+export function checked(was: HostRecord, why: string | undefined): Step {
+  const record = without(was, ['unfit', 'unfitSince']);
   return { record: why === undefined ? record : { ...record, unfit: why.slice(0, 500) || 'red' } };
+}
+
+/** Asks the agent to run the checks once more. Until it has answered, no decision counts on the host. */
+export function asked({ provenIn: _, ...record }: HostRecord, session: string): Step {
+  return { record: { ...record, askedIn: session } };
 }
 
 /** Marks a host that does not come back. Returns undefined for a host with a slot, which may be rebooting. */

@@ -1,10 +1,5 @@
-import {
-  type Block,
-  type Circumstances,
-  fleetBlocks,
-  groupBlocks,
-  versionBlocks,
-} from './blocks.ts';
+import type { Block } from './block.ts';
+import { type Circumstances, fleetBlocks, groupBlocks, versionBlocks } from './blocks.ts';
 import type { Opening } from './calendar/schedule.ts';
 import { shownTimeZone } from './calendar/shown-time.ts';
 import { type Reasons, reasonsIn } from './decision.ts';
@@ -12,8 +7,10 @@ import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { isQuarantined, isUnproven } from './fleet-host.ts';
+import { showLimit } from './limit.ts';
 import type { HostRecord, Order } from './records.ts';
 import { type FleetPolicy, type GroupPolicy, policyDefaults } from './settings.ts';
+import { type Standstill, standstillOf } from './standstill.ts';
 
 /** A host's record with derived fields, for display. */
 export interface HostStatus extends HostRecord {
@@ -47,6 +44,9 @@ export interface GroupStatus {
   /** The time zone in which to display `opening`. */
   readonly timeZone: string;
   readonly blocks: readonly Block[];
+  /** Why the limit counts as 1, and the command that confirms it. */
+  readonly heldBack?: string | undefined;
+  readonly standstill?: Standstill | undefined;
 }
 
 /** The status of a fleet at one revision and time. */
@@ -68,6 +68,7 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
     .filter(({ isNamed }) => isNamed)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   for (const group of groups) fleet.wake(group, what.now);
+  const explained = groups.map((group) => ({ group, reasons: reasonsIn(fleet, group, what) }));
   return {
     at: what.now,
     policy: fleet.policy,
@@ -75,13 +76,13 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
     versionBlocks: [...new Set([...fleet.pausedVersions.keys(), ...fleet.blockedVersions])].flatMap(
       (version) => versionBlocks(fleet, version, shownTimeZone([fleet.policy])),
     ),
-    groups: groups.map((group) => groupStatus(fleet, group, what)),
-    hosts: groups.flatMap((group) => {
-      const reasons = reasonsIn(fleet, group, what);
-      return [...group.hosts.values()]
-        .map((host) => hostStatus(group, host, reasons))
-        .sort(byUrgency);
+    groups: explained.map(({ group, reasons }) => {
+      const standstill = standstillOf(group, () => reasons);
+      return { ...groupStatus(fleet, group, what), ...(standstill && { standstill }) };
     }),
+    hosts: explained.flatMap(({ group, reasons }) =>
+      [...group.hosts.values()].map((host) => hostStatus(group, host, reasons)).sort(byUrgency),
+    ),
   };
 }
 
@@ -93,7 +94,7 @@ function groupStatus(fleet: Fleet, group: FleetGroup, what: Circumstances): Grou
   return {
     name,
     ...(policy === undefined ? {} : { policy }),
-    slots: policy === undefined ? 0 : usage.slots(policy.limit),
+    slots: group.slots,
     taken: usage.taken(writeOff),
     hosts: usage.hosts,
     waiting,
@@ -102,7 +103,16 @@ function groupStatus(fleet: Fleet, group: FleetGroup, what: Circumstances): Grou
     ...(policy === undefined ? {} : { opening: group.opening(fleet.schedule, what.now) }),
     timeZone: shownTimeZone([policy ?? {}, fleet.policy]),
     blocks: groupBlocks(fleet, group, what),
+    ...(policy !== undefined && group.isLimitHeldBack
+      ? { heldBack: heldBackText(group, policy) }
+      : {}),
   };
+}
+
+function heldBackText({ name, usage }: FleetGroup, { limit }: GroupPolicy): string {
+  const count = showLimit(limit);
+  const hosts = `${usage.hosts} ${usage.hosts === 1 ? 'host' : 'hosts'}`;
+  return `the limit ${count} counts as 1, because the group has only ${hosts}; to confirm it: lockstep reboot groups set ${name} --yes`;
 }
 
 function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons): HostStatus {

@@ -1,34 +1,70 @@
 import { slotsOf } from './limit.ts';
+import type { HostRecord } from './records.ts';
 import type { Limit } from './settings.ts';
 
+/**
+ * How a host counts against the limits.
+ * - `busy`: it holds a slot, and is neither failed nor overdue.
+ * - `lost`: it is failed or overdue, or it has no slot and is disconnected, just started or red.
+ * - `asked`: it was up, and has not yet answered the request to run its checks once more.
+ */
+export type HostUse = 'up' | 'busy' | 'lost' | 'asked';
+
+/** The hosts that a decision does not count. */
+export interface Ignored {
+  readonly ids?: readonly string[] | undefined;
+  /** Whether only busy hosts count. */
+  readonly allDown?: boolean | undefined;
+}
+
+/** Counts the hosts that share a limit. */
 export class Usage {
   hosts = 0;
-  /** Hosts that hold a slot and are neither failed nor overdue. */
-  busy = 0;
-  /** Hosts that are failed or overdue, or have no slot and are disconnected. */
-  lost = 0;
-  /** Hosts with red checks that are queued. They use up slots for hosts in service, but not for each other. */
-  unfit = 0;
+  agents = 0;
+  /** The names of the hosts, by id. */
+  readonly #names = {
+    up: new Map<string, string>(),
+    busy: new Map<string, string>(),
+    lost: new Map<string, string>(),
+    asked: new Map<string, string>(),
+  };
 
-  add(kind: HostUse, by: 1 | -1): void {
+  add({ id, name = id, via }: HostRecord, use: HostUse, by: 1 | -1): void {
     this.hosts += by;
-    if (kind === 'busy') this.busy += by;
-    if (kind === 'lost') this.lost += by;
-    if (kind === 'unfit') this.unfit += by;
+    if (via === 'agent') this.agents += by;
+    if (by === 1) this.#names[use].set(id, name);
+    else this.#names[use].delete(id);
+  }
+
+  get busy(): number {
+    return this.#names.busy.size;
+  }
+
+  get lost(): number {
+    return this.#names.lost.size;
+  }
+
+  count(use: HostUse, { ids = [], allDown = false }: Ignored = {}): number {
+    if (allDown && use !== 'busy') return 0;
+    const names = this.#names[use];
+    return names.size - ids.filter((id) => names.has(id)).length;
+  }
+
+  /** Returns the ids and names of these hosts, in no certain order. */
+  entries(use: HostUse, { ids = [] }: Ignored = {}): [id: string, name: string][] {
+    return [...this.#names[use]].filter(([id]) => !ids.includes(id));
   }
 
   /** Returns the number of used slots. Up to `writeOff` lost hosts do not use up a slot. */
-  taken(writeOff: number): number {
-    return this.busy + Math.max(0, this.lost - writeOff);
+  taken(writeOff: number, ignored?: Ignored): number {
+    return this.count('busy', ignored) + Math.max(0, this.count('lost', ignored) - writeOff);
   }
 
   slots(limit: Limit): number {
     return slotsOf(limit, this.hosts);
   }
 
-  isFull(limit: Limit | undefined, writeOff: number): boolean {
-    return limit !== undefined && this.taken(writeOff) >= this.slots(limit);
+  isFull(limit: Limit | undefined, writeOff: number, ignored?: Ignored): boolean {
+    return limit !== undefined && this.taken(writeOff, ignored) >= this.slots(limit);
   }
 }
-
-export type HostUse = 'up' | 'busy' | 'lost' | 'unfit';

@@ -151,7 +151,7 @@ export class FleetStore {
     if (releases !== undefined) {
       const pace = JSON.stringify({ grantedAt: releases.at, releasedAt: this.clock.now() });
       operations.push(op.put(keys.pace(record.group), pace), op.put(keys.fleetPace, pace));
-      operations.push(op.delete(keys.now(record.id)));
+      if (step.keepsOrder !== true) operations.push(op.delete(keys.now(record.id)));
     }
     if (kind !== undefined) {
       const { name, request } = record;

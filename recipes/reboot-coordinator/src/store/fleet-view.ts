@@ -1,11 +1,13 @@
 import { type Client, pause } from '@lockstep/client';
-import type { Block, Circumstances } from '../policy/blocks.ts';
+import type { Block } from '../policy/block.ts';
+import type { Circumstances } from '../policy/blocks.ts';
 import { whyNot } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import { troubleText } from './errors.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { FleetFeed } from './fleet-feed.ts';
+import { MemberHealth } from './member-health.ts';
 
 export interface FleetViewOptions {
   /** The fleet's name in the store. Default `reboot`. */
@@ -23,6 +25,7 @@ export class FleetView {
   readonly #feed: FleetFeed;
   readonly #clock: FleetClock;
   readonly #onTrouble: (message: string) => void;
+  readonly #members: MemberHealth;
   #contactAt: number | undefined;
 
   constructor(client: Client, { fleet, onTrouble = () => {} }: FleetViewOptions = {}) {
@@ -31,6 +34,7 @@ export class FleetView {
     this.#keys = new FleetKeys(fleet);
     this.#feed = new FleetFeed(client, this.#keys);
     this.#clock = new FleetClock(client);
+    this.#members = new MemberHealth(client);
   }
 
   /** Undefined while the records are being read. */
@@ -41,6 +45,11 @@ export class FleetView {
   /** The inputs of `whyNot` besides the records. Does not include the health of the store's members. */
   get circumstances(): Circumstances {
     return this.#clock.circumstances();
+  }
+
+  /** Why no host with a member of the store may go down. Only up to date while such a host waits. */
+  get memberFault(): string | undefined {
+    return this.#members.fault;
   }
 
   /** Milliseconds since the store last responded with a quorum; undefined before the first response. */
@@ -80,6 +89,8 @@ export class FleetView {
         () => this.#recordContact(startedAt),
         () => {}, // `contactAgeMs` reveals the outage.
       );
+      // Rejects only if the signal has aborted.
+      await this.#members.faultFor(this.#feed.fleet, signal).catch(() => {});
       await pause(clock, contactEveryMs, signal);
     }
   }

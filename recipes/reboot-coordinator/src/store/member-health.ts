@@ -9,19 +9,23 @@ const entriesBehindMax = 5_000;
 
 /**
  * Returns why no host that runs a store member may go down now, such as a voter that does not respond, has no leader or
- * lags behind; undefined when all voters are healthy. @throws the signal's reason.
+ * lags behind; undefined when all voters are healthy.
+ * @param own the member on a host that has drained. The drain may have stopped it.
+ * @throws the signal's reason.
  */
 export async function memberFaultOf(
   client: Client,
   call: CallOptions = {},
+  own?: string,
 ): Promise<string | undefined> {
   try {
     const members = await new Members(client).list({ ...call, serializable: true });
     const voters = members.filter(({ isLearner }) => !isLearner);
     const quorumFault = voterFault(voters.length);
     if (quorumFault !== undefined) return quorumFault;
+    const others = voters.filter(({ name }) => name !== own);
     const found = await Promise.all(
-      voters.map(async ({ memberId, name, clientAddress, health }) => {
+      others.map(async ({ memberId, name, clientAddress, health }) => {
         // The client is connected to a gateway, which checks the members itself.
         if (health !== undefined)
           return { name, applied: health.appliedIndex, fault: health.fault };

@@ -5,6 +5,7 @@ import type { HostFacts } from '../../policy/slots.ts';
 import type { HostStatus } from '../../policy/status.ts';
 import { LinuxHost, type LinuxHostOptions, systemReboot } from '../host/linux-host.ts';
 import { disabledService } from '../host/own-service.ts';
+import { runProgram } from '../host/shell-command.ts';
 import { askAll, autoSources, type Source } from '../host/sources.ts';
 import { StateDirectory } from './state-directory.ts';
 
@@ -47,8 +48,8 @@ export async function* previewAgent(
   if (runningPid !== undefined) {
     yield finding('running', runningPid, `an agent runs here already, process ${runningPid}`);
   }
-  const { env = process.env } = options.host;
-  const context = { root: '/', env, signal: never };
+  const { env = process.env, root = '/' } = options.host;
+  const context = { root, env, signal: never };
   const service = await disabledService(context, Number(runningPid) || undefined);
   if (service !== undefined) yield finding('service', service, service);
   yield finding('boot', { bootId, version }, `${bootId}, version ${version}`);
@@ -61,6 +62,11 @@ export async function* previewAgent(
   const isLast = await host.isLast(never);
   if (options.host.lastCommand !== undefined) {
     yield finding('last', isLast, isLast ? 'it reboots after the others of its group' : 'no');
+  }
+  if (member !== undefined) yield finding('member', member, `it runs the store's member ${member}`);
+  if (options.host.readyChecks !== undefined) {
+    const ready = await host.isReady(never);
+    yield finding('ready', ready, ready.isGreen ? 'green' : `red: ${ready.why}`);
   }
   yield* hookFindings(options.host);
   const rivals = await host.rivals(never);
@@ -88,8 +94,8 @@ function finding(name: string, value: unknown, ...lines: readonly string[]): Fin
   return { name, value, lines };
 }
 
-async function cachedSources({ sources, env = process.env }: LinuxHostOptions) {
-  const context = { root: '/', env, signal: never, timeoutMs: sourceMsMax };
+async function cachedSources({ sources, env = process.env, root = '/' }: LinuxHostOptions) {
+  const context = { root, env, signal: never, timeoutMs: sourceMsMax };
   const used: readonly Source[] = sources ?? (await autoSources(context));
   return Promise.all(
     used.map(async (source) => {
@@ -102,15 +108,30 @@ async function cachedSources({ sources, env = process.env }: LinuxHostOptions) {
   );
 }
 
-function* hookFindings(host: LinuxHostOptions): Generator<Finding, void> {
+async function* hookFindings(host: LinuxHostOptions): AsyncGenerator<Finding, void> {
   const hooks = [
     ['drain', host.drainCommand],
     ['reboot', host.rebootCommand ?? systemReboot.join(' ')],
     ['undrain', host.undrainCommand],
   ] as const;
   for (const [name, line] of hooks) {
-    yield finding(name, line ?? null, line === undefined ? 'nothing to run' : `would run ${line}`);
+    yield finding(
+      name,
+      line ?? null,
+      line === undefined ? 'nothing to run' : await runText(line, host),
+    );
   }
+}
+
+/** Looks for the program of a command that begins with a plain word. */
+async function runText(line: string, { env }: LinuxHostOptions): Promise<string> {
+  const [, program] = /^\s*([\w./-]+)(\s|$)/.exec(line) ?? [];
+  if (program === undefined) return `would run ${line}`;
+  const script = 'case $0 in */*) test -x "$0" ;; *) command -v "$0" ;; esac';
+  const { code } = await runProgram(['sh', '-c', script, program], { env, timeoutMs: sourceMsMax });
+  return code === 0
+    ? `would run ${line}`
+    : `would run ${line}, and fail: there is no program "${program}"`;
 }
 
 async function* policyFindings(

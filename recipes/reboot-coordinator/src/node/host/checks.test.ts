@@ -72,7 +72,7 @@ test('a unit check is green when systemctl reports the unit as active', async (t
 test('a unit check is red when the host has no systemctl', async (t) => {
   const env = new FakeRoot(t).bareEnv;
   const why = await whyRed(check(['unit:nginx'], { env }));
-  assert.equal(why, 'unit:nginx: there is no program "systemctl"');
+  assert.equal(why, 'unit:nginx: cannot tell: there is no program "systemctl"');
 });
 
 test('an HTTP check is green only for status 2xx, and does not follow redirects', async (t) => {
@@ -107,7 +107,7 @@ test('a command check is green when the command exits with 0', async () => {
 
 test('a command check is red when the command hangs', async () => {
   const why = await whyRed(check(['command:sleep 60'], { timeoutMs: 50 }));
-  assert.equal(why, 'command:sleep 60: timeout after 50 ms');
+  assert.equal(why, 'command:sleep 60: cannot tell: timeout after 50 ms');
 });
 
 test('a key check calls the keyCheck function', async () => {
@@ -134,7 +134,10 @@ test('a key check is red when keyCheck rejects or does not settle', async () => 
   assert.equal(why, 'key:x: no answer within 20 ms');
   assert.ok(hasAborted);
   const broken: KeyCheck = () => Promise.reject(new Error('no connection'));
-  assert.equal(await whyRed(check(['key:x'], { keyCheck: broken })), 'key:x: no connection');
+  assert.equal(
+    await whyRed(check(['key:x'], { keyCheck: broken })),
+    'key:x: cannot tell: no connection',
+  );
 });
 
 test('checks run concurrently, and the result lists the red checks', async (t) => {

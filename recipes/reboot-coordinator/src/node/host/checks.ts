@@ -3,7 +3,7 @@ import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
 import { durationText, oneLine } from './sentence.ts';
-import { failureOf, runProgram, runShell } from './shell-command.ts';
+import { failureOf, hasAnswered, runProgram, runShell } from './shell-command.ts';
 
 /** A health check of a host. `text` is the check as configured. */
 export type Check =
@@ -43,6 +43,8 @@ export interface CheckContext {
 
 const green: CheckResult = { isGreen: true };
 const red = (why: string): CheckResult => ({ isGreen: false, why });
+/** The result of a check that did not get to look at its subject. It is not green. */
+const cannotTell = (why: string): CheckResult => red(`cannot tell: ${why}`);
 
 /** Shorter than for drain commands: a check has no state to save. */
 const commandGraceMs = 1_000;
@@ -111,7 +113,7 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
     case 'http':
       return withTimeout(context, (signal) => httpCheck(check.url, signal));
     case 'alerts':
-      return withTimeout(context, (signal) => alertsCheck(check.filter, signal));
+      return withTimeout(context, (signal) => alertsCheck(check.filter, signal).catch(notAsked));
     case 'tcp':
       return withTimeout(context, (signal) => tcpCheck(check, signal));
     case 'command':
@@ -119,10 +121,24 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
     case 'key': {
       const { keyCheck } = context;
       if (keyCheck === undefined)
-        return Promise.resolve(red('this agent has no store to run key: checks'));
-      return withTimeout(context, (signal) => keyCheck(check.key, signal));
+        return Promise.resolve(cannotTell('this agent has no store to run key: checks'));
+      return withTimeout(context, (signal) => keyCheck(check.key, signal).catch(notAsked));
     }
   }
+}
+
+/** Returns the result if the server that knows the answer cannot be asked. */
+function notAsked(error: unknown): CheckResult {
+  return cannotTell(oneLine(reasonOf(error), 300));
+}
+
+/** Parses a check that is part of a policy. @throws PolicyError, also for a command that this process refuses to run. */
+export function parseStoredCheck(text: string, runsCommands: boolean): Check {
+  const check = parseCheck(text);
+  if (runsCommands || check.kind !== 'command') return check;
+  throw new PolicyError(
+    `"${oneLine(text, 200)}" was not run, because the agent has --no-store-commands: remove it from the policy`,
+  );
 }
 
 async function unitCheck(unit: string, context: CheckContext): Promise<CheckResult> {
@@ -130,12 +146,13 @@ async function unitCheck(unit: string, context: CheckContext): Promise<CheckResu
   const end = await runProgram(words, { ...context, graceMs: commandGraceMs });
   if (end.code === 0) return green;
   const state = oneLine(end.output, 100);
-  return red(end.code === undefined || state === '' ? failureOf(end) : `is ${state}`);
+  return end.code === undefined || state === '' ? cannotTell(failureOf(end)) : red(`is ${state}`);
 }
 
 async function commandCheck(line: string, context: CheckContext): Promise<CheckResult> {
   const end = await runShell(line, { ...context, graceMs: commandGraceMs });
-  return end.code === 0 ? green : red(failureOf(end));
+  if (end.code === 0) return green;
+  return hasAnswered(end) ? red(failureOf(end)) : cannotTell(failureOf(end));
 }
 
 async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult> {

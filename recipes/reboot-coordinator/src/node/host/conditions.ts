@@ -1,7 +1,8 @@
 import type { Client } from '@lockstep/client';
 import type { ConditionCheck } from '../../coordinator/conditions.ts';
 import { PolicyError } from '../../policy/fault.ts';
-import { type Check, parseCheck, runChecks } from './checks.ts';
+import { type Check, parseCheck, parseStoredCheck, runChecks } from './checks.ts';
+import type { LinuxHostOptions } from './linux-host.ts';
 
 const timeoutMs = 10_000;
 
@@ -15,13 +16,18 @@ export function parseCondition(text: string): Check {
 }
 
 /** Returns the option `checkConditions` of a coordinator. Commands run on its host. */
-export function conditionCheck(client: Client, env: NodeJS.ProcessEnv): ConditionCheck {
+export function conditionCheck(
+  client: Client,
+  env: NodeJS.ProcessEnv,
+  { runsStoreCommands = true }: Pick<LinuxHostOptions, 'runsStoreCommands'> = {},
+): ConditionCheck {
   return async (conditions, signal) => {
     const keyCheck = async (key: string) =>
       (await client.get(key, { signal })) === undefined
         ? ({ isGreen: false, why: 'the key does not exist' } as const)
         : ({ isGreen: true } as const);
     try {
+      for (const text of conditions) parseStoredCheck(text, runsStoreCommands);
       const checks = conditions.map(parseCondition);
       const result = await runChecks(checks, { env, timeoutMs, signal, keyCheck });
       return result.isGreen ? undefined : result.why;

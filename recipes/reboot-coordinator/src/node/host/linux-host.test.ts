@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { release } from 'node:os';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../../../test/support/fake-root.ts';
@@ -282,4 +283,31 @@ test('the constructor throws when an option is invalid', () => {
       `${ms}`,
     );
   }
+});
+
+test('a host that refuses commands of the store runs its own, and is red for those of its group', async (t) => {
+  const root = new FakeRoot(t);
+  const [own, stored] = [`${root.path}/own`, `${root.path}/stored`];
+  const { host } = hostOn(root, { checks: [`command:: >${own}`], runsStoreCommands: false });
+  const result = await host.check([`command:: >${stored}`], signal);
+  assert.match(
+    result.isGreen ? '' : result.why,
+    /was not run, because the agent has --no-store-commands/,
+  );
+  assert.deepEqual([existsSync(own), existsSync(stored)], [true, false]);
+});
+
+test('a check whose program is missing cannot tell, and one that fails says no', async (t) => {
+  const { host } = hostOn(new FakeRoot(t), { readyChecks: ['command:exit 1', 'command:exit 127'] });
+  const why = 'command:exit 1: exit code 1; command:exit 127: cannot tell: exit code 127';
+  assert.deepEqual(await host.isReady(signal), { isGreen: false, why });
+});
+
+test('the need is unknown if the target command cannot be run, because its version may be blocked', async (t) => {
+  const sources = [parseSource('command:true')];
+  const { host } = hostOn(new FakeRoot(t), { sources, targetCommand: 'exit 127' });
+  assert.deepEqual(await host.needsReboot(signal), {
+    needed: 'unknown',
+    why: 'the target command: exit code 127',
+  });
 });

@@ -12,7 +12,14 @@ import {
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { isObject } from '../../policy/json-object.ts';
-import { type Check, type KeyCheck, parseCheck, runChecks } from './checks.ts';
+import {
+  type Check,
+  type CheckContext,
+  type KeyCheck,
+  parseCheck,
+  parseStoredCheck,
+  runChecks,
+} from './checks.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { disabledService } from './own-service.ts';
 import { findRivals } from './rivals.ts';
@@ -22,6 +29,7 @@ import {
   type CommandOptions,
   failureOf,
   firstLine,
+  hasAnswered,
   runProgram,
   runShell,
 } from './shell-command.ts';
@@ -48,6 +56,10 @@ export interface LinuxHostOptions {
   readonly hookGraceMs?: number | undefined;
   /** Health checks, in the format of `parseCheck`. */
   readonly checks?: readonly string[] | undefined;
+  /** Checks that must be green before the undrain. */
+  readonly readyChecks?: readonly string[] | undefined;
+  /** Whether `command:` checks of a group are run. Whoever may write the policy chooses them. Default true. */
+  readonly runsStoreCommands?: boolean | undefined;
   /** The timeout of each check. Default 10 s. */
   readonly checkTimeoutMs?: number | undefined;
   /** Runs `key:` checks. Without this function they are red. */
@@ -98,6 +110,7 @@ export class LinuxHost implements Host {
   readonly #options: LinuxHostOptions;
   readonly #times: Times;
   readonly #checks: readonly Check[];
+  readonly #readyChecks: readonly Check[];
   readonly #root: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #log: (line: string) => void;
@@ -108,6 +121,7 @@ export class LinuxHost implements Host {
     this.#options = options;
     this.#times = checkedTimes(options);
     this.#checks = (options.checks ?? []).map(parseCheck);
+    this.#readyChecks = (options.readyChecks ?? []).map(parseCheck);
     this.#root = options.root ?? '/';
     this.#env = options.env ?? process.env;
     this.#log = options.log ?? (() => {});
@@ -137,7 +151,9 @@ export class LinuxHost implements Host {
   async version(): Promise<string> {
     const { versionCommand } = this.#options;
     if (versionCommand === undefined) return release();
-    return (await this.#runVersionCommand('version', versionCommand, never)) ?? unknownVersion;
+    return (
+      (await this.#runVersionCommand('version', versionCommand, never)).version ?? unknownVersion
+    );
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
@@ -147,13 +163,21 @@ export class LinuxHost implements Host {
     const need = await askAll(sources, { ...context, timeoutMs });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
     if (need.needed !== 'yes') return need;
-    const target = await this.target(signal);
-    return target === undefined ? need : { ...need, target };
+    const { targetCommand } = this.#options;
+    if (targetCommand === undefined) return need;
+    const { version: target, end } = await this.#runVersionCommand('target', targetCommand, signal);
+    if (target !== undefined) return { ...need, target };
+    // The version may be one that is paused or blocked.
+    return hasAnswered(end)
+      ? need
+      : { needed: 'unknown', why: `the target command: ${failureOf(end)}` };
   }
 
   async target(signal: AbortSignal): Promise<string | undefined> {
     const { targetCommand } = this.#options;
-    return targetCommand && this.#runVersionCommand('target', targetCommand, signal);
+    return (
+      targetCommand && (await this.#runVersionCommand('target', targetCommand, signal)).version
+    );
   }
 
   /** Returns true if the command fails to run, too. */
@@ -162,7 +186,7 @@ export class LinuxHost implements Host {
     if (lastCommand === undefined) return false;
     const timeoutMs = this.#times.sourceTimeoutMs;
     const end = await runShell(lastCommand, { env: this.#env, timeoutMs, signal });
-    const isKnown = end.code !== undefined && end.code < 126;
+    const isKnown = hasAnswered(end);
     if (!isKnown && !signal.aborted) {
       this.#log(
         `the command "${oneLine(lastCommand, 100)}" failed, so this host reboots last: ${failureOf(end)}`,
@@ -185,6 +209,10 @@ export class LinuxHost implements Host {
     return this.#runHook('drain', this.#options.drainCommand, facts, signal);
   }
 
+  isReady(signal: AbortSignal): Promise<CheckResult> {
+    return runChecks(this.#readyChecks, this.#checkContext(signal));
+  }
+
   undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
     return this.#runHook('undrain', this.#options.undrainCommand, facts, signal);
   }
@@ -196,16 +224,13 @@ export class LinuxHost implements Host {
     const more = [...new Set(extra)].flatMap((text) => {
       if (own.has(text)) return [];
       try {
-        return [parseCheck(text)];
+        return [parseStoredCheck(text, this.#options.runsStoreCommands ?? true)];
       } catch (error) {
         faults.push((error as Error).message);
         return [];
       }
     });
-    const { keyCheck } = this.#options;
-    const timeoutMs = this.#times.checkTimeoutMs;
-    const context = { env: this.#env, timeoutMs, signal, keyCheck };
-    const result = await runChecks([...this.#checks, ...more], context);
+    const result = await runChecks([...this.#checks, ...more], this.#checkContext(signal));
     if (faults.length === 0) return result;
     const why = [...faults, ...(result.isGreen ? [] : [result.why])].join('; ');
     return { isGreen: false, why };
@@ -284,6 +309,11 @@ export class LinuxHost implements Host {
     };
   }
 
+  #checkContext(signal: AbortSignal): CheckContext {
+    const { keyCheck } = this.#options;
+    return { env: this.#env, timeoutMs: this.#times.checkTimeoutMs, signal, keyCheck };
+  }
+
   #systemOptions(signal: AbortSignal) {
     return { ...this.#hookOptions(signal), env: { ...this.#env, LC_ALL: 'C' } };
   }
@@ -296,7 +326,7 @@ export class LinuxHost implements Host {
     what: string,
     line: string,
     signal: AbortSignal,
-  ): Promise<string | undefined> {
+  ): Promise<{ readonly version: string | undefined; readonly end: CommandEnd }> {
     const timeoutMs = this.#times.sourceTimeoutMs;
     const end = await runShell(line, { env: this.#env, timeoutMs, signal });
     const version = end.code === 0 ? firstLine(end) : undefined;
@@ -304,7 +334,7 @@ export class LinuxHost implements Host {
       const why = end.code === 0 ? 'it printed nothing' : failureOf(end);
       this.#log(`the ${what} command "${oneLine(line, 100)}" printed no version: ${why}`);
     }
-    return version;
+    return { version, end };
   }
 }
 

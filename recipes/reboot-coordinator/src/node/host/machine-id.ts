@@ -1,6 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { belowRoot } from './below-root.ts';
 import { HostError } from './host-error.ts';
 import { readSmallFile } from './small-file.ts';
 
@@ -39,7 +40,7 @@ export function applicationMachineId(machineId: string): string {
  * @throws {HostError} if the file is missing or contains no valid machine id.
  */
 export async function readMachineId(root = '/'): Promise<string> {
-  const path = join(root, 'etc/machine-id');
+  const path = await belowRoot(root, '/etc/machine-id');
   const fix = 'run "systemd-machine-id-setup", or give this host its own id with --id';
   const id = (await read(path, fix)).trim();
   if (id === '') throw new HostError(`${path} is empty: ${fix}`);

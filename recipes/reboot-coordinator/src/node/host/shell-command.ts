@@ -90,6 +90,11 @@ export function failureOf({ how, lastWords }: CommandEnd): string {
   return lastOutput === '' ? how : `${how}: ${lastOutput}`;
 }
 
+/** Returns whether a command of the shell has run to its end. The shell exits with 126 or more if it has not. */
+export function hasAnswered({ code }: CommandEnd): boolean {
+  return code !== undefined && code < 126;
+}
+
 export function firstLine({ output }: CommandEnd): string | undefined {
   const line = output.split('\n').find((one) => one.trim() !== '');
   return line === undefined ? undefined : oneLine(line, 200);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../../../test/support/fake-root.ts';
@@ -189,4 +189,23 @@ test('parseSource throws with the valid formats when a source is invalid', () =>
   }
   assert.throws(() => parseSource('command: '), /needs a command/);
   assert.throws(() => parseSource('file:etc/x'), /absolute path after the colon, not "etc\/x"/);
+});
+
+test('links are followed within the root, as on the host', async (t) => {
+  const root = new FakeRoot(t);
+  root.write('run/needed');
+  root.write('var/other');
+  const links = { 'var/run': '/run', up: '../../../var/run', loop: '/loop' };
+  for (const [path, target] of Object.entries(links)) symlinkSync(target, join(root.path, path));
+  for (const path of ['/var/run/needed', '/up/needed', '/var/run/../var/other']) {
+    assert.deepEqual(await ask(root, `file:${path}`), { needed: 'yes', reason: path });
+  }
+  assert.deepEqual(await ask(root, 'file:/var/run/other'), no);
+  assert.match(await whyUnknown(ask(root, 'file:/loop')), /too many levels of links/);
+});
+
+test('a file source cannot tell if the root does not exist', async (t) => {
+  const root = new FakeRoot(t);
+  const context = { root: join(root.path, 'missing'), env: root.env, timeoutMs: 60_000, signal };
+  assert.match(await whyUnknown(askAll([parseSource('debian')], context)), /there is no directory/);
 });

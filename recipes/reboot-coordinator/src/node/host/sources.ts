@@ -2,6 +2,7 @@ import { access, constants } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
 import type { Need } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
+import { belowRoot } from './below-root.ts';
 import { oneLine } from './sentence.ts';
 import { type CommandEnd, failureOf, firstLine, runProgram, runShell } from './shell-command.ts';
 import { readSmallFile } from './small-file.ts';
@@ -46,7 +47,7 @@ export const debianSource: Source = {
     const path = '/run/reboot-required';
     const found = await firstExisting(root, [path, `/var${path}`]);
     if (found.path === undefined) return found.need;
-    const packages = await packagesOf(join(root, `${found.path}.pkgs`));
+    const packages = await packagesOf(root, `${found.path}.pkgs`);
     return { needed: 'yes', reason: packages === '' ? found.path : `${found.path}: ${packages}` };
   },
 };
@@ -183,7 +184,7 @@ interface Found {
 async function firstExisting(root: string, paths: readonly string[]): Promise<Found> {
   for (const path of paths) {
     try {
-      const text = await readSmallFile(join(root, path));
+      const text = await readSmallFile(await belowRoot(root, path));
       if (text === undefined) continue;
       const line = oneLine(text.trim().split('\n')[0] ?? '', 200);
       const reason = line === '' ? path : `${path}: ${line}`;
@@ -192,13 +193,15 @@ async function firstExisting(root: string, paths: readonly string[]): Promise<Fo
       return { need: unknown(`cannot read ${path}: ${(error as Error).message}`) };
     }
   }
-  return { need: no };
+  return { need: (await exists(root)) ? no : unknown(`there is no directory ${root}`) };
 }
 
 const packagesShown = 10;
 
-async function packagesOf(path: string): Promise<string> {
-  const text = await readSmallFile(path).catch(() => undefined);
+async function packagesOf(root: string, path: string): Promise<string> {
+  const text = await belowRoot(root, path)
+    .then(readSmallFile)
+    .catch(() => undefined);
   const names = [...new Set((text ?? '').split(/\s+/).filter((name) => name !== ''))];
   const more = names.length - packagesShown;
   const shown = oneLine(names.slice(0, packagesShown).join(', '), 400);

@@ -1,7 +1,10 @@
+import type { Circumstances } from '../../policy/blocks.ts';
+import { reasonsIn } from '../../policy/decision.ts';
 import type { Fleet } from '../../policy/fleet.ts';
 import { isQuarantined } from '../../policy/fleet-host.ts';
 import { hostStates } from '../../policy/records.ts';
 import { policyDefaults } from '../../policy/settings.ts';
+import { standstillOf } from '../../policy/standstill.ts';
 import type { FleetLockAnswered } from './fleetlock-handler.ts';
 
 /** The values of the metrics. Metrics without a value are omitted. */
@@ -10,6 +13,8 @@ export interface FleetReadings {
   readonly fleet?: Fleet | undefined;
   /** Milliseconds since 1970 on the members' clock. */
   readonly now: number;
+  /** Why no host with a member of the store may go down. */
+  readonly memberFault?: string | undefined;
   readonly contactAgeMs?: number | undefined;
   readonly answers?: FleetLockCounts | undefined;
   readonly notifications?: NotificationCounts | undefined;
@@ -53,7 +58,10 @@ export function fleetMetrics(readings: FleetReadings): string {
     const help = 'Seconds since the store last responded with a quorum.';
     page.gauge('store_contact_age_seconds', help, [['', contactAgeMs / 1000]]);
   }
-  if (fleet !== undefined) addFleetMetrics(page, fleet, now);
+  if (fleet !== undefined) {
+    addFleetMetrics(page, fleet, now);
+    addSilenceMetrics(page, fleet, { now, memberFault: readings.memberFault });
+  }
   if (answers !== undefined) {
     const help = 'FleetLock responses by call, HTTP status and kind; "ok" permits the reboot.';
     page.counter('fleetlock_answers_total', help, answers.rows());
@@ -122,7 +130,7 @@ function addFleetMetrics(page: Page, fleet: Fleet, now: number): void {
   page.gauge(
     'slots',
     'The number of hosts of the group that may be down at once.',
-    ofEach(({ policy, usage }) => (policy === undefined ? 0 : usage.slots(policy.limit))),
+    ofEach(({ slots }) => slots),
   );
   page.gauge(
     'slots_taken',
@@ -156,6 +164,28 @@ function addFleetMetrics(page: Page, fleet: Fleet, now: number): void {
     ['', fleet.unreadable.size],
   ]);
   page.counter('grants_total', 'Slots granted so far.', [['', fleet.guard.grants]]);
+}
+
+/** Adds the metrics of hosts that stay unpatched although nothing has failed. */
+function addSilenceMetrics(page: Page, fleet: Fleet, what: Circumstances): void {
+  const groups = [...fleet.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  page.gauge(
+    'hosts_cannot_tell',
+    'Hosts whose sources cannot tell whether a reboot is needed.',
+    groups.map(({ name, hosts }) => [
+      `group="${escaped(name)}"`,
+      [...hosts.values()].filter(({ record }) => record.unknownNeed !== undefined).length,
+    ]),
+  );
+  page.gauge(
+    'stands_still',
+    'Whether hosts of the group wait, and none can go until somebody acts.',
+    groups.map((group) => {
+      fleet.wake(group, what.now);
+      const standstill = standstillOf(group, () => reasonsIn(fleet, group, what));
+      return [`group="${escaped(group.name)}"`, Number(standstill !== undefined)];
+    }),
+  );
 }
 
 class Page {

@@ -15,6 +15,8 @@ export const notifiedKinds: readonly HistoryKind[] = [
   'unplanned reboot',
   'quarantined',
   'version blocked',
+  'stands still',
+  'cannot tell',
 ];
 
 /** The JSON body of a request to a webhook. */

@@ -145,6 +145,7 @@ export class RebootServer {
     return fleetMetrics({
       fleet: this.#view.fleet,
       now: this.#view.circumstances.now,
+      memberFault: this.#view.memberFault,
       contactAgeMs: this.#view.contactAgeMs,
       answers: this.#counts,
       notifications: this.#notifier?.counts,

@@ -1,0 +1,37 @@
+/** Warnings about settings with which the agent works, but probably not as its operator expects. */
+import { Auth, type Client, LockstepError, pause } from '@lockstep/client';
+import type { AgentOptions } from './agent-options.ts';
+
+const retryMs = 5_000;
+
+export function optionWarnings({ drain, undrain }: AgentOptions): string[] {
+  if (drain === undefined || undrain !== undefined) return [];
+  return [
+    '--drain has no --undrain: unless the reboot itself ends the drain, this host stays out of service, also if the reboot is called off (--undrain true ends this warning)',
+  ];
+}
+
+/** Resolves when the store has answered, or the signal aborts. */
+export async function storeWarnings(
+  client: Client,
+  { storeCommands }: AgentOptions,
+  signal: AbortSignal,
+): Promise<string[]> {
+  while (storeCommands && !signal.aborted) {
+    try {
+      if ((await new Auth(client).status({ signal })).enabled) return [];
+      return [
+        'the store has no users, so whoever reaches it can run commands on this host, as checks of its group: enable users, or add --no-store-commands',
+      ];
+    } catch (error) {
+      // A store that refuses the request has users.
+      if (!(error instanceof LockstepError) || !isSilence(error)) return [];
+      await pause(client.clock, retryMs, signal);
+    }
+  }
+  return [];
+}
+
+function isSilence({ code }: LockstepError): boolean {
+  return code === 'unavailable' || code === 'deadline_exceeded';
+}

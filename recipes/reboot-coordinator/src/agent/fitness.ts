@@ -1,0 +1,58 @@
+import { isAsked } from '../policy/fleet-host.ts';
+import type { HostRecord } from '../policy/records.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/settings.ts';
+import { fit } from '../policy/slots.ts';
+import { type AgentContext, checksOf } from './context.ts';
+
+/** A single red check may be a restart of a service. */
+const redMin = 2;
+/** The time between two runs while nothing is in doubt. */
+const steadyMs = 10_000;
+
+/**
+ * Runs the checks of a host that holds no slot. The host is up once they have been green for the soak time, and until they
+ * are red twice in a row. Meanwhile the host uses up a slot of its group, so that no other host reboots in addition.
+ */
+export class Fitness {
+  #red = 0;
+  #greenSince: number | undefined;
+
+  /** @returns the time until the next run, in milliseconds. */
+  async run(
+    own: HostRecord,
+    policy: GroupPolicy | undefined,
+    context: AgentContext,
+  ): Promise<number> {
+    const { settings, until, store, identity } = context;
+    const { checkEveryMs, onEvent } = settings;
+    if (own.grant !== undefined) return steadyMs;
+    const found = await settings.host.check(checksOf(policy, own.id), until);
+    if (until.aborted) return steadyMs;
+    const now = store.client.clock.now();
+    this.#red = found.isGreen ? 0 : this.#red + 1;
+    this.#greenSince = found.isGreen ? (this.#greenSince ?? now) : undefined;
+    const isKnown = own.unfit !== undefined;
+    const session = identity.session.leaseId;
+    if (!found.isGreen) {
+      if (isKnown) return own.askedIn === session ? write(found.why, context) : steadyMs;
+      if (this.#red < redMin) return checkEveryMs;
+      onEvent(`a check is red, so the host uses up a slot: ${found.why}`);
+      return write(found.why, context);
+    }
+    if (!isKnown && own.provenIn === session) return steadyMs;
+    if (isAsked(own, session)) return write(undefined, context);
+    const leftMs = (this.#greenSince ?? now) + (policy?.soakMs ?? policyDefaults.soakMs) - now;
+    if (leftMs > 0) return Math.min(checkEveryMs, leftMs);
+    onEvent('the checks are green, so the host is up');
+    return write(undefined, context);
+  }
+}
+
+async function write(why: string | undefined, context: AgentContext): Promise<number> {
+  const { record, identity, store } = context;
+  const when = { session: identity.session.leaseId, at: store.clock.now() };
+  await record.change(({ record: now }) =>
+    now === undefined || now.grant !== undefined ? undefined : fit(now, why, when),
+  );
+  return steadyMs;
+}

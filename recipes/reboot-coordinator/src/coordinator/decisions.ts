@@ -1,0 +1,157 @@
+import { type Compare, compare, op } from '@lockstep/client';
+import type { Circumstances } from '../policy/blocks.ts';
+import type { Granting } from '../policy/decision.ts';
+import type { Fleet } from '../policy/fleet.ts';
+import type { FleetHost } from '../policy/fleet-host.ts';
+import { type Unmet, verdictOn } from '../policy/second-decision.ts';
+import { awaitsVerdict, granted, judged } from '../policy/slots.ts';
+import type { FleetStore } from '../store/fleet-store.ts';
+import { type ConditionCheck, Conditions } from './conditions.ts';
+import { askNeighbours } from './roll-call.ts';
+
+/** The records on which a decision rests. */
+export interface Seen {
+  readonly fleet: Fleet;
+  readonly revision: number;
+  readonly signal: AbortSignal;
+}
+
+/** Enough for a check that has just begun, and for one more. */
+const answerMsMax = 25_000;
+/** Later, the hosts are asked again before a grant. */
+const roundMsMax = 60_000;
+
+/**
+ * Writes the two decisions about a reboot: the grant, and the verdict after the drain. Each takes two steps of the
+ * coordinator. The first checks the conditions and asks the neighbours of the host. The second decides anew with their
+ * answers.
+ *
+ * The methods return the revision that the coordinator must have read before its next step.
+ */
+export class Decisions {
+  readonly #store: FleetStore;
+  readonly #conditions: Conditions;
+  /** The hosts for whose grant the neighbours were asked, by id. */
+  readonly #beforeGrant = new Map<string, { readonly at: number; readonly group: string }>();
+  /** The drains after which the neighbours were asked, by {@link drainOf}. */
+  #afterDrain = new Map<string, { readonly at: number; readonly unmet: readonly Unmet[] }>();
+
+  constructor(store: FleetStore, checkConditions: ConditionCheck | undefined) {
+    this.#store = store;
+    this.#conditions = new Conditions(store, checkConditions);
+  }
+
+  /** When a verdict is due although hosts have not answered. */
+  get dueAt(): number {
+    return Math.min(...[...this.#afterDrain.values()].map(({ at }) => at + answerMsMax));
+  }
+
+  /** Takes the next step towards these grants. @returns undefined if there are none. */
+  async grant(grants: readonly Granting[], seen: Seen): Promise<number | undefined> {
+    const { fleet, revision, signal } = seen;
+    const { clock } = this.#store;
+    // All answers have come, and they permit no grant.
+    const isOver = grants.length === 0 && fleet.usage.count('asked') === 0;
+    for (const [id, { at }] of this.#beforeGrant) {
+      if (isOver || clock.now() > at + roundMsMax) this.#beforeGrant.delete(id);
+    }
+    if (grants.length === 0) return undefined;
+    const ready = grants.filter(({ host }) => this.#beforeGrant.has(host.record.id));
+    if (ready.length > 0) return this.#writeGrants(ready, seen);
+    const hosts = grants.map(({ host }) => host);
+    const groups = new Set(hosts.map(({ record }) => record.group));
+    const unmetAt = await this.#conditions.unmetAt(fleet, groups, { signal });
+    if (unmetAt !== undefined) return unmetAt;
+    const askedAt = await askNeighbours(this.#store, fleet, hosts, { signal });
+    if (askedAt === undefined) return revision + 1;
+    for (const { record } of hosts) {
+      this.#beforeGrant.set(record.id, { at: clock.now(), group: record.group });
+    }
+    return askedAt;
+  }
+
+  /** Takes the next step towards a verdict. @returns undefined if there is nothing to do now. */
+  async judge(what: Circumstances, seen: Seen): Promise<number | undefined> {
+    const { fleet, revision, signal } = seen;
+    const hosts = [...fleet.groups.values()].flatMap(({ holders }) =>
+      [...holders.values()].filter(({ record }) => awaitsVerdict(record)),
+    );
+    const drains = new Set(hosts.map(drainOf));
+    this.#afterDrain = new Map([...this.#afterDrain].filter(([drain]) => drains.has(drain)));
+    for (const host of hosts) {
+      const round = this.#afterDrain.get(drainOf(host));
+      if (round === undefined) continue;
+      const isLate = what.now >= round.at + answerMsMax;
+      const verdict = verdictOn(fleet, host, what, { unmet: round.unmet, isLate });
+      if (verdict === undefined) continue;
+      const options = { by: 'coordinator', if: this.#noNewStops(revision), signal };
+      const outcome = await this.#store.write(host, judged(host.record, verdict), options);
+      return outcome.isWritten ? outcome.revision : revision + 1;
+    }
+    const fresh = hosts.filter((host) => !this.#afterDrain.has(drainOf(host)));
+    return fresh.length === 0 ? undefined : this.#askAfterDrain(fresh, seen);
+  }
+
+  async #askAfterDrain(hosts: readonly FleetHost[], seen: Seen): Promise<number> {
+    const { fleet, revision, signal } = seen;
+    const groups = new Set(hosts.map(({ record }) => record.group));
+    const unmet = await this.#conditions.unmetIn(fleet, groups, signal);
+    const askedAt = await askNeighbours(this.#store, fleet, hosts, { signal });
+    if (askedAt === undefined) return revision + 1;
+    const at = this.#store.clock.now();
+    for (const host of hosts) {
+      this.#afterDrain.set(drainOf(host), { at, unmet: unmet.get(host.record.group) ?? [] });
+    }
+    return askedAt;
+  }
+
+  async #writeGrants(grants: readonly Granting[], seen: Seen): Promise<number> {
+    const { client, keys, clock } = this.#store;
+    const { guard } = seen.fleet;
+    const at = clock.now();
+    const pace = JSON.stringify({ grantedAt: at });
+    const groups = new Set(grants.map(({ host }) => host.record.group));
+    const reply = await client.txn(
+      {
+        compare: [
+          compare.modRevision(keys.guard, '=', guard.revision),
+          ...grants.map(({ host }) =>
+            compare.modRevision(keys.host(host.record.id), '=', host.revision),
+          ),
+          ...this.#noNewStops(seen.revision),
+        ],
+        success: [
+          ...grants.flatMap(({ host: { record }, ...times }, index) => {
+            const id = String(guard.grants + index + 1);
+            const needsVerdict = record.via === 'agent' || undefined;
+            const step = granted(record, { id, at, ...times, needsVerdict });
+            return this.#store.operations(step, { by: 'coordinator' });
+          }),
+          ...[...groups].map((group) => op.put(keys.pace(group), pace)),
+          op.put(keys.fleetPace, pace),
+          op.put(keys.guard, String(guard.grants + grants.length)),
+        ],
+      },
+      { signal: seen.signal },
+    );
+    if (!reply.succeeded) return seen.revision + 1;
+    for (const [id, { group }] of this.#beforeGrant) {
+      if (groups.has(group)) this.#beforeGrant.delete(id);
+    }
+    return reply.header.revision;
+  }
+
+  /** No policy, pause, failure or breaker was written since the decision. Deletions can only permit more. */
+  #noNewStops(revision: number): Compare[] {
+    const { keys } = this.#store;
+    const prefixes = [keys.groups, keys.pauses, keys.allFailures, keys.breakers];
+    return [...prefixes.map((prefix) => ({ prefix })), keys.fleet].map((range) =>
+      compare.modRevision(range, '<', revision + 1),
+    );
+  }
+}
+
+/** An agent that was restarted drains again with the same slot. */
+function drainOf({ record: { grant } }: FleetHost): string {
+  return `${grant?.id} ${grant?.drained?.at}`;
+}

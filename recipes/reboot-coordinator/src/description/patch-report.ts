@@ -1,0 +1,98 @@
+/** Answers whether a fleet is patched. */
+import type { FleetStatus, HostStatus } from '../policy/status.ts';
+import { hostName, reasonText, stateText } from './host.ts';
+import { roundedDuration } from './time.ts';
+
+export interface ReportedHost {
+  readonly id: string;
+  readonly name: string;
+  readonly group: string;
+  /** Not known for a host whose agent is not connected. */
+  readonly since?: number | undefined;
+  readonly why: string;
+}
+
+export interface PatchReport {
+  readonly at: number;
+  /** Whether there are hosts, and each is known to need no reboot. */
+  readonly isPatched: boolean;
+  readonly hosts: number;
+  /** The hosts that need a reboot or have not finished it, the longest wait first. */
+  readonly waiting: readonly ReportedHost[];
+  /** The hosts of which nobody knows whether they need a reboot. */
+  readonly unknown: readonly ReportedHost[];
+  readonly standstills: readonly {
+    readonly group: string;
+    readonly since: number;
+    readonly why: string;
+  }[];
+  /** What is wrong with the fleet as a whole, such as a record that cannot be read. */
+  readonly faults: readonly string[];
+}
+
+export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchReport {
+  const isOpen = ({ request, state }: HostStatus): boolean =>
+    request !== undefined || state === 'failed';
+  const waiting = hosts
+    .filter((host) => isOpen(host) || host.grant !== undefined)
+    .map((host) => reported(host, host.request?.at ?? host.since, waitText(host, at)))
+    .sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
+  const unknown = hosts
+    .filter((host) => !isOpen(host) && host.grant === undefined)
+    .flatMap((host) => {
+      if (!host.isAlive) return [reported(host, undefined, 'its agent gives no sign of life')];
+      const { unknownNeed } = host;
+      return unknownNeed === undefined ? [] : [reported(host, unknownNeed.since, unknownNeed.why)];
+    });
+  const standstills = groups.flatMap(({ name, standstill }) => {
+    if (standstill === undefined) return [];
+    const why = `${standstill.name} cannot reboot: ${standstill.block.message}`;
+    return [{ group: name, since: standstill.since, why }];
+  });
+  const faults = [
+    ...(hosts.length === 0 ? ['no host has registered'] : []),
+    ...blocks
+      .filter(
+        ({ kind }) => kind === 'unreadable' || (kind === 'no_coordinator' && waiting.length > 0),
+      )
+      .map(({ message }) => message),
+  ];
+  const isPatched = waiting.length + unknown.length + faults.length === 0;
+  return { at, isPatched, hosts: hosts.length, waiting, unknown, standstills, faults };
+}
+
+function reported(host: HostStatus, since: number | undefined, why: string): ReportedHost {
+  return { id: host.id, name: hostName(host), group: host.group, since, why };
+}
+
+function waitText(host: HostStatus, now: number): string {
+  const { whyNot: [block] = [], failure } = host;
+  if (block !== undefined) return reasonText(block, now);
+  return failure === undefined ? stateText(host) : `${stateText(host)}: ${failure.reason}`;
+}
+
+/** @param shownMax the number of hosts to show in each list. */
+export function patchLines(report: PatchReport, shownMax: number): string[] {
+  const { at, isPatched, hosts, waiting, unknown, standstills, faults } = report;
+  if (isPatched)
+    return [`patched: ${hosts === 1 ? '1 host needs' : `${hosts} hosts need`} no reboot`];
+  const time = (since: number | undefined): string =>
+    since === undefined ? '' : ` for ${roundedDuration(at - since)}`;
+  const list = (title: string, all: readonly ReportedHost[]): string[] => [
+    ...(all.length === 0 ? [] : [`${all.length} of ${hosts} hosts ${title}:`]),
+    ...all
+      .slice(0, shownMax)
+      .map(({ group, name, since, why }) => `  ${group}/${name}${time(since)}: ${why}`),
+    ...(all.length > shownMax ? [`  and ${all.length - shownMax} more`] : []),
+  ];
+  return [
+    waiting.length > 0 ? 'not patched' : 'not known to be patched',
+    ...faults,
+    ...standstills.map(
+      ({ group, since, why }) =>
+        `the group ${group} has not moved${time(since)}, and stands still: ${why}`,
+    ),
+    ...list('wait for a reboot, or have not finished it', waiting),
+    ...list('cannot tell whether they need a reboot', unknown),
+  ];
+}

@@ -1,0 +1,65 @@
+import { lookup } from 'node:dns/promises';
+import { hostname, networkInterfaces } from 'node:os';
+import { type Client, DeniedError, Members } from '@lockstep/client';
+import { voterFault } from '../../policy/blocks.ts';
+
+/** A member of the store, with its addresses as `host:port` or URLs. */
+interface Voter {
+  readonly name: string;
+  readonly clientAddress: string;
+  readonly peerAddress: string;
+}
+
+export interface LocalMember {
+  /** The name of the voter on this host, if the store can do without it. */
+  readonly name?: string | undefined;
+  /** Set if the store stops while this host reboots. */
+  readonly warning?: string | undefined;
+}
+
+/** Looks for a voter of the store on this host. @throws any error of a call, except for a missing right. */
+export async function findLocalMember(client: Client, signal: AbortSignal): Promise<LocalMember> {
+  try {
+    const members = await new Members(client).list({ signal, serializable: true });
+    return await localMemberOf(members.filter(({ isLearner }) => !isLearner));
+  } catch (error) {
+    if (!(error instanceof DeniedError)) throw error;
+    return {
+      warning: 'this user may not list the members of the store: use --member NAME or --no-member',
+    };
+  }
+}
+
+export async function localMemberOf(voters: readonly Voter[]): Promise<LocalMember> {
+  const found = await Promise.all(
+    voters.map(async ({ name, clientAddress, peerAddress }) =>
+      (await isLocal(peerAddress || clientAddress)) ? [name] : [],
+    ),
+  );
+  const [name, ...others] = found.flat();
+  if (name === undefined) return {};
+  const fault = voterFault(voters.length);
+  if (fault === undefined && others.length === 0) return { name };
+  const what =
+    others.length === 0
+      ? `the store's member ${name}, and ${fault}`
+      : `${others.length + 1} of the ${voters.length} voters of the store`;
+  return {
+    warning: `this host runs ${what}; it reboots all the same (--no-member ends this warning)`,
+  };
+}
+
+async function isLocal(address: string): Promise<boolean> {
+  const host = address
+    .replace(/^\w+:\/\//, '')
+    .replace(/:\d+$/, '')
+    .replace(/^\[(.*)\]$/, '$1');
+  if (host === '') return false;
+  if (host === hostname()) return true;
+  const own = Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.map((one) => one.address),
+  );
+  // The name of this host can be resolved here.
+  const found = await lookup(host, { all: true }).catch(() => []);
+  return found.some((one) => one.address.startsWith('127.') || own.includes(one.address));
+}

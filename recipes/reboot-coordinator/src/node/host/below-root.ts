@@ -1,0 +1,32 @@
+import { readlink } from 'node:fs/promises';
+import { isAbsolute, join } from 'node:path';
+
+/** As in Linux. */
+const linksMax = 40;
+
+/**
+ * Returns the place of a host's path whose files are below `root`. Follows links as the host would: the kernel would follow
+ * an absolute link, such as `/var/run`, to the files of this process's container.
+ * @throws Error if links form a loop.
+ */
+export async function belowRoot(root: string, path: string): Promise<string> {
+  if (root === '/') return path;
+  const left = path.split('/');
+  let found = '/';
+  let links = 0;
+  for (let name = left.shift(); name !== undefined; name = left.shift()) {
+    // `join` ends `..` at the root.
+    const next = join(found, name);
+    const isName = name !== '' && name !== '.' && name !== '..';
+    // Whoever opens the file gets the error, if it matters.
+    const target = isName ? await readlink(join(root, next)).catch(() => undefined) : undefined;
+    if (target === undefined) {
+      found = next;
+      continue;
+    }
+    if (++links > linksMax) throw new Error('too many levels of links');
+    if (isAbsolute(target)) found = '/';
+    left.unshift(...target.split('/'));
+  }
+  return join(root, found);
+}

@@ -1,0 +1,90 @@
+/** Decides once more about a host that holds a slot, between its drain and its reboot command. */
+import { isOfWindows, present } from './block.ts';
+import { type Circumstances, fleetStops, groupStops, hostStops, memberBlock } from './blocks.ts';
+import { canaryBlocks } from './canary.ts';
+import type { Fleet } from './fleet.ts';
+import { type FleetHost, ignoresWindows } from './fleet-host.ts';
+import { budgetInDoubt, budgetsOf, doubtText, fullBlock, ignoredBy } from './limit-blocks.ts';
+import type { Verdict } from './records.ts';
+
+export interface Unmet {
+  readonly condition: string;
+  readonly why: string;
+}
+
+export interface Evidence {
+  /** The conditions that are not met after the drain. */
+  readonly unmet: readonly Unmet[];
+  /** Whether the time for the answers of the asked hosts is over. */
+  readonly isLate: boolean;
+}
+
+const suspectsMax = 100;
+
+/**
+ * Returns the verdict; undefined while it depends on hosts that have not answered.
+ *
+ * A check or a condition that looks at the whole cluster fails as soon as the drain stops a service, and nothing tells
+ * this from a new fault. So the first verdict is no. If the same hosts or conditions pass again after the undrain, and
+ * fail again during the next drain, the drain is their cause, and they do not count.
+ */
+export function verdictOn(
+  fleet: Fleet,
+  host: FleetHost,
+  what: Circumstances,
+  { unmet, isLate }: Evidence,
+): Verdict | undefined {
+  const { record } = host;
+  const red = turnedRed(fleet, host);
+  const suspects = [...red.map((one) => one.record.id), ...unmet.map(({ condition }) => condition)];
+  // A machine may have died after it turned red.
+  const silent = red.filter(owesAnswer).map((one) => one.record.id);
+  const excused = suspects.filter(
+    (one) => record.request?.suspects?.includes(one) && !silent.includes(one),
+  );
+  const ignored = { ...ignoredBy(host), ids: [record.id, ...excused] };
+  const group = fleet.group(record.group);
+  const budgets = budgetsOf(fleet, record);
+  const passesWindows = ignoresWindows(host, what.now);
+  const blocks = present([
+    ...hostStops(fleet, host),
+    ...groupStops(fleet, group, what).filter((block) => !passesWindows || !isOfWindows(block)),
+    ...fleetStops(fleet),
+    ...budgets.map((budget) => fullBlock(budget, ignored)),
+    // The agent asks the members themselves.
+    memberBlock(fleet, host, { now: what.now }, ignored),
+    canaryBlocks(fleet, group, what.now)(record.request?.target),
+  ]);
+  const reasons = [
+    ...blocks.map(({ message }) => message),
+    ...unmet
+      .filter(({ condition }) => !excused.includes(condition))
+      .map(({ why }) => `a condition is not met: ${why}`),
+  ];
+  const doubt = budgetInDoubt(budgets, ignored);
+  if (reasons.length === 0 && doubt === undefined) return { at: what.now };
+  // Also a no waits for the answers, to know all suspects.
+  const isAwaited = silent.length > 0 || budgets.some(({ usage }) => usage.count('asked') > 0);
+  if (isAwaited && !isLate) return undefined;
+  if (reasons.length === 0 && doubt !== undefined) reasons.push(doubtText(doubt, ignored));
+  const whyNot = reasons.join('; ').slice(0, 1_000);
+  return { at: what.now, whyNot, suspects };
+}
+
+/** Returns the hosts that have turned red since the grant, if the drained host is red, too. */
+export function turnedRed(fleet: Fleet, { record: { grant } }: FleetHost): FleetHost[] {
+  if (grant?.drained?.isRed !== true) return [];
+  return fleet.usage
+    .entries('lost')
+    .flatMap(([id]) => fleet.hosts.get(id) ?? [])
+    .filter(({ record, alive }) => {
+      const isRed = alive !== undefined && record.unfit !== undefined && record.grant === undefined;
+      return isRed && (record.unfitSince ?? grant.at) >= grant.at;
+    })
+    .slice(0, suspectsMax);
+}
+
+/** Agents before 1.1 do not answer while they are red, and write no `unfitSince`. */
+function owesAnswer({ record, alive }: FleetHost): boolean {
+  return record.unfitSince !== undefined && record.askedIn === alive?.session;
+}

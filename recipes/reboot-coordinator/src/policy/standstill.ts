@@ -1,0 +1,35 @@
+import type { Block } from './block.ts';
+import type { Reasons } from './decision.ts';
+import type { FleetGroup } from './fleet-group.ts';
+
+/** Hosts of a group wait, and none of them can go until somebody acts. */
+export interface Standstill {
+  /** When the group last moved, or its first host began to wait. */
+  readonly since: number;
+  /** The host that has waited longest, and what blocks it. */
+  readonly host: string;
+  readonly name: string;
+  readonly block: Block;
+}
+
+/** Returns undefined while a host of the group can go on by itself, or an operator has paused all that wait. */
+export function standstillOf(group: FleetGroup, explain: () => Reasons): Standstill | undefined {
+  if (group.usage.busy > 0) return undefined;
+  const reasons = explain();
+  let first: Standstill | undefined;
+  for (const host of group.hosts.values()) {
+    const { id, name = id, state, since } = host.record;
+    if (state !== 'waiting') continue;
+    const blocks = reasons.whyNot(host);
+    if (blocks.some(({ kind }) => kind === 'paused')) continue;
+    const block = blocks.find(({ isLasting }) => isLasting);
+    if (block === undefined) {
+      // A host that reboots last waits for one of the others.
+      if (host.record.request?.isLast && blocks.some(({ kind }) => kind === 'behind')) continue;
+      return undefined;
+    }
+    if (first === undefined || since < first.since) first = { since, host: id, name, block };
+  }
+  const { grantedAt = 0, releasedAt = 0 } = group.pace;
+  return first && { ...first, since: Math.max(first.since, grantedAt, releasedAt) };
+}

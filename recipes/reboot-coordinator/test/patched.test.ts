@@ -1,0 +1,180 @@
+/** A host that needs a reboot gets one, or a person is told why not. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { type Machine, startFleet, type TestFleet } from '../../../test/support/fleet.ts';
+import { slowly } from '../../../test/support/operator-events.ts';
+import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
+import { Fleet, FleetKeys } from '../src/index.ts';
+import { fleetMetrics } from '../src/node/index.ts';
+import { applyRecord } from '../src/store/fleet-feed.ts';
+
+async function startWeb(t: TestContext) {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  const machines = fleet.addGroup('web', 3) as [Machine, Machine, Machine];
+  await fleet.pass(10_000);
+  return { fleet, machines };
+}
+
+async function told(fleet: TestFleet, kind: string): Promise<string[]> {
+  return (await fleet.history()).filter((row) => row.kind === kind).map(historySentence);
+}
+
+async function metricsOf(fleet: TestFleet): Promise<string> {
+  const read = new Fleet(new FleetKeys());
+  for (const kv of (await fleet.run(fleet.client.range({ prefix: read.keys.root }))).kvs)
+    applyRecord(read, kv);
+  return fleetMetrics({ fleet: read, now: fleet.monitor.wallMs });
+}
+
+test('a broken source shows in the status, the history, a metric and the report, until it answers', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  assert.deepEqual(patchLines(patchReport(await fleet.status()), 10), [
+    'patched: 3 hosts need no reboot',
+  ]);
+  machines[0].need({ needed: 'unknown', why: 'exit code 127' });
+  await fleet.pass(300_000);
+  const sentence = 'cannot tell whether it needs a reboot: exit code 127';
+  assert.equal(hostLines(await fleet.host('web-1'), 0).at(-1), sentence);
+  assert.deepEqual(await told(fleet, 'cannot tell'), [`web-1 (web) ${sentence}`]);
+  assert.match(await metricsOf(fleet), /hosts_cannot_tell{group="web"} 1/);
+  const { isPatched, unknown } = patchReport(await fleet.status());
+  assert.deepEqual([isPatched, unknown.map(({ id }) => id)], [false, ['web-1']]);
+  machines[0].need(undefined);
+  await fleet.until((status) => patchReport(status).isPatched);
+});
+
+test('an agent that stays away is reported once', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  machines[0].killAgent();
+  await fleet.pass(1_200_000);
+  assert.match(
+    (await told(fleet, 'cannot tell')).join('\n'),
+    /^web-1 .* its agent is not connected.*$/,
+  );
+  assert.equal(patchReport(await fleet.status()).isPatched, false);
+});
+
+test('each standstill of a group is reported once, also while its window is closed', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  await fleet.group('web', { windows: ['daily 23:00-23:30'] });
+  machines[0].habits.installed = 'v2';
+  await fleet.pass(120_000);
+  assert.deepEqual(await told(fleet, 'stands still'), []);
+  for (const times of [1, 2]) {
+    machines[1].turnRed('it answers 500');
+    await fleet.pass(180_000);
+    assert.equal((await told(fleet, 'stands still')).length, times);
+    assert.match(await metricsOf(fleet), /stands_still{group="web"} 1/);
+    assert.match(
+      patchReport(await fleet.status()).standstills[0]?.why ?? '',
+      /^web-1 cannot reboot: .*: web-2$/,
+    );
+    machines[1].turnRed(undefined);
+    await fleet.pass(60_000);
+    assert.match(await metricsOf(fleet), /stands_still{group="web"} 0/);
+  }
+});
+
+test('a limit above the number of agents counts as 1 until it is confirmed', async (t) => {
+  const fleet = await startFleet(t);
+  const set = (change: object, how: object) =>
+    fleet.run(fleet.operator.setGroup('db', change, how));
+  await set({ limit: { count: 25 }, soakMs: 1_000 }, slowly);
+  const machines = fleet.addGroup('db', 3);
+  const update = async (version: string): Promise<unknown> => {
+    await fleet.pass(10_000);
+    for (const { habits } of machines) habits.installed = version;
+    await fleet.until(({ hosts }) =>
+      hosts.every((host) => host.version === version && !host.grant),
+    );
+    return fleet.monitor.most.get('db');
+  };
+  await set({ limit: { count: 25 }, gapMs: 0 }, slowly);
+  assert.equal(await update('v2'), 1);
+  assert.match(
+    (await fleet.status()).groups[0]?.heldBack ?? '',
+    /25 counts as 1.*groups set db --yes$/,
+  );
+  await set({}, { holdBackMs: 0 });
+  await set({ limit: { count: 25 } }, slowly);
+  assert.equal(await update('v3'), 3);
+});
+
+test('a limit does not count as 1 with enough agents, or with hosts of FleetLock', async (t) => {
+  const { fleet } = await startWeb(t);
+  const slotsWith = async (count: number): Promise<unknown> => {
+    await fleet.run(fleet.operator.setGroup('web', { limit: { count } }, slowly));
+    return (await fleet.status()).groups[0]?.slots;
+  };
+  assert.deepEqual([await slotsWith(3), await slotsWith(25)], [3, 1]);
+  await fleet.run(
+    fleet.operator.importHolders({
+      from: 'airlock',
+      group: 'web',
+      max: 1,
+      holders: [{ id: 'coreos-1' }],
+    }),
+  );
+  assert.equal(await slotsWith(25), 25);
+});
+
+const loops: Record<string, (fleet: TestFleet, machine: Machine) => void> = {
+  'returns some seconds after the boot': ({ cluster }, machine) => {
+    machine.need({ needed: 'yes', reason: 'an update' });
+    machine.habits.comesUp = () => {
+      machine.need(undefined);
+      cluster.clock.after(30_000, () => machine.need({ needed: 'yes', reason: 'an update' }));
+    };
+  },
+  'has a time in its text': ({ cluster }, machine) => {
+    machine.needsReboot = async () => ({ needed: 'yes', reason: `since ${cluster.now}` });
+  },
+};
+
+for (const [how, begin] of Object.entries(loops)) {
+  test(`a host is quarantined whose need ${how}`, async (t) => {
+    const { fleet, machines } = await startWeb(t);
+    begin(fleet, machines[0]);
+    await fleet.pass(600_000);
+    assert.deepEqual([machines[0].boots - 1, (await told(fleet, 'quarantined')).length], [3, 1]);
+    await fleet.run(fleet.operator.resume({ host: 'web-1' }));
+    await fleet.pass(600_000);
+    assert.equal(machines[0].boots - 1, 6);
+  });
+}
+
+test('an order for a group reboots each host once, the primary last, however often it is given', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  Object.assign(machines[0], { isLast: async () => true });
+  for (const round of [1, 2, 3, 4]) {
+    await fleet.run(fleet.operator.nowInGroup('web', ''));
+    await fleet.pass(240_000);
+    assert.deepEqual(
+      machines.map(({ boots }) => boots - 1),
+      [round, round, round],
+    );
+    assert.match((await told(fleet, 'done')).at(-1) ?? '', /^web-1/);
+  }
+});
+
+test('the undrain waits until the host is ready, and the status says why', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  const { habits } = machines[0];
+  let undrains = 0;
+  habits.undrains = () => ({ isDone: ++undrains > 0, why: '' });
+  Object.assign(habits, {
+    installed: 'v2',
+    isReady: () => ({ isGreen: false, why: 'answers 503' }),
+  });
+  await fleet.inState('web-1', 'verifying');
+  await fleet.pass(60_000);
+  assert.deepEqual([undrains, (await fleet.host('web-1')).unfit], [0, 'not ready: answers 503']);
+  assert.match(
+    (await fleet.inState('web-1', 'failed')).failure?.reason ?? '',
+    /not ready: answers 503/,
+  );
+  habits.isReady = () => ({ isGreen: true });
+  const { unfit } = await fleet.inState('web-1', 'done');
+  assert.deepEqual([undrains, unfit], [1, undefined]);
+});

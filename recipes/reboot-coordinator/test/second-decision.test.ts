@@ -1,0 +1,216 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { pause } from '@lockstep/client';
+import { versionOf } from '../../../test/released/version.ts';
+import {
+  type FleetOptions,
+  type Machine,
+  startFleet,
+  type TestFleet,
+} from '../../../test/support/fleet.ts';
+import type { GroupPolicy } from '../src/index.ts';
+
+const drainMs = 20_000;
+const red = { isGreen: false, why: 'a database is missing' } as const;
+
+/** Starts three databases whose drain takes some time. */
+async function startDatabases(
+  t: TestContext,
+  policy: Partial<GroupPolicy> = {},
+  options?: FleetOptions,
+) {
+  const fleet = await startFleet(t, options);
+  await fleet.group('db', { limit: { count: 1 }, ...policy });
+  const machines = fleet.addGroup('db', 3, { pollMs: 60_000, ttl: 60 }) as [
+    Machine,
+    Machine,
+    Machine,
+  ];
+  const drained = new Set<Machine>();
+  for (const machine of machines) {
+    machine.habits.drains = async () => {
+      drained.add(machine);
+      await pause(fleet.cluster.clock, drainMs);
+      return { isDone: true };
+    };
+    machine.habits.undrains = () => {
+      drained.delete(machine);
+      return { isDone: true };
+    };
+  }
+  await fleet.pass(10_000);
+  return { fleet, machines, drained };
+}
+
+/** Resolves a second before the drain of the first database ends. */
+async function nearEndOfDrain(fleet: TestFleet, first: Machine): Promise<void> {
+  first.habits.installed = 'v2';
+  await fleet.inState('db-1', 'draining');
+  await fleet.pass(drainMs - 1_500);
+}
+
+async function reasonsOf(fleet: TestFleet, kind: string): Promise<string[]> {
+  return (await fleet.history())
+    .filter((row) => row.kind === kind)
+    .map(({ reason = '' }) => reason);
+}
+
+const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
+  'the service of a neighbour dies': [/down: db-2$/, (_, other) => other.turnRed('refused')],
+  'a neighbour loses power': [/db-2 has not yet run its checks/, (_, other) => other.remove()],
+  'a condition fails': [
+    /a backup runs$/,
+    (fleet) => Object.assign(fleet, { unmet: 'a backup runs' }),
+  ],
+  'a blackout is set': [
+    /blackout/,
+    (fleet) => fleet.group('db', { blackouts: ['daily 00:00-24:00'] }),
+  ],
+  'the coordinator is killed': [/no coordinator has decided/, (fleet) => fleet.killCoordinator(0)],
+};
+
+for (const [what, [reason, happen]] of Object.entries(troubles)) {
+  test(`a host undrains and waits if ${what} at the end of its drain`, async (t) => {
+    const { fleet, machines, drained } = await startDatabases(t, { conditions: ['key:idle'] });
+    const [first, second] = machines;
+    await nearEndOfDrain(fleet, first);
+    await happen(fleet, second);
+    await fleet.pass(300_000);
+    assert.deepEqual(
+      [first.boots, drained.size, (await fleet.host('db-1')).state],
+      [1, 0, 'waiting'],
+    );
+    assert.match((await reasonsOf(fleet, 'given back')).join('\n'), reason);
+  });
+}
+
+test('a host undrains and waits if its canary turns red during its drain', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  await fleet.group('early', { limit: { count: 1 } });
+  await fleet.group('db', { canary: 'early', canaryForMs: 1_000 });
+  const canary = fleet.add('early-1', { group: 'early' });
+  canary.habits.installed = 'v2';
+  machines[0].habits.installed = 'v2';
+  await fleet.inState('db-1', 'draining');
+  canary.turnRed('it answers 500');
+  await fleet.pass(60_000);
+  assert.match(
+    (await reasonsOf(fleet, 'given back')).join(),
+    /early-1 of the group early has a red check/,
+  );
+});
+
+test('a host does not reboot into a paused version that was installed during its drain', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  const [first] = machines;
+  Object.assign(first, { target: async () => first.habits.installed });
+  await fleet.run(fleet.operator.pause({ version: 'v3' }, 'it is broken'));
+  await nearEndOfDrain(fleet, first);
+  first.habits.installed = 'v3';
+  await fleet.pass(300_000);
+  assert.equal(first.boots, 1);
+  assert.match((await reasonsOf(fleet, 'given back')).join(), /the version v3 is paused/);
+});
+
+test('a neighbour that is red through the drain must still be alive', async (t) => {
+  const { fleet, machines, drained } = await startDatabases(t);
+  const [first, second] = machines;
+  for (const { habits } of machines)
+    habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+  await nearEndOfDrain(fleet, first);
+  await fleet.until(({ hosts }) => hosts.some(({ request }) => request?.suspects !== undefined));
+  await nearEndOfDrain(fleet, first);
+  second.remove();
+  await fleet.pass(300_000);
+  assert.deepEqual([first.boots, (await reasonsOf(fleet, 'given back')).length], [1, 2]);
+});
+
+test('an agent of 1.0 answers the question for its checks', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  const [first, second] = machines;
+  second.killAgent();
+  second.agentVersion = await versionOf('a5d7deb');
+  second.startAgent();
+  await nearEndOfDrain(fleet, first);
+  second.turnRed('refused');
+  await fleet.inState('db-1', 'waiting');
+  second.turnRed(undefined);
+  await fleet.inState('db-1', 'done');
+  assert.match((await reasonsOf(fleet, 'given back')).join(), /down: db-2$/);
+});
+
+test('no host is drained while a neighbour has died unnoticed', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  machines[2].remove();
+  await fleet.run(fleet.operator.now('db-1', 'a test'));
+  await fleet.pass(5_000);
+  assert.match((await fleet.host('db-1')).whyNot?.[0]?.message ?? '', /db-3 has not yet run/);
+  await fleet.pass(300_000);
+  assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
+});
+
+test('a check of the whole cluster lets no host go while one database is dead, except by an order', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  await fleet.run(fleet.operator.pause('fleet', 'not yet'));
+  await fleet.run(fleet.operator.now('db-1', 'while all is well'));
+  for (const { habits } of machines) Object.assign(habits, { installed: 'v2', checks: () => red });
+  await fleet.run(fleet.operator.resume('fleet'));
+  await fleet.pass(600_000);
+  assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
+  assert.match(
+    (await reasonsOf(fleet, 'stands still')).join('\n'),
+    /^the group "db" has 2 of 1 .*: db-2, db-3$/,
+  );
+  await fleet.run(fleet.operator.now('db-3', 'it serves nothing'));
+  await fleet.inState('db-3', 'verifying');
+  assert.deepEqual(
+    machines.map(({ boots }) => boots),
+    [1, 1, 2],
+  );
+});
+
+test('checks and conditions that fail through the drain itself delay each host once, also an ordered one', async (t) => {
+  const { fleet, machines, drained } = await startDatabases(t, { conditions: ['key:whole'] });
+  fleet.checkConditions = () => (drained.size === 0 ? undefined : red.why);
+  for (const { habits } of machines)
+    habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+  await fleet.run(fleet.operator.nowInGroup('db', 'a test'));
+  await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'done'));
+  await fleet.pass(300_000);
+  assert.deepEqual(
+    machines.map(({ boots }) => boots),
+    [2, 2, 2],
+  );
+  assert.equal((await reasonsOf(fleet, 'given back')).length, 3);
+});
+
+test('a neighbour that fails whenever it gets the load of a healthy drained host always stops the reboot', async (t) => {
+  const { fleet, machines, drained } = await startDatabases(t);
+  const [first, second] = machines;
+  second.habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+  await fleet.run(fleet.operator.now('db-1', 'a test'));
+  await fleet.pass(600_000);
+  assert.deepEqual([first.boots, (await reasonsOf(fleet, 'given back')).length], [1, 3]);
+});
+
+test('an agent that starts long after the decision does not run the reboot command', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  const [first] = machines;
+  Object.assign(first.habits, { installed: 'v2', reboots: 'ignores' });
+  await fleet.inState('db-1', 'rebooting');
+  first.killAgent();
+  first.habits.reboots = 'does';
+  await fleet.pass(60_000);
+  first.startAgent();
+  await fleet.inState('db-1', 'waiting');
+  assert.equal(first.boots, 1);
+});
+
+test('a host answers while its source is slow', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  const [first, second] = machines;
+  second.needsReboot = () => pause(fleet.cluster.clock, 3_600_000).then(() => ({ needed: 'no' }));
+  await fleet.pass(60_000);
+  first.habits.installed = 'v2';
+  await fleet.inState('db-1', 'done', 150_000);
+});
