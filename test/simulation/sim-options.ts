@@ -3,7 +3,14 @@ import { parseArgs } from 'node:util';
 import { type Fault, faultKinds, planOf, type SimPlan } from './plan.ts';
 
 /** The simulations in `worlds.ts`. */
-export const worldNames = ['locks', 'elections', 'fleet', 'disks', 'gateway'] as const;
+export const worldNames = [
+  'locks',
+  'elections',
+  'fleet',
+  'application',
+  'disks',
+  'gateway',
+] as const;
 
 export type WorldName = (typeof worldNames)[number];
 

@@ -1,5 +1,6 @@
 import { Random } from '../../server/src/core/base/random.ts';
 import { bothVersions } from '../released/both-versions.ts';
+import { badDays } from '../support/application/bad-days.ts';
 import type { Ends } from '../support/contest.ts';
 import { contendForLeadership } from '../support/election-contest.ts';
 import { storm } from '../support/fleet-storm.ts';
@@ -50,6 +51,11 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     }),
   disks: setBackDisk,
   gateway: (seed) => stormGateways(seed),
+  application: async (seed) => {
+    const { violations, reached } = await badDays(seed, new Random(seed));
+    if (violations.size > 0) throw new Error([...violations.values()].join('\n'));
+    return Object.fromEntries(reached);
+  },
   fleet: async (seed) => {
     const { grants, revisions, reached } = await storm(seed, new Random(seed), versionsOf(seed));
     return { ...Object.fromEntries(reached), grants, revisions };

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Random } from '../../../server/src/core/base/random.ts';
+import { versionOf } from '../../../test/released/version.ts';
+import { badDays } from '../../../test/support/application/bad-days.ts';
+import { rules } from '../../../test/support/application/judge.ts';
+import { seedsToRun } from '../../../test/support/seeds.ts';
+import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
+
+const seeds = [1, 2, 3];
+
+for (const seed of seedsToRun(seeds)) {
+  test(`an application keeps serving, and is patched (seed ${seed})`, async (t) => {
+    noUnhandledRejections(t);
+    const { violations } = await badDays(seed, new Random(seed));
+    assert.deepEqual([...violations.values()], []);
+  });
+}
+
+test('with the same seeds, version 1.0 breaks each rule but that of progress', async () => {
+  const released = [await versionOf('a5d7deb')];
+  const broken = new Set();
+  for (const seed of seeds) {
+    const { violations } = await badDays(seed, new Random(seed), released);
+    for (const rule of violations.keys()) broken.add(rule);
+  }
+  assert.deepEqual(broken, new Set(rules.slice(0, -1)));
+});

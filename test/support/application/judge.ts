@@ -1,0 +1,127 @@
+import { notifiedKinds } from '@lockstep/reboot-coordinator/node';
+import type { TestFleet } from '../fleet.ts';
+import type { Drain, Service, Tier, Witness } from './service.ts';
+
+export const rules = [
+  'a serving host went while the limit was used up',
+  'a host went during a backup, a blackout or a pause',
+  'a host got requests while its service was starting',
+  'a group stood still, and nobody was told',
+  'a detector was broken, and nobody was told',
+  'the fleet was not patched after all faults had ended',
+] as const;
+export type Rule = (typeof rules)[number];
+
+/** Nobody can know of what went wrong within this time before a reboot command. */
+const unknowableMs = 3_000;
+/** A person must be told within this time. It is longer than a host may take to come back. */
+const patienceMs = 20 * 60_000;
+/** The time between two calls of `checkMessages`. */
+const lookMs = 60_000;
+const routineKinds: readonly string[] = ['granted', 'done', 'unplanned reboot'];
+
+/** Judges reboots by what the application does and by the messages that a person gets. Reads no record of a host. */
+export class Judge implements Witness {
+  /** The first violation of each rule. */
+  readonly violations = new Map<Rule, string>();
+  readonly #fleet: TestFleet;
+  /** The last reboot command, by host and by group. */
+  readonly #rebootedAt = new Map<Service | Tier, number>();
+  readonly #stillSince = new Map<Tier, number>();
+  readonly #blindSince = new Map<Service, number>();
+
+  constructor(fleet: TestFleet) {
+    this.#fleet = fleet;
+  }
+
+  violate(rule: Rule, how: string): void {
+    const seconds = Math.round(this.#fleet.cluster.now / 1000);
+    if (!this.violations.has(rule)) this.violations.set(rule, `${rule}: at ${seconds} s, ${how}`);
+  }
+
+  rebootCommand(service: Service): void {
+    const { tier, machine, drain } = service;
+    const { cluster, monitor } = this.#fleet;
+    for (const subject of [service, tier]) this.#rebootedAt.set(subject, cluster.now);
+    this.#stillSince.delete(tier);
+    monitor.reach('a reboot');
+    if (drain === undefined) throw new Error(`${machine.id} reboots without a drain`);
+    const isKnown = (since: number | undefined): boolean =>
+      cluster.now - (since ?? cluster.now) > unknowableMs;
+    const isBackup = tier.setup.conditions.includes('idle') && isKnown(tier.backupSince);
+    // What goes wrong during two drains in a row cannot be told from an effect of the drain.
+    if ((isBackup && !drain.followsTrouble) || [...tier.stoppedSince.values()].some(isKnown)) {
+      this.violate('a host went during a backup, a blackout or a pause', machine.id);
+    }
+    if (!drain.hasServed || service.isBroken)
+      return monitor.reach('a reboot of a host that served nothing');
+    const out = tier.services.filter((other) => other !== service && isKnown(other.outSince));
+    const seen = out.filter((other) => !isHidden(other, drain));
+    if (seen.length < out.length) monitor.reach('a fault that no check could tell from the drain');
+    if (seen.length < tier.setup.limit) return;
+    const ids = seen.map((other) => other.machine.id).join(', ');
+    const { check, drain: how } = tier.setup;
+    this.violate(
+      'a serving host went while the limit was used up',
+      `${machine.id} without ${ids} (check: ${check}, drain: ${how})`,
+    );
+  }
+
+  undrained(service: Service): void {
+    if (service.drain !== undefined) this.#fleet.monitor.reach('a reboot that was called off');
+    if (service.tier.setup.drain === 'balancer' && service.isStarting) {
+      this.violate('a host got requests while its service was starting', service.machine.id);
+    }
+  }
+
+  /** To be called every minute. @param blind the hosts whose detector is broken. */
+  async checkMessages(tiers: readonly Tier[], blind: ReadonlySet<Service>): Promise<void> {
+    for (const tier of tiers) {
+      const isStill =
+        tier.stoppedSince.size === 0 && tier.services.some(({ needsReboot }) => needsReboot);
+      if (await this.#isUntold(this.#stillSince, tier, isStill)) {
+        this.violate('a group stood still, and nobody was told', tier.setup.name);
+      }
+      for (const service of tier.services) {
+        const isBlind = blind.has(service) && service.machine.isConnected;
+        if (await this.#isUntold(this.#blindSince, service, isBlind)) {
+          this.violate('a detector was broken, and nobody was told', service.machine.id);
+        }
+      }
+    }
+  }
+
+  /** Returns whether something has lasted too long, and no message since then or since the last reboot is about its subject. */
+  async #isUntold<Subject extends Service | Tier>(
+    began: Map<Subject, number>,
+    subject: Subject,
+    lasts: boolean,
+  ): Promise<boolean> {
+    const { cluster, monitor } = this.#fleet;
+    const since = began.get(subject) ?? cluster.now;
+    began.delete(subject);
+    if (!lasts) return false;
+    if (cluster.now - since < patienceMs) {
+      began.set(subject, since);
+      return false;
+    }
+    monitor.reach('something that a person must be told');
+    // A host that had asked before its detector broke reboots all the same.
+    const fromMs = Math.min(this.#rebootedAt.get(subject) ?? 0, since - 2 * lookMs);
+    const from = monitor.wallMs - cluster.now + fromMs;
+    const messages = (await this.#fleet.history()).filter(
+      ({ kind, at }) => at >= from && notifiedKinds.includes(kind) && !routineKinds.includes(kind),
+    );
+    return !messages.some(({ host, group }) =>
+      'machine' in subject ? host === subject.machine.id : group === subject.setup.name,
+    );
+  }
+}
+
+/** Returns whether a service failed during a drain, and no check can tell this from an effect of the drain. */
+function isHidden({ machine, tier, outSince = 0 }: Service, drain: Drain): boolean {
+  if (!machine.isUp || outSince < drain.at - unknowableMs) return false;
+  const isShared = tier.setup.check === 'all';
+  const isStopped = tier.setup.drain === 'stop';
+  return (isShared && isStopped) || (drain.followsTrouble && (isShared || isStopped));
+}
