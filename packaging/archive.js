@@ -12,6 +12,7 @@ const files = [
   'packaging/linux/member.yaml',
   'packaging/linux/reboot-agent.env',
   'recipes/reboot-coordinator/systemd/lockstep-reboot-agent.service',
+  'recipes/reboot-coordinator/kubernetes/kubernetes-check.sh',
   'recipes/reboot-coordinator/kubernetes/kubernetes-drain.sh',
   'recipes/reboot-coordinator/kubernetes/kubernetes-undrain.sh',
 ];

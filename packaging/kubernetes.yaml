@@ -46,6 +46,8 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # Otherwise nodes count that take no member, such as those of the control plane.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: { app: lockstep }
         - maxSkew: 1

@@ -15,6 +15,7 @@ export async function writeTree(tree, executable, repository) {
     [executable, 'usr/bin/lockstep', 0o755],
     ['packaging/linux/lockstep.service', `${units}/lockstep.service`, 0o644],
     [`recipes/reboot-coordinator/systemd/${agentUnit}`, `${units}/${agentUnit}`, 0o644],
+    [`${kubernetes}/kubernetes-check.sh`, 'usr/share/lockstep/kubernetes-check.sh', 0o755],
     [`${kubernetes}/kubernetes-drain.sh`, 'usr/share/lockstep/kubernetes-drain.sh', 0o755],
     [`${kubernetes}/kubernetes-undrain.sh`, 'usr/share/lockstep/kubernetes-undrain.sh', 0o755],
     ['packaging/linux/member.yaml', 'etc/lockstep/member.yaml', 0o644],

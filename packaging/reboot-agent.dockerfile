@@ -4,8 +4,13 @@ FROM lockstep
 
 # The agent reboots the node.
 USER root
-ARG TARGETARCH=amd64
-ADD --chmod=0755 https://dl.k8s.io/release/v1.33.1/bin/linux/${TARGETARCH}/kubectl /usr/local/bin/kubectl
+RUN apt-get update && apt-get install -y --no-install-recommends jq && rm -r /var/lib/apt/lists/*
+# BuildKit sets this. A default would replace its value.
+ARG TARGETARCH
+ARG KUBECTL=https://dl.k8s.io/release/v1.33.1/bin/linux/${TARGETARCH}/kubectl
+ADD --chmod=0755 ${KUBECTL} /usr/local/bin/kubectl
+ADD ${KUBECTL}.sha256 /tmp/kubectl.sha256
+RUN echo "$(cat /tmp/kubectl.sha256)  /usr/local/bin/kubectl" | sha256sum --check && rm /tmp/kubectl.sha256
 COPY --chmod=0755 recipes/reboot-coordinator/kubernetes/*.sh /usr/local/bin/
 
 ENTRYPOINT ["kubernetes-agent.sh"]

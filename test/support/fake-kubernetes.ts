@@ -39,7 +39,7 @@ const discovery: Readonly<Record<string, object>> = {
   '/apis': {
     kind: 'APIGroupList',
     apiVersion: 'v1',
-    groups: [group('apps'), group('policy'), group('rbac.authorization.k8s.io')],
+    groups: ['apps', 'policy', 'rbac.authorization.k8s.io', 'networking.k8s.io'].map(group),
   },
   '/apis/apps/v1': {
     kind: 'APIResourceList',
@@ -47,7 +47,13 @@ const discovery: Readonly<Record<string, object>> = {
     resources: [
       resource('statefulsets', 'StatefulSet', true),
       resource('daemonsets', 'DaemonSet', true),
+      resource('deployments', 'Deployment', true),
     ],
+  },
+  '/apis/networking.k8s.io/v1': {
+    kind: 'APIResourceList',
+    groupVersion: 'networking.k8s.io/v1',
+    resources: [resource('networkpolicies', 'NetworkPolicy', true)],
   },
   '/apis/policy/v1': {
     kind: 'APIResourceList',

@@ -19,12 +19,11 @@ const folder = fileURLToPath(new URL('../../packaging/', import.meta.url));
 
 function objectsOf(name: string) {
   const documents = parseAllDocuments(readFileSync(join(folder, name), 'utf8'));
-  const objects = documents.map((document) => document.toJS());
-  return new Map(objects.map((object) => [object.kind, object]));
+  return documents.map((document) => document.toJS());
 }
 
 test('nodes can be drained without the loss of the majority of the members', () => {
-  const objects = objectsOf('kubernetes.yaml');
+  const objects = new Map(objectsOf('kubernetes.yaml').map((object) => [object.kind, object]));
   const { replicas, template } = objects.get('StatefulSet').spec;
   const { labels } = template.metadata;
   const budget = objects.get('PodDisruptionBudget').spec;
@@ -37,6 +36,7 @@ test('nodes can be drained without the loss of the majority of the members', () 
     maxSkew: 1,
     topologyKey: 'kubernetes.io/hostname',
     whenUnsatisfiable: 'DoNotSchedule',
+    nodeTaintsPolicy: 'Honor',
     labelSelector: { matchLabels: labels },
   });
 });
@@ -57,6 +57,6 @@ for (const name of ['kubernetes.yaml', 'kubernetes-reboot-agent.yaml']) {
     const apply = ['apply', '--dry-run=client', '--validate=false', '--filename'];
     const { stdout } = await run('kubectl', [...apply, join(folder, name)], { env });
     const created = stdout.split('\n').filter((line) => line.endsWith(' created (dry run)'));
-    assert.equal(created.length, objectsOf(name).size);
+    assert.equal(created.length, objectsOf(name).length);
   });
 }

@@ -5,9 +5,9 @@ set -eu
 
 # Fails if the pod is not privileged.
 nsenter --target 1 --mount -- true
+. "$(dirname "$0")/kubernetes-pod.sh"
 # The agent reboots and checks the node with these programs of the node, if they are installed there.
-programs=$(mktemp -d)
-for name in systemctl systemd-inhibit who wall rpm-ostree needs-restarting; do
+for name in systemctl systemd-inhibit loginctl who wall rpm-ostree needs-restarting; do
   if nsenter --target 1 --mount -- sh -c 'command -v "$0"' "$name" >/dev/null; then
     printf '#!/bin/sh\nexec nsenter --target 1 --mount -- %s "$@"\n' "$name" >"$programs/$name"
     chmod +x "$programs/$name"
@@ -15,26 +15,6 @@ for name in systemctl systemd-inhibit who wall rpm-ostree needs-restarting; do
 done
 PATH=$programs:$PATH
 
-# The account of the pod. kubectl would find it by itself, but not with the option --request-timeout.
-if [ -z "${KUBECONFIG:-}" ]; then
-  export KUBECONFIG="$programs/kubeconfig"
-  account=/var/run/secrets/kubernetes.io/serviceaccount
-  case $KUBERNETES_SERVICE_HOST in *:*) address="[$KUBERNETES_SERVICE_HOST]" ;; *) address=$KUBERNETES_SERVICE_HOST ;; esac
-  cat >"$KUBECONFIG" <<END
-apiVersion: v1
-kind: Config
-clusters:
-  - name: own
-    cluster: { server: 'https://$address:$KUBERNETES_SERVICE_PORT', certificate-authority: $account/ca.crt }
-users:
-  - name: own
-    user: { tokenFile: $account/token }
-contexts:
-  - name: own
-    context: { cluster: own, user: own }
-current-context: own
-END
-fi
-
 exec lockstep reboot agent --root /proc/1/root --name "$NODE_NAME" --state-dir /var/lib/lockstep-reboot-agent \
+  --label "kubernetes-cluster=$cluster" --label "kubernetes-node=$NODE_NAME" --check command:kubernetes-check.sh \
   --drain kubernetes-drain.sh --undrain kubernetes-undrain.sh "$@"

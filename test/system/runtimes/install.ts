@@ -1,7 +1,7 @@
 /** Installs the runtimes below this folder, once: Node from conda-forge, and the others from the packages of their makers. */
-import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { hasMicromamba, installFromCondaForge } from '../../support/conda-forge.ts';
 import { run } from '../../support/installed-package.ts';
 
 const modules = join(import.meta.dirname, 'node_modules');
@@ -13,21 +13,13 @@ const isThisNode = (major: Major): boolean => process.versions.node.startsWith(`
 
 /** Returns the reason why this Node cannot be tested, or false. */
 export function noNode(major: Major): string | false {
-  const canInstall = spawnSync('micromamba', ['--version']).status === 0;
-  return isThisNode(major) || canInstall ? false : `Node ${major} needs micromamba`;
+  return isThisNode(major) || hasMicromamba ? false : `Node ${major} needs micromamba`;
 }
 
 /** Returns the path of a Node. */
 export async function installNode(major: Major): Promise<string> {
   if (isThisNode(major)) return process.execPath;
-  const folder = join(
-    import.meta.dirname,
-    `../../../node_modules/.cache/node-${nodeVersions[major]}`,
-  );
-  const node = join(folder, 'bin/node');
-  const what = ['--override-channels', '--channel', 'conda-forge', `nodejs=${nodeVersions[major]}`];
-  if (!existsSync(node)) await run('micromamba', ['create', '--yes', '--prefix', folder, ...what]);
-  return node;
+  return installFromCondaForge('nodejs', nodeVersions[major], 'node');
 }
 
 const places = {
