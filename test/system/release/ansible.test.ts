@@ -28,10 +28,11 @@ describe('the Ansible role', { skip: noAnsible }, () => {
     assert.match(stdout, /playbook: /);
   });
 
-  test('writes a line for each setting', async () => {
+  test('writes settings that are read back unchanged', async () => {
     const settings = {
       LOCKSTEP_ENDPOINTS: '10.0.0.1:2379',
       LOCKSTEP_REBOOT_OPTIONS: "--group web --drain '/etc/lockstep/drain now'",
+      LOCKSTEP_USER: '"web:pa\\ss$HOME`',
     };
     const template = join(roles, 'lockstep-reboot-agent/templates/reboot-agent.env');
     const to = join(home, 'reboot-agent.env');
@@ -44,7 +45,9 @@ describe('the Ansible role', { skip: noAnsible }, () => {
       `src=${template} dest=${to}`,
     ];
     await run('ansible', [...words, '--extra-vars', variables], { env });
-    const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`);
-    assert.equal(readFileSync(to, 'utf8'), `# Written by Ansible.\n${lines.join('')}`);
+    // Between double quotes, systemd has the rules of the shell.
+    const names = Object.keys(settings).join(' ');
+    const { stdout } = await run('sh', ['-c', `set -a; . ${to}; printenv ${names}`]);
+    assert.deepEqual(stdout.trimEnd().split('\n'), Object.values(settings));
   });
 });
