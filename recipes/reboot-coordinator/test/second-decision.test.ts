@@ -184,10 +184,11 @@ test('checks and conditions that fail through the drain itself delay each host o
   assert.equal((await reasonsOf(fleet, 'given back')).length, 3);
 });
 
-test('a neighbour that fails whenever it gets the load of a healthy drained host always stops the reboot', async (t) => {
+test('a neighbour that fails whenever it gets the load of a drained host always stops the reboot', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t);
   const [first, second] = machines;
-  second.habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+  for (const { habits } of [first, second])
+    habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
   await fleet.run(fleet.operator.now('db-1', 'a test'));
   await fleet.pass(600_000);
   assert.deepEqual([first.boots, (await reasonsOf(fleet, 'given back')).length], [1, 3]);

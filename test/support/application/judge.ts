@@ -121,7 +121,5 @@ export class Judge implements Witness {
 /** Returns whether a service failed during a drain, and no check can tell this from an effect of the drain. */
 function isHidden({ machine, tier, outSince = 0 }: Service, drain: Drain): boolean {
   if (!machine.isUp || outSince < drain.at - unknowableMs) return false;
-  const isShared = tier.setup.check === 'all';
-  const isStopped = tier.setup.drain === 'stop';
-  return (isShared && isStopped) || (drain.followsTrouble && (isShared || isStopped));
+  return tier.setup.check === 'all' && (tier.setup.drain === 'stop' || drain.followsTrouble);
 }

@@ -36,7 +36,10 @@ export function verdictOn(
 ): Verdict | undefined {
   const { record } = host;
   const red = turnedRed(fleet, host);
-  const suspects = [...red.map((one) => one.record.id), ...unmet.map(({ condition }) => condition)];
+  const suspects = [
+    ...red.filter((one) => isAllDown(fleet, one)).map((one) => one.record.id),
+    ...unmet.map(({ condition }) => condition),
+  ];
   // A machine may have died after it turned red.
   const silent = red.filter(owesAnswer).map((one) => one.record.id);
   const excused = suspects.filter(
@@ -82,6 +85,12 @@ export function turnedRed(fleet: Fleet, { record: { grant } }: FleetHost): Fleet
       return isRed && (record.unfitSince ?? grant.at) >= grant.at;
     })
     .slice(0, suspectsMax);
+}
+
+/** A check of the whole cluster fails on all hosts of a group. A single host rather fails under the load that it has got. */
+function isAllDown(fleet: Fleet, { record }: FleetHost): boolean {
+  const { usage } = fleet.group(record.group);
+  return usage.count('up') + usage.count('asked') === 0;
 }
 
 /** Agents before 1.1 do not answer while they are red, and write no `unfitSince`. */

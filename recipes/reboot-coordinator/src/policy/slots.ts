@@ -181,7 +181,9 @@ function repeatsAt({ repeats }: HostRecord, at: number): HostRecord['repeats'] {
 /** Returns `repeats` after a reboot. */
 function repeatsAfter(record: HostRecord, grant: Grant, at: number): HostRecord['repeats'] {
   if (record.version !== grant.version) return undefined;
-  if (record.request === undefined || isByOrder(record.request)) return record.repeats;
+  const hasRebooted = record.via !== 'agent' || record.bootId !== grant.bootId;
+  if (!hasRebooted || record.request === undefined || isByOrder(record.request))
+    return record.repeats;
   const { since = at, boots = 0 } = repeatsAt(record, at) ?? {};
   return { since, boots: boots + 1 };
 }
