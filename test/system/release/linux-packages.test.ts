@@ -80,7 +80,11 @@ describe('packages for Linux', { skip: noDebian }, () => {
     const folder = join(tree, 'usr/share/lockstep');
     const [alerts, dashboard, ...commands] = readdirSync(folder).sort();
     assert.deepEqual([alerts, dashboard], ['alerts.yaml', 'dashboard.json']);
-    assert.deepEqual(commands, ['kubernetes-drain.sh', 'kubernetes-undrain.sh']);
+    assert.deepEqual(commands, [
+      'kubernetes-check.sh',
+      'kubernetes-drain.sh',
+      'kubernetes-undrain.sh',
+    ]);
     for (const name of commands) assert.equal(statSync(join(folder, name)).mode & 0o777, 0o755);
   });
 
@@ -194,6 +198,7 @@ exit 1
     assert.deepEqual(readdirSync(join(work, name)).sort(), [
       'LICENSE',
       'install.sh',
+      'kubernetes-check.sh',
       'kubernetes-drain.sh',
       'kubernetes-undrain.sh',
       'licenses',

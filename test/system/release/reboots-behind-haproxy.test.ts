@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { connect } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, http, lockstep, Program, until } from '../../support/processes.ts';
@@ -56,14 +57,24 @@ async function startSite(t: TestContext) {
   await reboot('groups', 'set', 'web', '--limit', '1', '--soak', '2s');
   for (const host of hosts) host.startAgent();
   const status = async () => JSON.parse((await reboot('status', '--output', 'json')).stdout);
+  await startHaproxy(t, config, front);
   await until('all hosts are up', async () => {
     const [group] = (await status()).groups;
     return group.hosts === 5 && group.taken === 0;
   });
-  await startHaproxy(t, config, front);
   const messages = await startWebhook(t, hook, variables);
   const describe = () => hosts.map((host) => host.describe()).join('\n');
-  return { hosts, applications, reboot, status, messages, describe, address: `127.0.0.1:${front}` };
+  const askBalancer = (line: string) => connect(admin, '127.0.0.1').end(`${line}\n`).toArray();
+  return {
+    hosts,
+    applications,
+    askBalancer,
+    reboot,
+    status,
+    messages,
+    describe,
+    address: `127.0.0.1:${front}`,
+  };
 }
 
 /** Returns the messages that a person gets. */
@@ -108,21 +119,22 @@ describe('web servers behind HAProxy', {
     assert.deepEqual(new Set(statuses), new Set([200]));
   });
 
-  for (const when of ['before the rollout', 'during the drain of another']) {
-    test(`stop, and a person is told, if one dies ${when}`, async (t) => {
-      const { hosts, applications, reboot, status, messages, address, describe } =
+  for (const when of ['has died before', 'dies during the drain of another', 'is in maintenance']) {
+    test(`stop, and a person is told, if one ${when}`, async (t) => {
+      const { hosts, applications, askBalancer, reboot, status, messages, address, describe } =
         await startSite(t);
       const [first, ...others] = hosts;
       assert.ok(first !== undefined);
-      if (when === 'during the drain of another') {
+      if (when.includes('drain')) {
         // The drain waits for a long request.
         for (const application of applications) application.requestMs = 8_000;
         for (const _ of hosts) http(address, '/', { timeoutMs: 20_000 }).catch(() => {});
         first.needReboot();
         await until('it drains', async () => (await status()).hosts[0].state === 'draining');
       }
-      await others.at(-1)?.kill();
-      for (const host of hosts) host.needReboot();
+      if (when === 'is in maintenance') await askBalancer('set server web/web-5 state maint');
+      else await others.at(-1)?.kill();
+      for (const host of hosts.slice(0, -1)) host.needReboot();
       const told = () => messages.find(({ kind }) => kind === 'stands still');
       const { text } = await until('a person is told', told, { withinMs, describe });
       assert.match(text, /hosts that are down: web-5$/);
@@ -133,7 +145,7 @@ describe('web servers behind HAProxy', {
       const { code, stdout } = await reboot('patched');
       assert.deepEqual([code, /stands still/.test(stdout)], [5, true]);
       const wasCalledOff = messages.some(({ kind }) => kind === 'given back');
-      assert.equal(wasCalledOff, when !== 'before the rollout');
+      assert.equal(wasCalledOff, when.includes('drain'));
     });
   }
 });

@@ -1,11 +1,15 @@
 /** The manual's recipe for Patroni, with three databases under writes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lockstep, until } from '../../support/processes.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { run, write } from '../../support/installed-package.ts';
+import { freePorts, lockstep, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
+import { codeOf } from '../manual/blocks.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';
 import { PretendedHost } from './pretended-host.ts';
 
+const section = 'docs/reboots/recipes.md: Databases with Patroni';
 const withinMs = 240_000;
 
 test('databases reboot with one switchover, the primary last, and lose no row', {
@@ -21,8 +25,8 @@ test('databases reboot with one switchover, the primary last, and lose no row', 
       new PretendedHost(t, {
         name: node.name,
         endpoints,
-        section: 'docs/reboots/recipes.md: Databases with Patroni',
-        scripts: ['is-primary', 'switchover'],
+        section,
+        scripts: ['is-primary', 'switchover', 'replicates'],
         adapt: (text) => text.replaceAll('127.0.0.1:8008', node.address),
         application: { start: async () => node.start(), kill: () => node.stop() },
       }),
@@ -47,6 +51,7 @@ test('databases reboot with one switchover, the primary last, and lose no row', 
   const written: number[] = [];
   const failedAt: number[] = [];
   const isPatched = async () => {
+    await sleep(250);
     const id = written.length + failedAt.length;
     await onPrimary(`insert into sales values (${id})`).then(
       () => written.push(id),
@@ -66,8 +71,27 @@ test('databases reboot with one switchover, the primary last, and lose no row', 
     written.filter((id) => !rows.has(id)),
     [],
   );
+  // A replica that gets no data is down.
+  await onPrimary('alter role replicator nologin');
+  await onPrimary('select pg_terminate_backend(pid) from pg_stat_replication');
+  const isRed = async () =>
+    /does not stream to this host/.test((await reboot('status', primary.name)).stdout);
+  await until('the replica is red', isRed, { describe });
   const spanMs = (failedAt.at(-1) ?? 0) - (failedAt[0] ?? 0);
   t.diagnostic(
     `${written.length} rows were written; ${failedAt.length} writes failed within ${spanMs} ms`,
   );
+});
+
+test('the switchover fails if Patroni does not answer', async () => {
+  const [port] = await freePorts(1);
+  const directory = temporaryDirectory();
+  const [isPrimary = '', switchover = ''] = codeOf(section, 'text').map((code) =>
+    code.replaceAll(':8008', `:${port}`).replaceAll('/etc/lockstep/', `sh ${directory}/`),
+  );
+  write(directory, { 'is-primary': isPrimary });
+  await assert.rejects(run('sh', ['-c', switchover]), {
+    code: 1,
+    stderr: /this may be the primary/,
+  });
 });
