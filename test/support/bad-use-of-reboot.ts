@@ -99,6 +99,7 @@ export const rebootBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   ],
   'reboot fleet get': [['extra', 'get takes no arguments']],
   'reboot pause': [
+    ['--host a --host b', /Give it once/],
     ['', 'missing target; give one of --host, --label, --group, --os-version and --all'],
     ['web', 'pause takes no arguments'],
     [

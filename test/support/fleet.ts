@@ -77,6 +77,7 @@ export class Machine implements Host, ObservedMachine {
   readonly #hardware: string;
   #red: string | undefined;
   #isGone = false;
+  #isDrained = false;
   changedAt = 0;
   outSince: number | undefined;
 
@@ -265,7 +266,7 @@ export class Machine implements Host, ObservedMachine {
 
   async machine(): Promise<MachineFacts> {
     const hardware = this.habits.hasHardwareId ? this.hardware : undefined;
-    return { hardware, uptimeMs: this.#uptimeMs };
+    return { hardware, uptimeMs: this.#uptimeMs, isDrained: this.#isDrained };
   }
 
   get #uptimeMs(): number | undefined {
@@ -295,6 +296,7 @@ export class Machine implements Host, ObservedMachine {
   }
 
   async drain(): Promise<HookResult> {
+    this.#isDrained = true;
     return this.habits.drains();
   }
 
@@ -303,7 +305,9 @@ export class Machine implements Host, ObservedMachine {
   }
 
   async undrain(): Promise<HookResult> {
-    return this.habits.undrains();
+    const result = await this.habits.undrains();
+    this.#isDrained &&= !result.isDone;
+    return result;
   }
 
   async check(): Promise<CheckResult> {

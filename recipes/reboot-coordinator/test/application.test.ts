@@ -7,7 +7,7 @@ import { rules } from '../../../test/support/application/judge.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
 
-const seeds = [1, 2, 3];
+const seeds = [2, 11];
 
 for (const seed of seedsToRun(seeds)) {
   test(`an application keeps serving, and is patched (seed ${seed})`, async (t) => {

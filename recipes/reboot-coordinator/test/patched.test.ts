@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { type Machine, startFleet, type TestFleet } from '../../../test/support/fleet.ts';
 import { slowly } from '../../../test/support/operator-events.ts';
 import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
-import { Fleet, FleetKeys } from '../src/index.ts';
+import { Fleet, FleetKeys, FleetLock } from '../src/index.ts';
 import { fleetMetrics } from '../src/node/index.ts';
 import { applyRecord } from '../src/store/fleet-feed.ts';
 
@@ -117,6 +117,15 @@ test('a limit does not count as 1 with enough agents, or with hosts of FleetLock
     }),
   );
   assert.equal(await slotsWith(25), 25);
+});
+
+test('ids of FleetLock do not enlarge the percentage of a group with agents', async (t) => {
+  const { fleet } = await startWeb(t);
+  await fleet.group('web', { limit: { percent: 50 } });
+  const job = { id: 'backup-1', group: 'web', signal: new AbortController().signal };
+  await fleet.run(new FleetLock(fleet.client).steadyState(job));
+  const { hosts, slots } = (await fleet.status()).groups[0] ?? {};
+  assert.deepEqual([hosts, slots], [4, 1]);
 });
 
 const loops: Record<string, (fleet: TestFleet, machine: Machine) => void> = {

@@ -215,3 +215,22 @@ test('a host answers while its source is slow', async (t) => {
   first.habits.installed = 'v2';
   await fleet.inState('db-1', 'done', 150_000);
 });
+
+test('a host that was removed during its reboot counts as down until it is undrained', async (t) => {
+  const { fleet, machines, drained } = await startDatabases(t);
+  const [first, second] = machines;
+  const { undrains } = first.habits;
+  Object.assign(first.habits, {
+    installed: 'v2',
+    undrains: () => ({ isDone: false, why: 'refused' }),
+  });
+  await fleet.inState('db-1', 'rebooting');
+  await fleet.run(fleet.operator.decommission('db-1', 'it seems gone'));
+  await fleet.pass(60_000);
+  second.habits.installed = 'v2';
+  await fleet.pass(300_000);
+  assert.match((await reasonsOf(fleet, 'stands still')).join(), /down: db-1$/);
+  first.habits.undrains = undrains;
+  await fleet.inState('db-2', 'done');
+  assert.equal(drained.size, 0);
+});

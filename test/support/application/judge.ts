@@ -1,3 +1,4 @@
+import type { HistoryEntry } from '@lockstep/reboot-coordinator';
 import { notifiedKinds } from '@lockstep/reboot-coordinator/node';
 import type { TestFleet } from '../fleet.ts';
 import type { Drain, Service, Tier, Witness } from './service.ts';
@@ -106,15 +107,18 @@ export class Judge implements Witness {
       return false;
     }
     monitor.reach('something that a person must be told');
-    // A host that had asked before its detector broke reboots all the same.
-    const fromMs = Math.min(this.#rebootedAt.get(subject) ?? 0, since - 2 * lookMs);
-    const from = monitor.wallMs - cluster.now + fromMs;
-    const messages = (await this.#fleet.history()).filter(
-      ({ kind, at }) => at >= from && notifiedKinds.includes(kind) && !routineKinds.includes(kind),
-    );
-    return !messages.some(({ host, group }) =>
-      'machine' in subject ? host === subject.machine.id : group === subject.setup.name,
-    );
+    const startMs = monitor.wallMs - cluster.now;
+    const isAbout = (one: Service | Tier, { at, host, group }: HistoryEntry): boolean => {
+      // A host that had asked before its detector broke reboots all the same.
+      const fromMs = Math.min(this.#rebootedAt.get(one) ?? 0, since - 2 * lookMs);
+      const isNamed = 'machine' in one ? host === one.machine.id : group === one.setup.name;
+      return isNamed && at >= startMs + fromMs;
+    };
+    const waiting =
+      'services' in subject ? subject.services.filter(({ needsReboot }) => needsReboot) : [];
+    return !(await this.#fleet.history())
+      .filter(({ kind }) => notifiedKinds.includes(kind) && !routineKinds.includes(kind))
+      .some((message) => [subject, ...waiting].some((one) => isAbout(one, message)));
   }
 }
 

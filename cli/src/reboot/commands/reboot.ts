@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { repeated } from '../../shell/arguments.ts';
 import { type Cli, withExamples } from '../../shell/commands.ts';
 import type { HistoryOptions } from '../history.ts';
@@ -44,6 +44,12 @@ export function addRebootCommands(cli: Cli): void {
   addRebootImport(reboot, cli);
 }
 
+/** Otherwise the last value would win, and the caller would take the others for done. */
+function once(value: string, before: string | undefined): string {
+  if (before === undefined || before === value) return value;
+  throw new InvalidArgumentError('Give it once, and run the command for each value.');
+}
+
 function addStatus(reboot: Command, { context, run }: Cli): void {
   const status = reboot
     .command('status [host]')
@@ -77,7 +83,7 @@ function addPatched(reboot: Command, { context, run }: Cli): void {
       'Prints the hosts that wait for a reboot and since when, the hosts that cannot tell whether they need ' +
         'one, and the groups that stand still. Exits with 0 if there are none, and otherwise with 5.',
     )
-    .option('--group <name>', 'look only at this group, and print all its hosts')
+    .option('--group <name>', 'look only at this group, and print all its hosts', once)
     .action(async (options: StatusOptions) =>
       run((await import('../status.ts')).rebootPatched(context(), options)),
     );
@@ -113,10 +119,10 @@ lockstep reboot history --follow --output json`,
 function addTargetOrders(reboot: Command, { context, run }: Cli): void {
   const withTarget = (command: Command): Command =>
     command
-      .option('--host <host>', 'a host, given by id or name')
+      .option('--host <host>', 'a host, given by id or name', once)
       .option('--label <label>', 'all present hosts with this label; can be repeated', repeated)
-      .option('--group <name>', 'a group')
-      .option('--os-version <version>', 'reboots into this version, in all groups')
+      .option('--group <name>', 'a group', once)
+      .option('--os-version <version>', 'reboots into this version, in all groups', once)
       .option('--all', 'the whole fleet')
       .option('--reason <text>', 'reason, shown by "status" and "history"');
   const pause = withTarget(
@@ -171,6 +177,7 @@ function addNow(reboot: Command, { context, run }: Cli): void {
     .option(
       '--group <name>',
       'instead of a host: reboot each host of this group once, as for an update',
+      once,
     )
     .option('--reason <text>', 'reason, for the history')
     .option(

@@ -7,6 +7,7 @@ import { readOrder } from '../policy/shapes.ts';
 import {
   type HostFacts,
   left,
+  leftDrained,
   needKnown,
   orderedReason,
   registered,
@@ -104,6 +105,8 @@ export class Agent {
     try {
       this.#fitness = new Fitness();
       await this.#register(record, { ...this.#facts({ bootId, version }), bootedAt });
+      if (this.#machine.isDrained === true)
+        await record.change((kept) => kept.record && leftDrained(kept.record));
       const own = await record.read();
       // With too few rights, the host would reboot and then keep its slot.
       if (own.grant === undefined) await this.#store.checkRelease(own, { signal: until });

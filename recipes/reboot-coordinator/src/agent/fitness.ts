@@ -8,6 +8,11 @@ import { type AgentContext, checksOf } from './context.ts';
 const redMin = 2;
 /** The time between two runs while nothing is in doubt. */
 const steadyMs = 10_000;
+/** The checks may pass on a host that gets no work. */
+const stillDrained = {
+  isGreen: false,
+  why: 'the host is still drained, because its undrain fails',
+} as const;
 
 /**
  * Runs the checks of a host that holds no slot. The host is up once they have been green for the soak time, and until they
@@ -26,7 +31,9 @@ export class Fitness {
     const { settings, until, store, identity } = context;
     const { checkEveryMs, onEvent } = settings;
     if (own.grant !== undefined) return steadyMs;
-    const found = await settings.host.check(checksOf(policy, own.id), until);
+    const found = own.isDrained
+      ? stillDrained
+      : await settings.host.check(checksOf(policy, own.id), until);
     if (until.aborted) return steadyMs;
     const now = store.client.clock.now();
     this.#red = found.isGreen ? 0 : this.#red + 1;

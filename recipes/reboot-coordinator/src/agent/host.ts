@@ -26,6 +26,8 @@ export interface MachineFacts {
    * disk does not.
    */
   readonly lastReboot?: { readonly grant: string; readonly bootId: string } | undefined;
+  /** Whether the host has begun a drain and not finished an undrain, as its disk has it. The store may have forgotten. */
+  readonly isDrained?: boolean | undefined;
   /** The time since the boot. */
   readonly uptimeMs?: number | undefined;
 }

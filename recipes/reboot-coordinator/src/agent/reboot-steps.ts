@@ -1,4 +1,5 @@
 import { compare, InvalidError, pause } from '@lockstep/client';
+import { roundedDuration } from '../description/time.ts';
 import { unused } from '../policy/deadlines.ts';
 import type { HostRecord, Verdict } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
@@ -19,6 +20,9 @@ import { undrainWhenReady } from './undrain.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
 const verdictMsMax = 2 * 60_000;
+
+/** The next session reads the time of the store anew, and must not find time left to repeat the reboot command. */
+const clockErrorMs = 1_000;
 
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
@@ -178,11 +182,10 @@ export class RebootSteps {
       // Close the session, so that the agent does not have to wait for its expiry after the reboot.
       await identity.close();
       // Return as soon as the shutdown stops this service, so that the shutdown is not delayed.
-      await pause(clock, leftMs, stopped);
+      await pause(clock, leftMs + clockErrorMs, stopped);
       return true;
     }
-    const minutes = Math.round(leaveWithinMs / 60_000);
-    const reason = `the host has not gone down within ${minutes} min after the reboot command`;
+    const reason = `the host has not gone down within ${roundedDuration(leaveWithinMs)} after the reboot command`;
     await this.#returnSlot(own, grant, reason);
     return false;
   }

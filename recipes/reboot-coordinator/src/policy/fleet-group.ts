@@ -1,6 +1,7 @@
 import { composed, type Opening, Schedule } from './calendar/schedule.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
+import { slotsOf } from './limit.ts';
 import type { FailureRecord, Order, PaceRecord, UnmetCondition } from './records.ts';
 import type { GroupPolicy, Limit } from './settings.ts';
 import { policyDefaults } from './settings.ts';
@@ -58,7 +59,11 @@ export class FleetGroup {
 
   /** The limit that applies now; undefined if the group is not declared. */
   get limit(): Limit | undefined {
-    return this.isLimitHeldBack ? { count: 1 } : this.policy?.limit;
+    if (this.isLimitHeldBack) return { count: 1 };
+    const { limit } = this.policy ?? {};
+    const { hosts, agents } = this.usage;
+    // Beside agents, an id of FleetLock may be that of a job, which serves nothing.
+    return limit && agents > 0 && agents < hosts ? { count: slotsOf(limit, agents) } : limit;
   }
 
   /** Whether the limit counts as 1, because it may be a percentage without its sign. */

@@ -53,7 +53,7 @@ export interface Verdict {
   readonly at: number;
   /** Why the host must not reboot; undefined if it may. */
   readonly whyNot?: string | undefined;
-  /** The hosts that turned red during the drain, and the conditions that were not met. The drain may be the cause. */
+  /** The groups whose hosts all turned red during the drain, and the conditions that were not met. The drain may be the cause. */
   readonly suspects?: readonly string[] | undefined;
 }
 
@@ -122,7 +122,7 @@ export interface HostRecord {
   /** For an `overdue` host: the state in which the deadline passed. */
   readonly overdueIn?: HostState | undefined;
   /**
-   * Set when an operator releases the slot of a host that may still be drained, until the agent has undrained the host.
+   * Set for a host that may still be drained although it has lost its slot, until the agent has undrained it.
    */
   readonly isDrained?: boolean | undefined;
   /** When another machine with this id was refused. Removed when the agent of this host starts. */

@@ -19,13 +19,14 @@ export interface Evidence {
   readonly isLate: boolean;
 }
 
-const suspectsMax = 100;
+/** Each of them is asked once more. */
+const redMax = 100;
 
 /**
  * Returns the verdict; undefined while it depends on hosts that have not answered.
  *
  * A check or a condition that looks at the whole cluster fails as soon as the drain stops a service, and nothing tells
- * this from a new fault. So the first verdict is no. If the same hosts or conditions pass again after the undrain, and
+ * this from a new fault. So the first verdict is no. If the same groups or conditions pass again after the undrain, and
  * fail again during the next drain, the drain is their cause, and they do not count.
  */
 export function verdictOn(
@@ -36,16 +37,15 @@ export function verdictOn(
 ): Verdict | undefined {
   const { record } = host;
   const red = turnedRed(fleet, host);
+  const amongDown = red.filter((one) => isAllDown(fleet, one));
   const suspects = [
-    ...red.filter((one) => isAllDown(fleet, one)).map((one) => one.record.id),
-    ...unmet.map(({ condition }) => condition),
+    ...new Set([...amongDown.map(groupText), ...unmet.map(({ condition }) => condition)]),
   ];
+  const isExcused = (suspect: string): boolean =>
+    record.request?.suspects?.includes(suspect) === true;
   // A machine may have died after it turned red.
-  const silent = red.filter(owesAnswer).map((one) => one.record.id);
-  const excused = suspects.filter(
-    (one) => record.request?.suspects?.includes(one) && !silent.includes(one),
-  );
-  const ignored = { ...ignoredBy(host), ids: [record.id, ...excused] };
+  const excused = amongDown.filter((one) => isExcused(groupText(one)) && !owesAnswer(one));
+  const ignored = { ...ignoredBy(host), ids: [host, ...excused].map((one) => one.record.id) };
   const group = fleet.group(record.group);
   const budgets = budgetsOf(fleet, record);
   const passesWindows = ignoresWindows(host, what.now);
@@ -61,13 +61,13 @@ export function verdictOn(
   const reasons = [
     ...blocks.map(({ message }) => message),
     ...unmet
-      .filter(({ condition }) => !excused.includes(condition))
+      .filter(({ condition }) => !isExcused(condition))
       .map(({ why }) => `a condition is not met: ${why}`),
   ];
   const doubt = budgetInDoubt(budgets, ignored);
   if (reasons.length === 0 && doubt === undefined) return { at: what.now };
   // Also a no waits for the answers, to know all suspects.
-  const isAwaited = silent.length > 0 || budgets.some(({ usage }) => usage.count('asked') > 0);
+  const isAwaited = red.some(owesAnswer) || budgets.some(({ usage }) => usage.count('asked') > 0);
   if (isAwaited && !isLate) return undefined;
   if (reasons.length === 0 && doubt !== undefined) reasons.push(doubtText(doubt, ignored));
   const whyNot = reasons.join('; ').slice(0, 1_000);
@@ -84,13 +84,17 @@ export function turnedRed(fleet: Fleet, { record: { grant } }: FleetHost): Fleet
       const isRed = alive !== undefined && record.unfit !== undefined && record.grant === undefined;
       return isRed && (record.unfitSince ?? grant.at) >= grant.at;
     })
-    .slice(0, suspectsMax);
+    .slice(0, redMax);
 }
 
 /** A check of the whole cluster fails on all hosts of a group. A single host rather fails under the load that it has got. */
 function isAllDown(fleet: Fleet, { record }: FleetHost): boolean {
   const { usage } = fleet.group(record.group);
   return usage.count('up') + usage.count('asked') === 0;
+}
+
+function groupText({ record }: FleetHost): string {
+  return `group ${record.group}`;
 }
 
 /** Agents before 1.1 do not answer while they are red, and write no `unfitSince`. */

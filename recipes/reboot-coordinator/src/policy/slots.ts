@@ -458,6 +458,11 @@ export function left(record: HostRecord, at: number): Step | undefined {
   return record.grant === undefined ? { record: { ...record, leftAt: at } } : undefined;
 }
 
+/** Notes a drain of which the record knows nothing, for example because the host was decommissioned meanwhile. */
+export function leftDrained(record: HostRecord): Step | undefined {
+  return record.grant === undefined ? { record: { ...record, isDrained: true } } : undefined;
+}
+
 export function undrained({ isDrained: _, ...record }: HostRecord): Step {
   return { record };
 }

@@ -311,3 +311,14 @@ test('the need is unknown if the target command cannot be run, because its versi
     why: 'the target command: exit code 127',
   });
 });
+
+test('the state directory knows of a drain until an undrain has succeeded', async (t) => {
+  const root = new FakeRoot(t);
+  const hostWith = (undrainCommand: string) =>
+    hostOn(root, { stateDirectory: root.path, drainCommand: 'true', undrainCommand }).host;
+  await hostWith('true').drain(facts, signal);
+  await hostWith('false').undrain(facts, signal);
+  assert.equal((await hostWith('true').machine()).isDrained, true);
+  await hostWith('true').undrain(facts, signal);
+  assert.equal((await hostWith('true').machine()).isDrained, undefined);
+});

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -77,8 +79,8 @@ export interface LinuxHostOptions {
   /** The file with an id of the hardware. Default: see `readHardwareId`. */
   readonly hardwareIdFile?: string | undefined;
   /**
-   * The directory that keeps the last reboot, by which the host is known if its mainboard is replaced meanwhile. Default:
-   * none.
+   * The directory that keeps the last reboot, by which the host is known if its mainboard is replaced meanwhile, and
+   * whether the host is drained. Default: none.
    */
   readonly stateDirectory?: string | undefined;
   /** The environment of all commands. Default: the environment of this process. */
@@ -144,7 +146,8 @@ export class LinuxHost implements Host {
       stateDirectory === undefined ? undefined : await readLastReboot(stateDirectory);
     // The boot id of a container changes without a reboot of the kernel.
     const uptimeMs = bootIdFile === undefined ? await readUptimeMs(this.#root) : undefined;
-    return { hardware, hardwareAliases, lastReboot, uptimeMs };
+    const isDrained = stateDirectory !== undefined && existsSync(join(stateDirectory, drainedName));
+    return { hardware, hardwareAliases, lastReboot, uptimeMs, ...(isDrained && { isDrained }) };
   }
 
   /** Returns the running version; `unknownVersion` if the version command fails. */
@@ -206,6 +209,7 @@ export class LinuxHost implements Host {
       if (users.length > 0) this.#log(`logged-in users were warned: ${users.join('; ')}`);
       if (signal.aborted) return { isDone: false, why: 'aborted' };
     }
+    if (this.#options.drainCommand !== undefined) await this.#keepDrained(true);
     return this.#runHook('drain', this.#options.drainCommand, facts, signal);
   }
 
@@ -213,8 +217,20 @@ export class LinuxHost implements Host {
     return runChecks(this.#readyChecks, this.#checkContext(signal));
   }
 
-  undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
-    return this.#runHook('undrain', this.#options.undrainCommand, facts, signal);
+  async undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
+    const result = await this.#runHook('undrain', this.#options.undrainCommand, facts, signal);
+    if (result.isDone) await this.#keepDrained(false);
+    return result;
+  }
+
+  async #keepDrained(is: boolean): Promise<void> {
+    const { stateDirectory, dryRun } = this.#options;
+    if (stateDirectory === undefined || dryRun) return;
+    const path = join(stateDirectory, drainedName);
+    // Only a host whose record is lost meanwhile needs the file.
+    await (is ? writeSmallFile(path, '') : rm(path, { force: true })).catch((error: Error) =>
+      this.#log(`cannot change ${path}: ${error.message}`),
+    );
   }
 
   async check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult> {
@@ -438,6 +454,7 @@ function linesOf({ output }: CommandEnd): string[] {
 type LastReboot = NonNullable<MachineFacts['lastReboot']>;
 
 const fileName = 'last-reboot.json';
+const drainedName = 'drained';
 
 /** Returns undefined if the agent has not rebooted this host yet, or the file is damaged. */
 async function readLastReboot(directory: string): Promise<LastReboot | undefined> {
