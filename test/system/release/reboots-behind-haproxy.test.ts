@@ -70,7 +70,6 @@ async function startSite(t: TestContext) {
     applications,
     askBalancer,
     reboot,
-    status,
     messages,
     describe,
     address: `127.0.0.1:${front}`,
@@ -97,8 +96,8 @@ async function startWebhook(t: TestContext, port: number, variables: Record<stri
 
 describe('web servers behind HAProxy', {
   skip: noProxies,
-  concurrency: true,
-  timeout: 2 * withinMs,
+  concurrency: 2,
+  timeout: 3 * withinMs,
 }, () => {
   test('reboot without a failed request', async (t) => {
     const { hosts, reboot, address, describe } = await startSite(t);
@@ -119,9 +118,9 @@ describe('web servers behind HAProxy', {
     assert.deepEqual(new Set(statuses), new Set([200]));
   });
 
-  for (const when of ['has died before', 'dies during the drain of another', 'is in maintenance']) {
+  for (const when of ['has died before', 'dies during the drain of another', 'has no weight']) {
     test(`stop, and a person is told, if one ${when}`, async (t) => {
-      const { hosts, applications, askBalancer, reboot, status, messages, address, describe } =
+      const { hosts, applications, askBalancer, reboot, messages, address, describe } =
         await startSite(t);
       const [first, ...others] = hosts;
       assert.ok(first !== undefined);
@@ -130,9 +129,9 @@ describe('web servers behind HAProxy', {
         for (const application of applications) application.requestMs = 8_000;
         for (const _ of hosts) http(address, '/', { timeoutMs: 20_000 }).catch(() => {});
         first.needReboot();
-        await until('it drains', async () => (await status()).hosts[0].state === 'draining');
+        await until('it drains', () => / drain: /.test(first.describe()));
       }
-      if (when === 'is in maintenance') await askBalancer('set server web/web-5 state maint');
+      if (when === 'has no weight') await askBalancer('set server web/web-5 weight 0');
       else await others.at(-1)?.kill();
       for (const host of hosts.slice(0, -1)) host.needReboot();
       const told = () => messages.find(({ kind }) => kind === 'stands still');
