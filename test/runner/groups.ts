@@ -58,7 +58,7 @@ export const groups: readonly Group[] = [
       .map((at) => `${at}/test`),
     slow: [
       ...['wal-crash', 'auth-rights-random', 'json-and-grpc', 'grpc-limits', 'test-cluster'],
-      ...['lock-safety', 'cron-job', 'random', 'departures', 'outages', 'application'],
+      ...['lock-safety', 'cron-job', 'random', 'departures', 'outages', 'application', 'patched'],
     ],
   },
   { name: 'released', folders: ['test/released'], slow: ['contest-locks', 'contest-reboots'] },

@@ -187,3 +187,29 @@ test('the undrain waits until the host is ready, and the status says why', async
   const { unfit } = await fleet.inState('web-1', 'done');
   assert.deepEqual([undrains, unfit], [1, undefined]);
 });
+
+test('a host whose target command fails waits while a version is paused, and a person is told', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
+  machines[0].need({ needed: 'yes', reason: 'an update', targetFault: 'exit code 1' });
+  await fleet.pass(120_000);
+  assert.match((await told(fleet, 'stands still')).join(), /may be v2.*exit code 1$/);
+  assert.deepEqual(await told(fleet, 'granted'), []);
+  await fleet.run(fleet.operator.resume({ version: 'v2' }));
+  await fleet.inState('web-1', 'rebooting');
+});
+
+test('an order does not reboot a host into a paused version', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  for (const machine of machines) Object.assign(machine, { target: async () => 'v2' });
+  await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
+  await fleet.run(fleet.operator.now('web-1', ''));
+  await fleet.run(fleet.operator.nowInGroup('web', ''));
+  await fleet.pass(120_000);
+  const { hosts } = await fleet.status();
+  assert.deepEqual(
+    new Set(hosts.map(({ whyNot }) => whyNot?.[0]?.kind)),
+    new Set(['version_blocked']),
+  );
+  assert.deepEqual(await told(fleet, 'rebooting'), []);
+});

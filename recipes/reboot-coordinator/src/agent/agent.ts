@@ -293,7 +293,13 @@ export class Agent {
     const ordered = await this.#client.get(this.#store.keys.now(own.id), { signal: until });
     const need = await this.#settings.host.needsReboot(until);
     if (ordered === undefined || need.needed === 'yes') return need;
-    return { needed: 'yes', reason: orderedReason(orInvalid(() => readOrder(ordered.value))) };
+    const reason = orderedReason(orInvalid(() => readOrder(ordered.value)));
+    // An ordered host boots into the installed version, too, which may be paused or untried.
+    return {
+      needed: 'yes',
+      reason,
+      target: (await this.#settings.host.target(until)) || undefined,
+    };
   }
 
   #report(sentence: string): void {

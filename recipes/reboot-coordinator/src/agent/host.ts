@@ -5,7 +5,13 @@ import { HostRefusedError } from '../store/errors.ts';
 export type Need =
   | { readonly needed: 'no' }
   | { readonly needed: 'unknown'; readonly why: string }
-  | { readonly needed: 'yes'; readonly reason: string; readonly target?: string | undefined };
+  | {
+      readonly needed: 'yes';
+      readonly reason: string;
+      readonly target?: string | undefined;
+      /** Why the host cannot tell its target now. It then waits while any version is paused or blocked. */
+      readonly targetFault?: string | undefined;
+    };
 
 export type CheckResult =
   | { readonly isGreen: true }

@@ -1,5 +1,4 @@
 import { compare, InvalidError, pause } from '@lockstep/client';
-import { roundedDuration } from '../description/time.ts';
 import { unused } from '../policy/deadlines.ts';
 import type { HostRecord, Verdict } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
@@ -115,7 +114,7 @@ export class RebootSteps {
     const { clock } = store.client;
     const policy = await store.readPolicy(own.group, { signal: until });
     const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
-    const target = own.request?.target && (await settings.host.target(until));
+    const target = await settings.host.target(until);
     const end = { at: store.clock.now(), isRed: !isGreen, target: target || undefined };
     await this.#step(own, (now) => drained(now, grant, end));
     const timeoutAt = clock.now() + verdictMsMax;
@@ -185,7 +184,9 @@ export class RebootSteps {
       await pause(clock, leftMs + clockErrorMs, stopped);
       return true;
     }
-    const reason = `the host has not gone down within ${roundedDuration(leaveWithinMs)} after the reboot command`;
+    const time =
+      leaveWithinMs % 60_000 === 0 ? `${leaveWithinMs / 60_000} min` : `${leaveWithinMs / 1_000} s`;
+    const reason = `the host has not gone down within ${time} after the reboot command`;
     await this.#returnSlot(own, grant, reason);
     return false;
   }

@@ -6,7 +6,7 @@ import type { FleetHost } from './fleet-host.ts';
 import { isConnected, isQuarantined, isUnproven, notBeforeOf, useOf } from './fleet-host.ts';
 import { fleetBudget, fullBlock, groupBudget, zoneBudget } from './limit-blocks.ts';
 import { orderText, versionOption } from './order-text.ts';
-import type { Order, PaceRecord, UnmetCondition } from './records.ts';
+import type { HostRecord, Order, PaceRecord, UnmetCondition } from './records.ts';
 import { type GroupPolicy, type PastLimits, policyDefaults } from './settings.ts';
 import type { Ignored } from './usage.ts';
 
@@ -256,7 +256,18 @@ export function hostStops(fleet: Fleet, { record, paused }: FleetHost): Block[] 
   return present([
     paused && pausedBlock('the host', paused, `--host ${record.id}`, timeZone),
     ...(target === undefined ? [] : versionBlocks(fleet, target, timeZone)),
+    unknownTargetBlock(fleet, record),
   ]);
+}
+
+/** Blocks a host that may reboot into a paused or blocked version. */
+export function unknownTargetBlock(fleet: Fleet, { request }: HostRecord): Block | undefined {
+  if (request?.targetFault === undefined) return undefined;
+  const [version] = [...fleet.pausedVersions.keys(), ...fleet.blockedVersions];
+  if (version === undefined) return undefined;
+  const message = `its next version may be ${version}, which no host may reboot into; its target command fails: ${request.targetFault}`;
+  // Not of the kind `version_blocked`, which needs no further message to an operator.
+  return lasting('condition', message);
 }
 
 export function hostBlocks(fleet: Fleet, host: FleetHost, now: number): Block[] {

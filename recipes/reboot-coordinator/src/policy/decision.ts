@@ -6,6 +6,7 @@ import {
   hostBlocks,
   lastBlock,
   memberBlock,
+  unknownTargetBlock,
   zoneBlock,
 } from './blocks.ts';
 import { canaryBlocks } from './canary.ts';
@@ -127,7 +128,7 @@ function firstOf(
         // Red hosts come first, so the hosts that follow have no more room.
         break;
       }
-      if (memberBlock(fleet, host, what) !== undefined) continue;
+      if (memberBlock(fleet, host, what) ?? unknownTargetBlock(fleet, host.record)) continue;
       const last = lastBlock(group, host, what.now);
       if (last !== undefined) {
         what.wake(last.until);

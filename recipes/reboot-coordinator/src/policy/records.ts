@@ -33,6 +33,8 @@ export interface RebootRequest {
   readonly reason: string;
   /** The version that the host will run after the reboot, if known. */
   readonly target?: string | undefined;
+  /** Why the target is not known, although the host should know it. */
+  readonly targetFault?: string | undefined;
   /** Whether the host gets a slot only when no other host of its group waits or holds one. */
   readonly isLast?: boolean | undefined;
   /**

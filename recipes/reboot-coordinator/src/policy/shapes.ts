@@ -135,6 +135,7 @@ const host: Shape = {
       place: maybe(isCount),
       reason: (value) => typeof value === 'string',
       target: maybe(isText),
+      targetFault: maybe(isText),
       isLast: maybe(isTrue),
       isAsking: isTrue,
       notBefore: maybe(isTime),

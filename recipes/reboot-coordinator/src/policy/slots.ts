@@ -135,7 +135,7 @@ function isExpected({ grant, state }: HostRecord): boolean {
 /** Requests a reboot. A repeated request keeps the host's place in the queue. Returns undefined if nothing changes. */
 export function requested(
   record: HostRecord,
-  wish: Pick<RebootRequest, 'reason' | 'target' | 'isLast'>,
+  wish: Pick<RebootRequest, 'reason' | 'target' | 'targetFault' | 'isLast'>,
   at: number,
 ): Step | undefined {
   if (record.grant !== undefined) return undefined;
@@ -145,6 +145,7 @@ export function requested(
     reason,
     isAsking: true,
     target,
+    targetFault: wish.targetFault || undefined,
     isLast: isLast || undefined,
   };
   const loop = loopOf(record, request);
@@ -156,7 +157,7 @@ export function requested(
   }
   const was = record.request;
   const isSame = was.reason === reason && was.target === target && was.isLast === request.isLast;
-  if (isSame && was.isAsking) return undefined;
+  if (isSame && was.targetFault === request.targetFault && was.isAsking) return undefined;
   const { target: _, isLast: __, ...kept } = was;
   const again = { ...kept, ...request, at: was.at };
   return { record: { ...record, request: again, loop } };

@@ -58,7 +58,13 @@ test('an alerts check with an invalid parameter is refused', () => {
       () => parseCheck(text),
       (error: Error) => error instanceof PolicyError && says.test(error.message),
     );
+  refused('alerts:http://p:9090?only=', /only= is empty/);
   refused('alerts:prometheus:9090', /needs a full URL/);
   refused('alerts:http://p:9090?ignore=(', /ignore is not a regular expression/);
   refused('alerts:http://p:9090?except=x', /unknown parameter except; use only= or ignore=/);
+});
+
+test('an alerts check cannot tell if the list may lack some alerts', async (t) => {
+  const body = JSON.stringify({ data: { alerts: [] }, warnings: ['a store is down'] });
+  assert.match(await result(`${await startAlerts(t, body)}/prometheus`), /^cannot tell/);
 });

@@ -20,6 +20,8 @@ export function parseAlertFilter(text: string, url: URL): AlertFilter {
     const source = patterns.get(name);
     patterns.delete(name);
     if (source === undefined) return undefined;
+    if (source === '' && name === 'only')
+      throw new PolicyError(`"${text}": only= is empty, so no alert would count`);
     try {
       return new RegExp(`^(?:${source})$`);
     } catch {
@@ -52,13 +54,20 @@ export async function alertsCheck(
   const firing = new Set(
     names.filter((name) => only?.test(name) !== false && ignore?.test(name) !== true),
   );
-  if (firing.size === 0) return { isGreen: true };
+  if (firing.size === 0) {
+    // Thanos and Mimir add warnings if some of their sources have not answered.
+    const isPartial = ((JSON.parse(text) as AlertsResponse).warnings?.length ?? 0) > 0;
+    return isPartial
+      ? { isGreen: false, why: 'cannot tell: the response has warnings' }
+      : { isGreen: true };
+  }
   const shown = [...firing].sort().slice(0, shownMax);
   const more = firing.size > shown.length ? ` and ${firing.size - shown.length} more` : '';
   return { isGreen: false, why: `firing: ${shown.join(', ')}${more}` };
 }
 
 interface AlertsResponse {
+  readonly warnings?: readonly unknown[];
   readonly data?: {
     readonly alerts?: readonly {
       readonly state?: unknown;

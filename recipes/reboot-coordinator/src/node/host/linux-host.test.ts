@@ -64,7 +64,11 @@ test('needsReboot returns yes without a target version when the target command f
   const root = new FakeRoot(t);
   const sources = [parseSource('command:echo new')];
   const { host, lines } = hostOn(root, { sources, targetCommand: 'echo oh >&2; exit 9' });
-  assert.deepEqual(await host.needsReboot(signal), { needed: 'yes', reason: 'new' });
+  assert.deepEqual(await host.needsReboot(signal), {
+    needed: 'yes',
+    targetFault: 'exit code 9: oh',
+    reason: 'new',
+  });
   assert.match(lines.join('\n'), /target command.*exit code 9: oh/);
 });
 
@@ -303,13 +307,13 @@ test('a check whose program is missing cannot tell, and one that fails says no',
   assert.deepEqual(await host.isReady(signal), { isGreen: false, why });
 });
 
-test('the need is unknown if the target command cannot be run, because its version may be blocked', async (t) => {
-  const sources = [parseSource('command:true')];
-  const { host } = hostOn(new FakeRoot(t), { sources, targetCommand: 'exit 127' });
-  assert.deepEqual(await host.needsReboot(signal), {
-    needed: 'unknown',
-    why: 'the target command: exit code 127',
-  });
+test('a reboot command that a signal ends may have begun the reboot', async (t) => {
+  for (const rebootCommand of ['kill -TERM $$', 'exit 143']) {
+    assert.deepEqual(
+      await hostOn(new FakeRoot(t), { rebootCommand }).host.reboot(facts, signal),
+      done,
+    );
+  }
 });
 
 test('the state directory knows of a drain until an undrain has succeeded', async (t) => {

@@ -170,10 +170,7 @@ export class LinuxHost implements Host {
     if (targetCommand === undefined) return need;
     const { version: target, end } = await this.#runVersionCommand('target', targetCommand, signal);
     if (target !== undefined) return { ...need, target };
-    // The version may be one that is paused or blocked.
-    return hasAnswered(end)
-      ? need
-      : { needed: 'unknown', why: `the target command: ${failureOf(end)}` };
+    return end.code === 0 ? need : { ...need, targetFault: failureOf(end) };
   }
 
   async target(signal: AbortSignal): Promise<string | undefined> {
@@ -270,7 +267,7 @@ export class LinuxHost implements Host {
       SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT: '1',
     };
     const end = await runProgram(systemReboot, { ...this.#hookOptions(signal), env });
-    return end.code === 0 ? done : { isDone: false, why: systemctlFailure(end) };
+    return end.code === 0 || isKilled(end) ? done : { isDone: false, why: systemctlFailure(end) };
   }
 
   async #keepReboot({ grant }: HookFacts): Promise<void> {
@@ -305,6 +302,7 @@ export class LinuxHost implements Host {
     this.#log(`${phase}: ${line}`);
     const env = this.#environment(phase, facts);
     const end = await runShell(line, { ...this.#hookOptions(signal), env });
+    if (phase === 'reboot' && isKilled(end)) return done;
     return end.code === 0 ? done : { isDone: false, why: `${phase} command: ${failureOf(end)}` };
   }
 
@@ -362,6 +360,11 @@ const commandOptions = [
   'undrainCommand',
   'rebootCommand',
 ] as const;
+
+/** Returns whether a signal has ended a reboot command. The shutdown that it has begun may have sent it. */
+function isKilled({ code = 0, how }: CommandEnd): boolean {
+  return how.startsWith('signal') || code > 128;
+}
 
 function inhibited(lock: string): HookResult {
   return { isDone: false, why: `an inhibitor lock forbids the reboot: ${lock}` };
