@@ -307,6 +307,13 @@ test('a check whose program is missing cannot tell, and one that fails says no',
   assert.deepEqual(await host.isReady(signal), { isGreen: false, why });
 });
 
+test('a target command that prints nothing has failed, too', async (t) => {
+  const sources = [parseSource('command:echo new')];
+  const { host } = hostOn(new FakeRoot(t), { sources, targetCommand: 'true' });
+  const need = { needed: 'yes', reason: 'new', targetFault: 'it printed nothing' };
+  assert.deepEqual(await host.needsReboot(signal), need);
+});
+
 test('a reboot command that a signal ends may have begun the reboot', async (t) => {
   for (const rebootCommand of ['kill -TERM $$', 'exit 143']) {
     assert.deepEqual(

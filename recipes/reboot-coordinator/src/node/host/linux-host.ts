@@ -170,7 +170,7 @@ export class LinuxHost implements Host {
     if (targetCommand === undefined) return need;
     const { version: target, end } = await this.#runVersionCommand('target', targetCommand, signal);
     if (target !== undefined) return { ...need, target };
-    return end.code === 0 ? need : { ...need, targetFault: failureOf(end) };
+    return { ...need, targetFault: end.code === 0 ? 'it printed nothing' : failureOf(end) };
   }
 
   async target(signal: AbortSignal): Promise<string | undefined> {
