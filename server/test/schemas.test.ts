@@ -167,7 +167,9 @@ test('a checked write whose reply is lost runs once, and schemas hold after a re
   cluster.kill('a');
   cluster.restart('a');
   await cluster.advance(3_000);
-  await assert.rejects(cluster.advanceUntil(once.put('app/db/port', 'x')), violation(/integer/));
+  await cluster.advanceUntil(once.put('other', ''));
+  // The clock stands still, because the member takes real time to load its validators.
+  await assert.rejects(once.put('app/db/port', 'x'), violation(/integer/));
 });
 
 test('a user who may write the keys is checked, and cannot change their schema', async (t) => {
