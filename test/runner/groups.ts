@@ -59,9 +59,14 @@ export const groups: readonly Group[] = [
     slow: [
       ...['wal-crash', 'auth-rights-random', 'json-and-grpc', 'grpc-limits', 'test-cluster'],
       ...['lock-safety', 'cron-job', 'random', 'departures', 'outages', 'application', 'patched'],
+      ...['hosts', 'orders', 'canary'],
     ],
   },
-  { name: 'released', folders: ['test/released'], slow: ['contest-locks', 'contest-reboots'] },
+  {
+    name: 'released',
+    folders: ['test/released'],
+    slow: ['contest-locks', 'contest-reboots', 'data'],
+  },
   {
     name: 'always',
     folders: ['test/system/always'],
