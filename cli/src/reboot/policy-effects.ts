@@ -13,7 +13,6 @@ import { type Io, warn } from '../shell/io.ts';
 import { isAffirmed } from '../shell/question.ts';
 
 const holdBackMs = 5 * 60_000;
-const unasked: PolicyOptions = { holdBackMs };
 const atOnce: PolicyOptions = { holdBackMs: 0 };
 
 /**
@@ -27,7 +26,7 @@ export async function agreed(
 ): Promise<PolicyOptions | undefined> {
   if (yes) return atOnce;
   const effects = effectLines(preview, group);
-  if (effects.length === 0) return unasked;
+  if (effects.length === 0) return { holdBackMs };
   for (const line of effects) warn(io, line);
   if (io.stdin.isTTY === true) {
     if (await isAffirmed(io, 'Continue?')) return atOnce;
@@ -38,7 +37,7 @@ export async function agreed(
     const time = durationOption(holdBackMs);
     warn(io, `for the next ${time}, only one host more than before goes down; with --yes, all`);
   }
-  return unasked;
+  return { holdBackMs };
 }
 
 /** Returns whether the limit is a count above the number of the group's hosts, which all have an agent. */

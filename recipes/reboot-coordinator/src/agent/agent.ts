@@ -295,11 +295,7 @@ export class Agent {
     if (ordered === undefined || need.needed === 'yes') return need;
     const reason = orderedReason(orInvalid(() => readOrder(ordered.value)));
     // An ordered host boots into the installed version, too, which may be paused or untried.
-    return {
-      needed: 'yes',
-      reason,
-      target: (await this.#settings.host.target(until)) || undefined,
-    };
+    return { needed: 'yes', reason, target: await this.#settings.host.target(until) };
   }
 
   #report(sentence: string): void {

@@ -108,7 +108,7 @@ export class CompleteHost implements Host {
   }
 
   async target(signal: AbortSignal): Promise<string | undefined> {
-    return this.#host.target?.(signal);
+    return (await this.#host.target?.(signal)) || undefined;
   }
 
   async isLast(signal: AbortSignal): Promise<boolean> {

@@ -115,7 +115,7 @@ export class RebootSteps {
     const policy = await store.readPolicy(own.group, { signal: until });
     const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
     const target = await settings.host.target(until);
-    const end = { at: store.clock.now(), isRed: !isGreen, target: target || undefined };
+    const end = { at: store.clock.now(), isRed: !isGreen, target };
     await this.#step(own, (now) => drained(now, grant, end));
     const timeoutAt = clock.now() + verdictMsMax;
     while (clock.now() < timeoutAt && !until.aborted) {

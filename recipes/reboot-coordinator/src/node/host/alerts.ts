@@ -49,14 +49,15 @@ export async function alertsCheck(
   }
   const text = await textOf(response);
   if (text === undefined) return { isGreen: false, why: 'the response has more than 16 MiB' };
-  const names = firingAlerts(text);
+  const body = responseIn(text);
+  const names = firingAlerts(body);
   if (names === undefined) return { isGreen: false, why: 'the response is not one of Prometheus' };
   const firing = new Set(
     names.filter((name) => only?.test(name) !== false && ignore?.test(name) !== true),
   );
   if (firing.size === 0) {
     // Thanos and Mimir add warnings if some of their sources have not answered.
-    const isPartial = ((JSON.parse(text) as AlertsResponse).warnings?.length ?? 0) > 0;
+    const isPartial = (body.warnings?.length ?? 0) > 0;
     return isPartial
       ? { isGreen: false, why: 'cannot tell: the response has warnings' }
       : { isGreen: true };
@@ -88,14 +89,15 @@ async function textOf({ body }: Response): Promise<string | undefined> {
   return Buffer.concat(chunks).toString();
 }
 
-function firingAlerts(text: string): string[] | undefined {
-  let body: unknown;
+function responseIn(text: string): AlertsResponse {
   try {
-    body = JSON.parse(text);
+    return JSON.parse(text) ?? {};
   } catch {
-    return undefined;
+    return {};
   }
-  const { data } = (body ?? {}) as AlertsResponse;
+}
+
+function firingAlerts({ data }: AlertsResponse): string[] | undefined {
   if (!Array.isArray(data?.alerts)) return undefined;
   return data.alerts
     .filter(({ state }) => state === 'firing')
