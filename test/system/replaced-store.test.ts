@@ -27,8 +27,13 @@ test('[W-14] a cache and a watch follow a cluster that lost its data, and then i
   t.after(() => empty.kill());
   empty.start();
   await client.put('a', 'new', { timeoutMs: 30_000 });
-  await until('the cache has only the new key', () => cache.size === 1, empty);
-  assert.deepEqual([cache.get('a')?.value, cache.isStale], ['new', false]);
+  // The cache lists the keys first, and is stale until a member serves its watch again.
+  await until(
+    'the cache is up to date with one key',
+    () => cache.size === 1 && !cache.isStale,
+    empty,
+  );
+  assert.equal(cache.get('a')?.value, 'new');
 
   await empty.kill();
   rmSync(plan.dataDir, { recursive: true });
