@@ -132,6 +132,17 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
     assert.equal(kubernetes.node.unschedulable, true);
   });
 
+  test('fail if somebody uncordons the node during the drain', async (t) => {
+    const { kubernetes, command } = await startNode(t);
+    kubernetes.pods = [{ name: 'job-0', neverEnds: true }];
+    const draining = command(drain);
+    // `kubectl drain` cordons the node once more, before it lists the pods.
+    await until('the pod is evicted', () => kubernetes.evictions.length > 0);
+    kubernetes.node.unschedulable = false;
+    kubernetes.pods = [];
+    await assert.rejects(draining, { code: 1, stderr: /uncordoned the node worker-1/ });
+  });
+
   test('drain the node if a pod moves to another node before its eviction', async (t) => {
     const { kubernetes, command } = await startNode(t);
     kubernetes.pods = [{ name: 'web-1' }, { name: 'db-0', moves: true }];

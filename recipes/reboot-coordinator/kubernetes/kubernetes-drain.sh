@@ -64,9 +64,15 @@ case $output in
 esac
 
 set -- drain "$node" --ignore-daemonsets --delete-emptydir-data --timeout=9m "$@"
-run "$@" && exit
-case $output in
-  # A pod has moved to another node meanwhile. No other pod is left, so the second drain takes seconds.
-  *'can only evict pods with spec.nodeName set to itself'*) run "$@" --timeout=30s && exit ;;
-esac
+if ! run "$@"; then
+  case $output in
+    # A pod has moved to another node meanwhile. No other pod is left, so the second drain takes seconds.
+    *'can only evict pods with spec.nodeName set to itself'*) run "$@" --timeout=30s || fail ;;
+    *) fail ;;
+  esac
+fi
+
+run get node "$node" --output 'jsonpath=unschedulable={.spec.unschedulable}' || fail
+case $output in *unschedulable=true*) exit ;; esac
+output="somebody has uncordoned the node $node during the drain, so it may have new pods"
 fail
