@@ -21,6 +21,8 @@ export interface Ignored {
 export class Usage {
   hosts = 0;
   agents = 0;
+  /** @deprecated Always 0: hosts with red checks count as `lost`. */
+  readonly unfit = 0;
   /** The names of the hosts, by id. */
   readonly #names = {
     up: new Map<string, string>(),
