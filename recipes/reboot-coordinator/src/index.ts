@@ -1,6 +1,14 @@
 /** Reboots the hosts of a fleet for OS updates, a limited number at a time. */
 export { Agent } from './agent/agent.ts';
-export type { CheckResult, HookFacts, HookResult, Host, MachineFacts, Need } from './agent/host.ts';
+export type {
+  CheckResult,
+  HookFacts,
+  HookResult,
+  Host,
+  MachineFacts,
+  Need,
+  NextVersion,
+} from './agent/host.ts';
 export type { AgentOptions } from './agent/options.ts';
 export { type AgentRole, type AgentRoleOptions, setAgentRole } from './coordinator/agent-role.ts';
 export type { ConditionCheck } from './coordinator/conditions.ts';

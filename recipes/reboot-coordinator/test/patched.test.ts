@@ -199,6 +199,17 @@ test('a host whose target command fails waits while a version is paused, and a p
   await fleet.inState('web-1', 'rebooting');
 });
 
+test('an ordered host that cannot tell its target waits while a version is paused', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  for (const machine of machines)
+    Object.assign(machine, { nextVersion: async () => ({ targetFault: 'exit code 1' }) });
+  await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
+  await fleet.run(fleet.operator.now('web-1', ''));
+  await fleet.pass(120_000);
+  assert.match((await told(fleet, 'stands still')).join(), /may be v2/);
+  assert.deepEqual(await told(fleet, 'granted'), []);
+});
+
 test('an order does not reboot a host into a paused version', async (t) => {
   const { fleet, machines } = await startWeb(t);
   for (const machine of machines) Object.assign(machine, { target: async () => 'v2' });

@@ -112,6 +112,32 @@ test('a host does not reboot into a paused version that was installed during its
   assert.match((await reasonsOf(fleet, 'given back')).join(), /the version v3 is paused/);
 });
 
+test('a host that cannot tell its target after the drain waits while a version is paused', async (t) => {
+  const { fleet, machines } = await startDatabases(t);
+  const [first] = machines;
+  Object.assign(first, { nextVersion: async () => ({ targetFault: 'exit code 1' }) });
+  await fleet.run(fleet.operator.pause({ version: 'v3' }, 'it is broken'));
+  await nearEndOfDrain(fleet, first);
+  await fleet.pass(30_000);
+  assert.equal(first.boots, 1);
+  assert.match((await reasonsOf(fleet, 'given back')).join(), /may be v3.*exit code 1$/);
+});
+
+test('a host keeps its slot while its shutdown is scheduled, also when it is overdue', async (t) => {
+  const { fleet, machines, drained } = await startDatabases(t, { overdueAfterMs: 600_000 });
+  const [first, second] = machines;
+  let isScheduled = true;
+  Object.assign(first, { isGoingDown: async () => isScheduled });
+  Object.assign(first.habits, { installed: 'v2', reboots: 'ignores' });
+  await fleet.inState('db-1', 'rebooting');
+  second.habits.installed = 'v2';
+  await fleet.pass(900_000);
+  assert.deepEqual([(await fleet.host('db-1')).state, [...drained]], ['overdue', [first]]);
+  isScheduled = false;
+  await fleet.pass(30_000);
+  assert.equal(drained.has(first), false);
+});
+
 test('a neighbour that is red through the drain must still be alive', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t);
   const [first, second] = machines;

@@ -110,15 +110,14 @@ export class Agent {
       const own = await record.read();
       // With too few rights, the host would reboot and then keep its slot.
       if (own.grant === undefined) await this.#store.checkRelease(own, { signal: until });
+      const now = { bootId, version, until, stopped: signal };
+      let isLeaving = false;
       await record.follow(async () => {
-        while (!until.aborted) {
-          const now = { bootId, version, until, stopped: signal };
-          const isLeaving = await this.#step(record, identity, now);
-          if (isLeaving) return;
-        }
+        while (!until.aborted && !isLeaving) isLeaving = await this.#step(record, identity, now);
       });
       signal.throwIfAborted();
-      if (identity.lost.aborted) this.#report('the session was lost; opening a new one');
+      if (identity.lost.aborted && !isLeaving)
+        this.#report('the session was lost; opening a new one');
     } finally {
       if (signal.aborted && this.#settings.decommissionOnStop === true) {
         await this.#leave(identity).catch((error: unknown) => this.#report(String(error)));
@@ -295,7 +294,7 @@ export class Agent {
     if (ordered === undefined || need.needed === 'yes') return need;
     const reason = orderedReason(orInvalid(() => readOrder(ordered.value)));
     // An ordered host boots into the installed version, too, which may be paused or untried.
-    return { needed: 'yes', reason, target: await this.#settings.host.target(until) };
+    return { needed: 'yes', reason, ...(await this.#settings.host.nextVersion(until)) };
   }
 
   #report(sentence: string): void {

@@ -5,13 +5,14 @@ import { HostRefusedError } from '../store/errors.ts';
 export type Need =
   | { readonly needed: 'no' }
   | { readonly needed: 'unknown'; readonly why: string }
-  | {
-      readonly needed: 'yes';
-      readonly reason: string;
-      readonly target?: string | undefined;
-      /** Why the host cannot tell its target now. It then waits while any version is paused or blocked. */
-      readonly targetFault?: string | undefined;
-    };
+  | ({ readonly needed: 'yes'; readonly reason: string } & NextVersion);
+
+/** What a host knows about the version that it would run after a reboot. */
+export interface NextVersion {
+  readonly target?: string | undefined;
+  /** Why the host cannot tell its target now. It then waits while any version is paused or blocked. */
+  readonly targetFault?: string | undefined;
+}
 
 export type CheckResult =
   | { readonly isGreen: true }
@@ -60,6 +61,8 @@ export interface Host {
   needsReboot(signal: AbortSignal): Promise<Need>;
   /** Returns the version that the host would run after a reboot; undefined if it is not known. */
   target?(signal: AbortSignal): Promise<string | undefined>;
+  /** Like `target`, which it replaces, but also tells why the version is not known. */
+  nextVersion?(signal: AbortSignal): Promise<NextVersion>;
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
   isLast?(signal: AbortSignal): Promise<boolean>;
   /** Moves work off the host before a reboot. */
@@ -72,6 +75,8 @@ export interface Host {
   check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /** Starts the reboot. `isDone` means that the command was accepted; the host may take a while to go down. */
   reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
+  /** Returns whether a shutdown is scheduled. The host then keeps its slot beyond `leaveWithinMs`. */
+  isGoingDown?(): Promise<boolean>;
 }
 
 /** The version that is recorded if the host cannot tell its version. Never equal to a target version. */
@@ -107,8 +112,11 @@ export class CompleteHost implements Host {
     return { ...others, reason: givenReason(need.reason), target: target || undefined };
   }
 
-  async target(signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#host.target?.(signal)) || undefined;
+  async nextVersion(signal: AbortSignal): Promise<NextVersion> {
+    const { target, targetFault } = (await this.#host.nextVersion?.(signal)) ?? {
+      target: await this.#host.target?.(signal),
+    };
+    return { target: target || undefined, targetFault: targetFault || undefined };
   }
 
   async isLast(signal: AbortSignal): Promise<boolean> {
@@ -133,6 +141,10 @@ export class CompleteHost implements Host {
 
   async reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
     return reasoned(await this.#host.reboot(facts, signal));
+  }
+
+  async isGoingDown(): Promise<boolean> {
+    return (await this.#host.isGoingDown?.()) === true;
   }
 }
 

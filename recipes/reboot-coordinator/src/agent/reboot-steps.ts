@@ -21,7 +21,7 @@ import { undrainWhenReady } from './undrain.ts';
 const verdictMsMax = 2 * 60_000;
 
 /** The next session reads the time of the store anew, and must not find time left to repeat the reboot command. */
-const clockErrorMs = 1_000;
+const leaveMarginMs = 1_000;
 
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
@@ -53,7 +53,7 @@ export class RebootSteps {
       case 'rebooting':
         return this.#reboot(own, grant);
       case 'overdue':
-        await this.#failOverdue(grant, own);
+        if (!(await this.#awaitsShutdown())) await this.#failOverdue(grant, own);
         return false;
       default:
         await record.nextChange(settings.pollMs);
@@ -114,8 +114,8 @@ export class RebootSteps {
     const { clock } = store.client;
     const policy = await store.readPolicy(own.group, { signal: until });
     const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
-    const target = await settings.host.target(until);
-    const end = { at: store.clock.now(), isRed: !isGreen, target };
+    const next = await settings.host.nextVersion(until);
+    const end = { at: store.clock.now(), isRed: !isGreen, ...next };
     await this.#step(own, (now) => drained(now, grant, end));
     const timeoutAt = clock.now() + verdictMsMax;
     while (clock.now() < timeoutAt && !until.aborted) {
@@ -181,14 +181,23 @@ export class RebootSteps {
       // Close the session, so that the agent does not have to wait for its expiry after the reboot.
       await identity.close();
       // Return as soon as the shutdown stops this service, so that the shutdown is not delayed.
-      await pause(clock, leftMs + clockErrorMs, stopped);
+      await pause(clock, leftMs + leaveMarginMs, stopped);
       return true;
     }
+    if (await this.#awaitsShutdown()) return false;
     const time =
       leaveWithinMs % 60_000 === 0 ? `${leaveWithinMs / 60_000} min` : `${leaveWithinMs / 1_000} s`;
     const reason = `the host has not gone down within ${time} after the reboot command`;
     await this.#returnSlot(own, grant, reason);
     return false;
+  }
+
+  /** Returns true, after a pause, while a shutdown is scheduled: without its slot, the host would go down all the same. */
+  async #awaitsShutdown(): Promise<boolean> {
+    const { settings, record } = this.#context;
+    if (!(await settings.host.isGoingDown())) return false;
+    await record.nextChange(settings.checkEveryMs);
+    return true;
   }
 
   async #failOverdue(grant: string, own: HostRecord): Promise<void> {

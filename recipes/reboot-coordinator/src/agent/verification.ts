@@ -41,7 +41,7 @@ export class Verification {
     const runs = await settings.host.version();
     const isOther = target !== undefined && target !== runs && own.state !== 'failed';
     // A newer version may have been installed since the host asked for the reboot.
-    const isNewest = isOther && (await settings.host.target(until)) === runs;
+    const isNewest = isOther && (await settings.host.nextVersion(until)).target === runs;
     if (until.aborted) return;
     if (isOther && !isNewest) {
       const reason = `it runs ${runs} instead of ${target}`;

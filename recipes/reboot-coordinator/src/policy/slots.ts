@@ -315,10 +315,18 @@ export function draining(record: HostRecord, grantId: string, at: number): Step 
 export function drained(
   record: HostRecord,
   grantId: string,
-  { target, ...end }: NonNullable<Grant['drained']> & Pick<RebootRequest, 'target'>,
+  {
+    target,
+    targetFault,
+    ...end
+  }: NonNullable<Grant['drained']> & Pick<RebootRequest, 'target' | 'targetFault'>,
 ): Step {
   const { verdict: _, ...grant } = requireGrant(record, grantId, ['draining']);
-  const request = record.request && { ...record.request, target: target ?? record.request.target };
+  const request = record.request && {
+    ...record.request,
+    target: target ?? record.request.target,
+    targetFault,
+  };
   return { record: { ...record, request, grant: { ...grant, drained: end } } };
 }
 

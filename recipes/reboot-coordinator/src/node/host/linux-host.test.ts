@@ -39,6 +39,14 @@ test('version returns "unknown" when the version command fails or prints nothing
   }
 });
 
+test('isGoingDown returns whether logind has scheduled a shutdown', async (t) => {
+  const root = new FakeRoot(t);
+  const { host } = hostOn(root);
+  assert.equal(await host.isGoingDown(), false);
+  root.write('run/systemd/shutdown/scheduled', 'USEC=1800000000000000\nMODE=reboot\n');
+  assert.equal(await host.isGoingDown(), true);
+});
+
 test('bootId reads the default file below the root, or the given file, only once', async (t) => {
   const root = new FakeRoot(t);
   await assert.rejects(hostOn(root).host.bootId(), HostError);

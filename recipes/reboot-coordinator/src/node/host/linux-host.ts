@@ -10,10 +10,12 @@ import {
   type Host,
   type MachineFacts,
   type Need,
+  type NextVersion,
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { isObject } from '../../policy/json-object.ts';
+import { belowRoot } from './below-root.ts';
 import {
   type Check,
   type CheckContext,
@@ -165,19 +167,18 @@ export class LinuxHost implements Host {
     const timeoutMs = this.#times.sourceTimeoutMs;
     const need = await askAll(sources, { ...context, timeoutMs });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
-    if (need.needed !== 'yes') return need;
+    return need.needed === 'yes' ? { ...need, ...(await this.nextVersion(signal)) } : need;
+  }
+
+  async nextVersion(signal: AbortSignal): Promise<NextVersion> {
     const { targetCommand } = this.#options;
-    if (targetCommand === undefined) return need;
-    const { version: target, end } = await this.#runVersionCommand('target', targetCommand, signal);
-    if (target !== undefined) return { ...need, target };
-    return { ...need, targetFault: end.code === 0 ? 'it printed nothing' : failureOf(end) };
+    if (targetCommand === undefined) return {};
+    const { version, fault } = await this.#runVersionCommand('target', targetCommand, signal);
+    return version === undefined ? { targetFault: fault } : { target: version };
   }
 
   async target(signal: AbortSignal): Promise<string | undefined> {
-    const { targetCommand } = this.#options;
-    return (
-      targetCommand && (await this.#runVersionCommand('target', targetCommand, signal)).version
-    );
+    return (await this.nextVersion(signal)).target;
   }
 
   /** Returns true if the command fails to run, too. */
@@ -270,6 +271,11 @@ export class LinuxHost implements Host {
     return end.code === 0 || isKilled(end) ? done : { isDone: false, why: systemctlFailure(end) };
   }
 
+  /** Returns whether logind has scheduled a shutdown, as `shutdown -r +10` makes it do. */
+  async isGoingDown(): Promise<boolean> {
+    return belowRoot(this.#root, '/run/systemd/shutdown/scheduled').then(existsSync, () => false);
+  }
+
   async #keepReboot({ grant }: HookFacts): Promise<void> {
     const { stateDirectory } = this.#options;
     if (stateDirectory === undefined) return;
@@ -340,15 +346,14 @@ export class LinuxHost implements Host {
     what: string,
     line: string,
     signal: AbortSignal,
-  ): Promise<{ readonly version: string | undefined; readonly end: CommandEnd }> {
+  ): Promise<{ readonly version?: string; readonly fault?: string }> {
     const timeoutMs = this.#times.sourceTimeoutMs;
     const end = await runShell(line, { env: this.#env, timeoutMs, signal });
     const version = end.code === 0 ? firstLine(end) : undefined;
-    if (version === undefined) {
-      const why = end.code === 0 ? 'it printed nothing' : failureOf(end);
-      this.#log(`the ${what} command "${oneLine(line, 100)}" printed no version: ${why}`);
-    }
-    return { version, end };
+    if (version !== undefined) return { version };
+    const fault = end.code === 0 ? 'it printed nothing' : failureOf(end);
+    this.#log(`the ${what} command "${oneLine(line, 100)}" printed no version: ${fault}`);
+    return { fault };
   }
 }
 
