@@ -99,6 +99,7 @@ const methods: {
     revision: optional('count'),
     limit: optional('count'),
     keysOnly: optional('flag'),
+    queueOnly: optional('flag'),
     serializable: optional('flag'),
     minRevision: optional('count'),
   },

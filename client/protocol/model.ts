@@ -92,6 +92,8 @@ export interface ScanParams extends KeySelector {
   /** Maximum number of key-value pairs; 0 or absent: as many as fit into the chunk. */
   readonly limit?: number | undefined;
   readonly keysOnly?: boolean | undefined;
+  /** Return only the entries of the queue with this `prefix` [W-61]. */
+  readonly queueOnly?: boolean | undefined;
   readonly serializable?: boolean | undefined;
   readonly minRevision?: number | undefined;
 }

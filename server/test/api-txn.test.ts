@@ -45,6 +45,26 @@ throughEveryApi((scenario) => {
     },
   );
 
+  scenario('[W-61] a scan of a queue leaves out all other keys', async ({ call, refusal }) => {
+    await call('lease.grant', { id: '255', ttl: 60 });
+    const entries = ['a/ff', 'a/ff.mutex-1'];
+    for (const key of [...entries, 'a/member', 'a/b/ff.mutex-2']) {
+      await call('kv.put', { key, value: 'x', lease: '255' });
+    }
+    for (const key of ['a/0', 'a/1', 'a/ff.data']) {
+      await call('kv.put', { key, value: 'x'.repeat(600_000) });
+    }
+    const scan = async (more: object) => {
+      const chunk = await call('kv.scan', { prefix: 'a/', queueOnly: true, ...more });
+      return [chunk.kvs.map(({ key }: { key: string }) => key), chunk.more];
+    };
+    assert.deepEqual(await scan({}), [entries, false]);
+    assert.deepEqual(await scan({ limit: 1 }), [['a/ff'], true]);
+    assert.deepEqual(await scan({ after: 'a/ff' }), [['a/ff.mutex-1'], false]);
+    const { message } = await refusal('kv.scan', { key: 'a/', queueOnly: true });
+    assert.match(message, /queueOnly requires params.prefix/);
+  });
+
   scenario(
     '[W-62] a put keeps the value or lease on request, and names a missing or extra field',
     async (api) => {

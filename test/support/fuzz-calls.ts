@@ -25,6 +25,7 @@ export const samples: Samples = {
     { key: 'b', rangeEnd: 'c', once: { clientId: '1', sequence: 3, ackedBelow: 1 } },
   ],
   'kv.scan': [
+    { prefix: 'a', queueOnly: true },
     { prefix: '', limit: 1, keysOnly: true },
     { key: 'a', rangeEnd: '\0', after: 'a', revision: 1, serializable: true, minRevision: 1 },
   ],

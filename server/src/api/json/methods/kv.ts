@@ -12,6 +12,7 @@ import {
 } from '../requests.ts';
 import { historyMethods } from './history.ts';
 import type { MethodGroup } from './method.ts';
+import { scanQueue } from './scan-queue.ts';
 import { txnMethod } from './txn.ts';
 
 /** Limit on the pairs of a chunk: the store's byte limit does not include {@link pairOverheadBytes}. */
@@ -50,7 +51,9 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
         keysOnly: params.keysOnly === true,
         ...requestRange(params),
       };
-      const scan = store.run('kv.scan', request, readOptions(params));
+      const scan = params.queueOnly
+        ? scanQueue(store, { ...request, limit: params.limit ?? 0 }, readOptions(params))
+        : store.run('kv.scan', request, readOptions(params));
       return buildWhenRoom(scan, context, scanAnswer);
     },
     'kv.deleteRange': (params, store, context) => {

@@ -1,0 +1,49 @@
+import {
+  emptyBytes,
+  isQueueKeyOf,
+  noLease,
+  prefixEnd,
+  TableError,
+} from '@lockstep/client/protocol';
+import type { AuthorisedStore } from '../../../service/authorised-store.ts';
+import type { ScanReply, ScanRequest, Stamped } from '../../../store.ts';
+import type { readOptions } from '../requests.ts';
+
+/** Entries are small, and a queue of thousands should take one call. */
+const queueBytesMax = 1024 * 1024;
+const queueEntriesMax = 10_000;
+
+/**
+ * Protocol [W-61]: reads chunks of a prefix, and returns only the entries of its queue. The client would need a call for
+ * each chunk of other keys.
+ */
+export async function scanQueue(
+  store: AuthorisedStore,
+  request: ScanRequest,
+  options: ReturnType<typeof readOptions>,
+): Promise<Stamped<ScanReply>> {
+  const { key: prefix, rangeEnd } = request;
+  if (rangeEnd !== prefixEnd(prefix)) {
+    throw new TableError('invalid_params', 'params.queueOnly requires params.prefix');
+  }
+  const kvs: ScanReply['kvs'][number][] = [];
+  const entriesMax = Math.min(request.limit || queueEntriesMax, queueEntriesMax);
+  let bytes = 0;
+  // An etcd may leave out the leases with the values.
+  let next = { ...request, limit: queueEntriesMax, bytesMax: queueBytesMax, keysOnly: false };
+  for (;;) {
+    const chunk = await store.run('kv.scan', next, options);
+    for (const kv of chunk.kvs) {
+      const last = kv.key.slice(prefix.length);
+      if (kv.lease === noLease || last.includes('/') || !isQueueKeyOf(kv.lease, last)) continue;
+      const size = kv.key.length + kv.value.length;
+      const isFull = kvs.length >= entriesMax || (bytes > 0 && bytes + size > queueBytesMax);
+      if (isFull) return { ...chunk, kvs, more: true };
+      kvs.push(request.keysOnly ? { ...kv, value: emptyBytes } : kv);
+      bytes += size;
+    }
+    const after = chunk.kvs.at(-1)?.key;
+    if (!chunk.more || after === undefined) return { ...chunk, kvs, more: false };
+    next = { ...next, after, revision: chunk.revision };
+  }
+}
