@@ -11,6 +11,7 @@ import {
   toWireBytes,
   wireSelector,
 } from './key-value.ts';
+import { checkedValues, type OptionRules, rule } from './option-rules.ts';
 import { type DecodeOptions, decoded, type SpaceRange } from './space-keys.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './watch/default-values.ts';
 import { type LockFilterOption, lockFilter } from './watch/lock-filter.ts';
@@ -20,6 +21,15 @@ import { Watch, type WatchEvent } from './watch/watch.ts';
 export interface CacheOptions extends CallOptions, LockFilterOption, DefaultsOption {
   readonly keysOnly?: boolean | undefined;
 }
+
+const optionRules: OptionRules<CacheOptions & DecodeOptions> = {
+  timeoutMs: rule.orText(rule.ms),
+  signal: rule.signal,
+  keysOnly: rule.flag,
+  withoutLocks: rule.flag,
+  defaults: true,
+  onDecodeError: true,
+};
 
 export interface CacheChange<Entry> {
   /** For a delete: only the key and the revision. */
@@ -85,8 +95,9 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   static async open<Shaped>(
     of: Client | CacheOrigin<Shaped>,
     range: Selector & SpaceRange,
-    options: CacheOptions & DecodeOptions = {},
+    given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
+    const options = checkedValues('LiveCache.open()', given, optionRules);
     if (!('shape' in of)) return openCache(of, range, options, (kv) => kv);
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
@@ -143,7 +154,11 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    * @throws DeadlineError; the error of the watch; the signal's reason.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
-    const { signal, timeoutMs = this.#source.timeoutMs } = options;
+    const { signal, timeoutMs = this.#source.timeoutMs } = checkedValues(
+      'waitFor()',
+      options,
+      optionRules,
+    );
     signal?.throwIfAborted();
     if (this.#ended !== undefined) throw this.#ended.reason;
     if (revision <= this.#revision) return;

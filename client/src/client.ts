@@ -1,4 +1,4 @@
-import { checkOptionNames } from '#platform';
+import { checkedClientOptions, checkedCloseOptions, checkedReadyOptions } from '#platform';
 import type { CallOptions } from './calls/call.ts';
 import * as changes from './changes.ts';
 import { type Clock, onAbort } from './clock.ts';
@@ -54,25 +54,10 @@ export class Client implements AsyncDisposable {
   readonly #wire: Wire;
   #closing: Promise<void> | undefined;
 
-  /** @throws InvalidError if an endpoint is not a valid address. */
+  /** @throws InvalidError if an option or an endpoint is invalid. */
   constructor(options: ClientOptions = {}) {
     if (!isObject(options)) throw invalid('write new Client({ endpoints: "host:port" })');
-    // Written here, because bundlers for browsers remove only literals together with the call.
-    checkOptionNames('new Client()', options, {
-      endpoints: true,
-      tls: true,
-      callTimeoutMs: true,
-      connectTimeoutMs: true,
-      learnEndpoints: true,
-      waitingCallsMax: true,
-      exactlyOnce: true,
-      auth: true,
-      onLoginIgnored: true,
-      connection: true,
-      dial: true,
-      clock: true,
-    } satisfies Record<keyof ClientOptions, true>);
-    this.#wire = new Wire(options);
+    this.#wire = new Wire(checkedClientOptions(options));
     bindWire(this, this.#wire);
     this.leases = new Leases(this.#wire.requests);
   }
@@ -118,8 +103,8 @@ export class Client implements AsyncDisposable {
    * Resolves when the client is connected. @throws UnavailableError at the deadline, with the error of each endpoint.
    */
   ready(options: CallOptions = {}): Promise<void> {
-    const { signal, timeoutMs = this.#wire.callTimeoutMs } = options;
     return new Promise((resolve, reject) => {
+      const { signal, timeoutMs = this.#wire.callTimeoutMs } = checkedReadyOptions(options);
       if (signal?.aborted) return reject(signal.reason);
       if (this.#wire.isClosed) return reject(new ClosedError());
       const settle = (): void => {
@@ -281,17 +266,19 @@ export class Client implements AsyncDisposable {
   /**
    * Closes the client. New calls are rejected. Sessions are closed and their leases revoked; watches and caches end
    * with a ClosedError. Pending calls have up to `drainMs` to finish if the client is connected; then they reject
-   * with a ClosedError, or an AmbiguousError if they may have taken effect. Never rejects.
+   * with a ClosedError, or an AmbiguousError if they may have taken effect. Rejects only for an invalid option.
    */
-  close(options: CloseOptions = {}): Promise<void> {
-    this.#closing ??= this.#close(options.drainMs ?? drainMsDefault);
+  async close(options: CloseOptions = {}): Promise<void> {
+    this.#closing ??= this.#close(checkedCloseOptions(options).drainMs);
     return this.#closing;
   }
 
-  async #close(drainMs: number): Promise<void> {
+  async #close(givenMs: number | undefined): Promise<void> {
     const wire = this.#wire;
     const { clock } = wire;
+    const drainMs = givenMs ?? drainMsDefault;
     const endsAt = clock.now() + drainMs;
+    wire.hasDrainTime = givenMs !== undefined;
     wire.closing.abort(new ClosedError());
     const tasks = wire.running();
     if (drainMs > 0 && tasks.length > 0) await within(clock, drainMs, wire.finish(tasks));

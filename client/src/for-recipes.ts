@@ -1,13 +1,22 @@
-/** Parts of the client for recipes. The checks and channels do nothing in browsers. */
+/** Parts of the client for recipes. The channels do nothing in browsers. */
 
 import * as platform from '#platform';
 import type { Client } from './client.ts';
+import type { StoreHistory } from './connection/store-identity.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
 import { invalid, isObject } from './errors.ts';
 
 export { isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/protocol';
-export { hasSubscribers } from './connection/trace.ts';
+export { hasSubscribers, traceBegin, traceSettled } from './connection/trace.ts';
+export {
+  checkedOptions,
+  checkedValues,
+  type OptionRule,
+  type OptionRules,
+  rule as optionRule,
+} from './option-rules.ts';
+export { checkOptionNames, warn } from './option-warnings.ts';
 export { TransientMap } from './transient-map.ts';
 
 /** The diagnostics channel `lockstep.lock`, for waits in the queues of locks and elections. */
@@ -15,6 +24,21 @@ export const lockChannel: TraceChannel = platform.lockChannel;
 
 /** The tracing channel `lockstep.wait`, for the outcome and duration of each of these waits. */
 export const waitChannels: TracingChannels = platform.waitChannels;
+
+/** Returns the host and the id of this process, for people who look at its locks. */
+export function processName(): string {
+  return platform.processName();
+}
+
+/** Returns what tells the client's store from one that was restored from a backup; undefined before the first connection. */
+export function historyOf(client: Client): Readonly<StoreHistory> | undefined {
+  return wireOf(client).store.history;
+}
+
+/** Returns whether {@link Client.close} was called with `drainMs`. */
+export function hasDrainTime(client: Client): boolean {
+  return wireOf(client).hasDrainTime === true;
+}
 
 /** Returns whether the client is being closed, and only waits for tasks that run already. */
 export function isFinishing(client: Client): boolean {
@@ -37,15 +61,6 @@ export function keepOpen(client: Client, isCaller: () => boolean): () => void {
     tasks.delete(task);
     finish();
   };
-}
-
-/** Emits one process warning for each unknown option of a function. */
-export function checkOptionNames(
-  what: string,
-  options: object,
-  known: Readonly<Record<string, true>>,
-): void {
-  platform.checkOptionNames(what, options, known);
 }
 
 /**

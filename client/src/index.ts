@@ -67,16 +67,27 @@ export {
 } from './errors.ts';
 export {
   checkedClient,
+  checkedOptions,
+  checkedValues,
   checkOptionNames,
+  hasDrainTime,
   hasSubscribers,
+  historyOf,
   isFinishing,
   isQueueKeyOf,
   keepOpen,
   kindInQueueKey,
   leaseInHex,
   lockChannel,
+  type OptionRule,
+  type OptionRules,
+  optionRule,
+  processName,
   TransientMap,
+  traceBegin,
+  traceSettled,
   waitChannels,
+  warn,
 } from './for-recipes.ts';
 export {
   type ChangesOptions,
@@ -111,7 +122,12 @@ export type {
   ScanOptions,
 } from './options.ts';
 export { Scan } from './scan.ts';
-export { Session, type SessionOptions } from './session/session.ts';
+export {
+  type LeaseOptions,
+  leaseOptionRules,
+  Session,
+  type SessionOptions,
+} from './session/session.ts';
 export type { Snapshot, SnapshotOptions } from './snapshot.ts';
 export { Space } from './space.ts';
 export { type DecodeOptions, Entry, type SpaceEvent, type SpaceRange } from './space-keys.ts';

@@ -5,7 +5,7 @@ import type {
   LeaseRevokeResult,
   WireBytes,
 } from '@lockstep/client/protocol';
-import { checkOptionNames } from '#platform';
+import { checkLeaseRequest } from '#platform';
 import type { CallOptions } from './calls/call.ts';
 import type { Requests } from './calls/requests.ts';
 import { errorFromCode } from './errors.ts';
@@ -17,8 +17,6 @@ export interface LeaseRequest {
   /** The lease id; by default the cluster chooses one. */
   readonly id?: LeaseId | undefined;
 }
-
-const requestNames: Readonly<Record<keyof LeaseRequest, true>> = { ttl: true, id: true };
 
 export interface TimeToLiveOptions extends CallOptions {
   /** Include the attached keys in the result. */
@@ -49,7 +47,7 @@ export class Leases {
 
   /** @throws LockstepError `lease_exists`, `lease_ttl_too_large`; AmbiguousError. */
   grant(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrantResult> {
-    checkOptionNames('leases.grant()', request, requestNames);
+    checkLeaseRequest(request);
     const { ttl, id } = request;
     return this.#requests.call('lease.grant', { ttl, id }, options);
   }

@@ -61,7 +61,10 @@ export interface ClientOptions {
 }
 
 export interface CloseOptions {
-  /** Time for pending calls to finish, in milliseconds. 0 aborts them at once. Default 5,000. */
+  /**
+   * Time for tasks under locks and for pending calls to finish, in milliseconds. 0 aborts them at once. Default 5,000. If
+   * it is given, `close` also waits for the release of locks from `acquire`, `tryAcquire` and `campaign`.
+   */
   readonly drainMs?: number | undefined;
 }
 
@@ -91,6 +94,8 @@ export interface RangeOptions
 export interface ScanOptions extends ReadOptions {
   readonly limit?: number | undefined;
   readonly keysOnly?: boolean | undefined;
+  /** Read only the entries of the lock or election with this prefix. Members of version 1.0 refuse it. */
+  readonly queueOnly?: boolean | undefined;
 }
 
 export interface DeleteOptions

@@ -1,4 +1,5 @@
 /** Conversions between call options and wire parameters. Unset options are omitted. */
+
 import {
   type DeleteRangeParams,
   type DeleteRangeResult,
@@ -9,6 +10,7 @@ import {
   type RangeParams,
   type RangeResult,
 } from '@lockstep/client/protocol';
+import { checkParams } from '#platform';
 import { type Bytes, KeyValue, type Selector, toWireBytes, wireSelector } from './key-value.ts';
 import type {
   DeleteOptions,
@@ -71,6 +73,7 @@ export function given<Options extends object, const Name extends keyof Options>(
   options: Options,
   names: readonly Name[],
 ): { readonly [Each in Name]-?: Exclude<Options[Each], undefined> | undefined } {
+  checkParams(options);
   const found: { [Each in Name]?: Exclude<Options[Each], undefined> } = {};
   for (const name of names) {
     const value = options[name];

@@ -81,7 +81,7 @@ export class Scan implements AsyncIterable<KeyValue> {
     const params = {
       ...this.#selector,
       after,
-      ...given(this.#options, ['keysOnly', 'serializable']),
+      ...given(this.#options, ['keysOnly', 'queueOnly', 'serializable']),
       revision: this.#revision,
       limit: limit || undefined,
       minRevision: minRevision || undefined,

@@ -104,10 +104,14 @@ test('marginMs defaults to a tenth of the TTL, but at least 500', async (t) => {
 test('Session.open() rejects invalid options and leaves no lease', async (t) => {
   const member = await startMember(t);
   const client = connect(t, member);
-  for (const marginMs of [-1, 10_000, Number.NaN]) {
+  for (const [marginMs, fault] of [
+    [-1, /marginMs is -1; .* 0 or more/],
+    [10_000, /marginMs is .*less than the 10000 ms/],
+    [Number.NaN, /marginMs is NaN/],
+  ] as const) {
     await assert.rejects(Session.open(client, { marginMs }), (error: Error) => {
       assert.ok(error instanceof InvalidError);
-      assert.match(error.message, /marginMs is .*less than the 10000 ms/);
+      assert.match(error.message, fault);
       return true;
     });
   }

@@ -332,7 +332,7 @@ test('stm() rejects nested transactions, late calls and invalid arguments', asyn
   const unknown = { isolation: 'none' as 'snapshot' };
   await assert.rejects(
     stm(client, () => {}, unknown),
-    /serializable-snapshot and/,
+    /'serializable-snapshot' or 'snapshot'/,
   );
   await assert.rejects(
     stm(client, () => {}, { timeoutMs: 0 }),

@@ -424,7 +424,7 @@ export function mirrorSuite(kind: RedisKind): void {
       [{ keyPrefix: '' }, /all other keys in Redis would be deleted/],
       [{ keyPrefix: 'lock' }, /is under keyPrefix "lock"/],
       [{ markKey: 'a:mark', keyPrefix: 'a:' }, /is under keyPrefix "a:"/],
-      [{ prefix: undefined as never }, /prefix must be a string/],
+      [{ prefix: undefined as never }, /prefix is undefined; it must be a string/],
       [{ keyPrefix: 'a\ud800' }, /an unpaired surrogate/],
       [{ redisTimeoutMs: 0 }, /redisTimeoutMs is 0/],
       [{ bytesMax: Number.NaN }, /bytesMax is NaN/],

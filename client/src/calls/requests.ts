@@ -8,7 +8,7 @@ import {
   type ResultOf,
   requestLimits,
 } from '@lockstep/client/protocol';
-import { traceCall, traceEnd } from '#platform';
+import { callFault, traceCall, traceEnd } from '#platform';
 import { afterThisTask, type Clock, onAbort } from '../clock.ts';
 import type { TransportEnd } from '../connection/transport.ts';
 import {
@@ -112,6 +112,8 @@ export class Requests {
     // A lease that is granted while the client closes must still be revoked.
     const refused = this.#closed || (this.#draining && method !== 'lease.revoke');
     if (refused) return Promise.reject(new ClosedError());
+    const fault = callFault(method, options);
+    if (fault) return Promise.reject(fault);
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (!(timeoutMs > 0)) {
       const message = `timeoutMs is ${timeoutMs}; it must be a number of milliseconds above 0`;

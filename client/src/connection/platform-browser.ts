@@ -5,10 +5,26 @@ import { dialBrowser } from './transport-browser.ts';
 export { httpGet } from './http-get-browser.ts';
 export * from './trace-browser.ts';
 
-// Bundlers remove calls of empty functions, and the names of the options with them.
-export function checkOptionNames(): void {}
-export function checkTtl(): void {}
+// Bundlers remove calls of empty functions, and of those that return their argument.
+export function checkParams(): void {}
+export function checkLeaseRequest(): void {}
+export function callFault(): undefined {}
 export function reportIgnoredLogin(): void {}
+
+function unchecked<Options>(options: Options): Options {
+  return options;
+}
+
+export {
+  unchecked as checkedClientOptions,
+  unchecked as checkedCloseOptions,
+  unchecked as checkedReadyOptions,
+  unchecked as checkedWatchOptions,
+};
+
+export function processName(): string {
+  return globalThis.location?.host ? `a page of ${globalThis.location.host}` : 'a worker';
+}
 
 export function checkDomain(endpoint: string): void {
   throw invalid(`"${endpoint}" works only in Node; list the members instead`);

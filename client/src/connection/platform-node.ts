@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { startDebugLog } from './debug-log-node.ts';
 import { acceptErrorsOfOtherCopies } from './error-copies-node.ts';
 import type { HttpGet } from './http-get.ts';
@@ -5,7 +6,7 @@ import type { Platform } from './platform.ts';
 import { shared } from './shared-node.ts';
 import { findEndpoints } from './srv-node.ts';
 
-export * from '../option-check-node.ts';
+export * from '../client-options-node.ts';
 export { checkDomain } from './srv-node.ts';
 export * from './trace-node.ts';
 
@@ -31,3 +32,22 @@ export const platform: Platform = {
 
 export const httpGet: HttpGet = async (url, options) =>
   (await import('./http-get-node.ts')).httpGet(url, options);
+
+let ownName: string | undefined;
+
+/** Returns the host and the id of this process, for people who look at its locks. */
+export function processName(): string {
+  ownName ??= `${mayReadHostName() ? hostname() : 'unknown host'} pid ${process.pid}`;
+  return ownName;
+}
+
+interface DenoPermissions {
+  querySync(permission: { name: string; kind: string }): { state: string };
+}
+
+/** Deno would ask the user. */
+function mayReadHostName(): boolean {
+  const { Deno } = globalThis as { Deno?: { permissions: DenoPermissions } };
+  const permission = Deno?.permissions.querySync({ name: 'sys', kind: 'hostname' });
+  return permission === undefined || permission.state === 'granted';
+}

@@ -1,12 +1,18 @@
 import { channel } from 'node:diagnostics_channel';
-import { hasSubscribers, type TracedCall, type TracingChannels } from './trace.ts';
+import {
+  hasSubscribers,
+  type TracedCall,
+  type TracingChannels,
+  traceBegin,
+  traceSettled,
+} from './trace.ts';
 
 /**
- * The `diagnostics_channel` channels of this package. Messages are created only if there are subscribers, and never
- * contain keys or values, except the keys and names of locks.
+ * The `diagnostics_channel` channels of this package. Messages are created only if there are subscribers. They
+ * contain no values. Keys are in them only for locks, and in the messages of errors.
  *
- *     tracing:lockstep.call:start, :asyncEnd, :error   a {@link TracedCall}, the same object each time
- *     tracing:lockstep.wait:start, :asyncEnd, :error   a {@link TracedWait}, likewise; of the packages for locks and elections
+ *     tracing:lockstep.call:*                          a {@link TracedCall}, the same object each time
+ *     tracing:lockstep.wait:*                          a {@link TracedWait}, likewise; of the packages for locks and elections
  *     lockstep.connection                              a ConnectionStatus, on each change
  *     lockstep.watch, lockstep.session                 `{ change, ... }`
  *     lockstep.lock                                    `{ change, queue, behind }`, of the package for locks
@@ -24,7 +30,7 @@ export const lockChannel = channel('lockstep.lock');
 export function traceCall(method: string): TracedCall | undefined {
   if (!hasSubscribers(callChannels)) return undefined;
   const traced: TracedCall = { method, endpoint: undefined, retries: 0 };
-  callChannels.start.publish(traced);
+  traceBegin(callChannels, traced, () => {});
   return traced;
 }
 
@@ -37,17 +43,16 @@ export function traceEnd(
   if (traced === undefined) return;
   traced.retries = call.attempts;
   traced.endpoint = link.endpoint;
-  if (error !== undefined) {
-    traced.error = error;
-    callChannels.error.publish(traced);
-  }
-  callChannels.asyncEnd.publish(traced);
+  if (error !== undefined) traced.error = error;
+  traceSettled(callChannels, traced);
 }
 
 /** Node's own `tracingChannel` is missing in old versions. */
 function tracingChannels(name: string): TracingChannels {
   return {
     start: channel(`tracing:${name}:start`),
+    end: channel(`tracing:${name}:end`),
+    asyncStart: channel(`tracing:${name}:asyncStart`),
     asyncEnd: channel(`tracing:${name}:asyncEnd`),
     error: channel(`tracing:${name}:error`),
   };

@@ -25,13 +25,50 @@ export interface TraceChannel {
   publish(message: unknown): void;
 }
 
-/** Some channels of a `tracingChannel`. An operation publishes the same object on each. */
+export interface StoreChannel extends TraceChannel {
+  /** Publishes the message, and calls `run` with the stores that subscribers have bound. */
+  runStores?<Result>(message: unknown, run: () => Result): Result;
+}
+
+/** The channels of a `tracingChannel`. An operation publishes the same object on each. */
 export interface TracingChannels {
-  readonly start: TraceChannel;
+  readonly start: StoreChannel;
+  readonly end?: TraceChannel | undefined;
+  readonly asyncStart?: TraceChannel | undefined;
   readonly asyncEnd: TraceChannel;
   readonly error: TraceChannel;
 }
 
-export function hasSubscribers({ start, asyncEnd, error }: TracingChannels): boolean {
-  return start.hasSubscribers || asyncEnd.hasSubscribers || error.hasSubscribers;
+export function hasSubscribers({
+  start,
+  end,
+  asyncStart,
+  asyncEnd,
+  error,
+}: TracingChannels): boolean {
+  const isOuter = start.hasSubscribers || asyncEnd.hasSubscribers || error.hasSubscribers;
+  return isOuter || end?.hasSubscribers === true || asyncStart?.hasSubscribers === true;
+}
+
+/** Calls `begin` between the events `start` and `end`, as Node's `tracePromise` does. */
+export function traceBegin<Result>(
+  { start, end }: TracingChannels,
+  traced: object,
+  begin: () => Result,
+): Result {
+  const run = (): Result => {
+    const result = begin();
+    end?.publish(traced);
+    return result;
+  };
+  if (start.runStores !== undefined) return start.runStores(traced, run);
+  start.publish(traced);
+  return run();
+}
+
+/** Publishes the events that follow when the promise of an operation settles. */
+export function traceSettled(channels: TracingChannels, traced: { error?: unknown }): void {
+  if (traced.error !== undefined) channels.error.publish(traced);
+  channels.asyncStart?.publish(traced);
+  channels.asyncEnd.publish(traced);
 }

@@ -1,5 +1,11 @@
 import type { HeartbeatParams, KeySelector } from '@lockstep/client/protocol';
-import { checkDomain, connectionChannel, connections, reportIgnoredLogin } from '#platform';
+import {
+  checkDomain,
+  checkedWatchOptions,
+  connectionChannel,
+  connections,
+  reportIgnoredLogin,
+} from '#platform';
 import { Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
 import { ClosedError, invalid, isObject } from '../errors.ts';
@@ -51,10 +57,12 @@ export class Wire {
   readonly #sessions = new Set<() => Promise<void>>();
   /** True when the closing client only waits for tasks that run already, so that new ones cannot prevent its end. */
   isFinishing = false;
+  /** True if `close` was called with `drainMs`. */
+  declare hasDrainTime?: boolean;
   /** Called when another history has replaced that of the store. */
   readonly whenReplaced = new Set<() => void>();
   #closingSessions = false;
-  readonly #store = new StoreIdentity(() => {
+  readonly store = new StoreIdentity(() => {
     this.watcher.replaced();
     for (const run of [...this.whenReplaced]) run();
   });
@@ -123,7 +131,7 @@ export class Wire {
       },
       this.requests,
       clock,
-      this.#store,
+      this.store,
     );
     this.#receiver = {
       reply: (id, result, error) => {
@@ -134,16 +142,16 @@ export class Wire {
         } else this.requests.reply(id, result, this.#login?.translate(error) ?? error);
       },
       events: (params, bytes) => {
-        this.#store.noteRevision(params.revision);
+        this.store.noteRevision(params.revision);
         this.watcher.events(params, bytes);
       },
       progress: (params, bytes) => {
-        this.#store.noteRevision(params.revision);
+        this.store.noteRevision(params.revision);
         this.watcher.progress(params, bytes);
       },
       ended: (params) => this.watcher.ended(params),
       heartbeat: (params) => {
-        this.#store.check(params);
+        this.store.check(params);
         if (this.#machine.heartbeat(params.hasLeader)) this.#link.rotate('it has no leader');
         else if (++this.#beats % beatsPerMemberList === 0) this.#readMembers();
       },
@@ -163,7 +171,7 @@ export class Wire {
   }
 
   get seenRevision(): number {
-    return this.#store.seenRevision;
+    return this.store.seenRevision;
   }
 
   /** Returns the ends of the tasks, except those that have called `close` and would wait for themselves. */
@@ -259,7 +267,7 @@ export class Wire {
     options: WatchOptions,
     onRunning?: (isRunning: boolean) => void,
   ): WatchSource {
-    return this.watcher.open(ranges, options, onRunning);
+    return this.watcher.open(ranges, checkedWatchOptions(options), onRunning);
   }
 
   /** Returns the last error of each endpoint; empty if no attempt failed. */
@@ -311,7 +319,7 @@ export class Wire {
     });
     if (problem !== undefined) return problem;
     if (typeof greeting?.clusterId !== 'string') return 'its first message has no cluster id';
-    return this.#store.check(greeting);
+    return this.store.check(greeting);
   }
 
   #up(): void {
@@ -337,13 +345,13 @@ export class Wire {
    * below an earlier one shows that the store was replaced.
    */
   #readMembers(): void {
-    const { history, seenRevision } = this.#store;
+    const { history, seenRevision } = this.store;
     const linearizable = history?.historyId === undefined && seenRevision > 0;
     const isLearning = this.options.learnEndpoints !== false;
     if (!isLearning && !linearizable) return;
     this.requests.call('cluster.members', linearizable ? { linearizable } : {}).then(
       ({ members, header }) => {
-        if (linearizable) this.#store.checkRevision(header.revision, seenRevision);
+        if (linearizable) this.store.checkRevision(header.revision, seenRevision);
         if (!isLearning) return;
         // The address is empty until a member has started once.
         const endpoints = members.map(({ clientAddress }) => this.endpointOf(clientAddress));
@@ -361,7 +369,7 @@ export class Wire {
   #noteResult(result: unknown): void {
     if (!isObject(result) || !isObject(result.header)) return;
     const { revision } = result.header;
-    if (typeof revision === 'number') this.#store.noteRevision(revision);
+    if (typeof revision === 'number') this.store.noteRevision(revision);
   }
 }
 

@@ -1,9 +1,11 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import { checkOptionNames, checkTtl, platform, sessionChannel } from '#platform';
+import { platform, sessionChannel } from '#platform';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { type Task, type Wire, wireOf } from '../connection/wire.ts';
 import { AmbiguousError, ClosedError, invalid, LeaseLostError } from '../errors.ts';
+import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
+import { checkTtl } from '../option-warnings.ts';
 import { type KeepAlive, KeepAliveLoop } from './keep-alive.ts';
 import { RemoteKeepAlive } from './keep-alive-remote.ts';
 import { Lifetime, momentOf } from './lifetime.ts';
@@ -40,13 +42,18 @@ export interface SessionOptions extends Pick<KeepAliveOption, 'keepAlive'> {
   readonly timeoutMs?: number | undefined;
 }
 
-const optionNames: Readonly<Record<keyof SessionOptions, true>> = {
-  ttl: true,
-  marginMs: true,
-  handoverDelayMs: true,
-  keepAlive: true,
-  signal: true,
-  timeoutMs: true,
+export type LeaseOptions = Omit<SessionOptions, 'signal' | 'timeoutMs'>;
+
+export const leaseOptionRules: OptionRules<LeaseOptions> = {
+  ttl: rule.ttl,
+  marginMs: rule.orText(rule.delayMs),
+  handoverDelayMs: rule.orText(rule.delayMs),
+  keepAlive: rule.oneOf('loop', 'worker'),
+};
+const optionRules: OptionRules<SessionOptions> = {
+  ...leaseOptionRules,
+  signal: rule.signal,
+  timeoutMs: rule.ms,
 };
 const ttlDefault = 10;
 const marginShare = 0.1;
@@ -127,10 +134,10 @@ export class Session implements AsyncDisposable {
    */
   static async open(
     client: Client,
-    options: SessionOptions = {},
+    given: SessionOptions = {},
     warnsOfTtl = true,
   ): Promise<Session> {
-    checkOptionNames('Session.open()', options, optionNames);
+    const options = checkedOptions('Session.open()', given, optionRules);
     if (warnsOfTtl) checkTtl(options.ttl);
     const wire = wireOf(client);
     const opening = Session.#open(client, options, () => leave());
@@ -158,15 +165,6 @@ export class Session implements AsyncDisposable {
       handoverDelayMs = 0,
       keepAlive = 'loop',
     } = options;
-    if (!Number.isSafeInteger(ttl) || ttl < 1) {
-      throw invalid(`ttl is ${ttl}; it must be a whole number of seconds, 1 or more`);
-    }
-    if (!(handoverDelayMs >= 0 && handoverDelayMs < Number.POSITIVE_INFINITY)) {
-      throw invalid(`handoverDelayMs is ${handoverDelayMs}; it must be 0 or more`);
-    }
-    if (keepAlive !== 'loop' && keepAlive !== 'worker') {
-      throw invalid(`keepAlive is ${JSON.stringify(keepAlive)}; it must be 'loop' or 'worker'`);
-    }
     const { clock, requests } = wire;
     const call = { signal, timeoutMs };
     signal?.throwIfAborted();

@@ -6,6 +6,7 @@ import { text } from '../codec.ts';
 import { wireOf } from '../connection/wire.ts';
 import { CompactedError, ConflictError, DeadlineError, invalid, quoted } from '../errors.ts';
 import { type KeyValue, wireSelector } from '../key-value.ts';
+import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { Space } from '../space.ts';
 import { type Operation, op, type RangeOutcome } from '../txn.ts';
 import { Attempt, type Isolation, type Transaction } from './attempt.ts';
@@ -23,6 +24,12 @@ export interface StmOptions extends CallOptions {
   readonly retries?: number | undefined;
 }
 
+const optionRules: OptionRules<StmOptions> = {
+  isolation: rule.oneOf('serializable-snapshot', 'snapshot'),
+  retries: rule.orText(rule.number('a number, 0 or more', (count) => count >= 0)),
+  timeoutMs: rule.ms,
+  signal: rule.signal,
+};
 const backoffBaseMs = 4;
 const backoffCapMs = 250;
 /** Maximum number of conditions to look up after a conflict. The cluster stores the reply, so it must stay small. */
@@ -59,7 +66,10 @@ export async function stm<Result>(
       'transactions cannot be nested: pass the outer transaction to the inner function',
     );
   }
-  return new Runs('client' in of ? of : new Space(of, '', text), options).run(change);
+  return new Runs(
+    'client' in of ? of : new Space(of, '', text),
+    checkedOptions('stm()', options, optionRules),
+  ).run(change);
 }
 
 class Runs<Value> {
@@ -79,16 +89,7 @@ class Runs<Value> {
   constructor(space: Space<Value>, options: StmOptions) {
     const wire = wireOf(space.client);
     const { isolation = 'serializable-snapshot', retries = Number.POSITIVE_INFINITY } = options;
-    if (isolation !== 'serializable-snapshot' && isolation !== 'snapshot') {
-      throw invalid(
-        `isolation is ${JSON.stringify(isolation)}; valid values are serializable-snapshot and snapshot`,
-      );
-    }
-    if (!(retries >= 0)) throw invalid(`retries is ${retries}; it must be 0 or more`);
     const { timeoutMs = wire.callTimeoutMs } = options;
-    if (!(timeoutMs > 0)) {
-      throw invalid(`timeoutMs is ${timeoutMs}; it must be a number of milliseconds above 0`);
-    }
     this.#space = space;
     this.#clock = wire.clock;
     this.#describe = () => wire.describeFailures();

@@ -1,4 +1,4 @@
-import { type InvalidError, invalid } from '@lockstep/client';
+import { checkedOptions, type InvalidError, invalid, optionRule as rule } from '@lockstep/client';
 import { StaleTokenError } from './errors.ts';
 import type { RedisArgument, ScriptRedis } from './redis.ts';
 
@@ -73,7 +73,9 @@ export class Fence {
     }
     this.#redis = redis;
     this.name = name;
-    this.fenceKey = options.fenceKey ?? fenceKeyOf(name, redis.options?.keyPrefix ?? '');
+    this.fenceKey =
+      checkedOptions('new Fence()', options, { fenceKey: rule.text }).fenceKey ??
+      fenceKeyOf(name, redis.options?.keyPrefix ?? '');
   }
 
   /**
@@ -111,11 +113,11 @@ export class Fence {
     holder: TokenHolder,
     key: string,
     value: RedisArgument,
-    { px }: FencedSetOptions = {},
+    options: FencedSetOptions = {},
   ): Promise<void> {
-    if (px !== undefined && (!Number.isSafeInteger(px) || px < 1)) {
-      throw invalid(`px is ${px}; it must be a whole number of milliseconds, 1 or more`);
-    }
+    const { px } = checkedOptions('fence.set()', options, {
+      px: rule.wholeFrom(1, ' of milliseconds'),
+    });
     await this.run(holder, [['set', key, value, ...(px === undefined ? [] : ['PX', px])]]);
   }
 

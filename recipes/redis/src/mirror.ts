@@ -3,10 +3,14 @@ import {
   type Client,
   ClosedError,
   checkedClient,
+  checkedOptions,
+  checkedValues,
   invalid,
   type KeyValue,
+  type OptionRules,
   pause,
   RevisionWaiters,
+  optionRule as rule,
   type Watch,
   WatchCompactedError,
   type WatchEvent,
@@ -41,6 +45,19 @@ export interface MirrorOptions {
  */
 export type MirrorState = 'filling' | 'live' | 'ended';
 
+const optionRules: OptionRules<MirrorOptions> = {
+  prefix: rule.required(rule.text),
+  keyPrefix: true,
+  markKey: rule.text,
+  signal: rule.signal,
+  redisTimeoutMs: rule.orText(rule.ms),
+  bytesMax: rule.orText(rule.number('a number above 0', (bytes) => bytes > 0)),
+  onTrouble: rule.function,
+};
+const waitRules: OptionRules<CallOptions> = {
+  signal: rule.signal,
+  timeoutMs: rule.orText(rule.ms),
+};
 const bytesMaxDefault = 64 * 1024 * 1024;
 const redisTimeoutMsDefault = 10_000;
 const retryMsBase = 100;
@@ -77,14 +94,15 @@ export class Mirror implements AsyncDisposable {
    * Starts the mirror. It uses a separate connection with the options of the given Redis client.
    * @throws InvalidError if an option is invalid.
    */
-  constructor(client: Client, redis: OriginRedis, options: MirrorOptions) {
+  constructor(client: Client, redis: OriginRedis, given: MirrorOptions) {
+    const options = checkedOptions('new Mirror()', given, optionRules);
     if (redis.isCluster === true) throw invalid('a mirror cannot write to a Redis Cluster');
     this.#client = checkedClient('new Mirror()', client);
     this.#redis = redis;
     this.#options = options;
     const ofClient = redis.options?.keyPrefix ?? '';
     const markKey = options.markKey ?? `lockstep:mirror:${options.keyPrefix}`;
-    checkOptions(options, markKey);
+    checkPrefixes(options, markKey);
     this.#keyPrefix = `${ofClient}${options.keyPrefix}`;
     this.markKey = `${ofClient}${markKey}`;
     this.#prefixBytes = Buffer.byteLength(options.prefix);
@@ -133,7 +151,7 @@ export class Mirror implements AsyncDisposable {
    * @throws DeadlineError; the error that ended the mirror; the signal's reason.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
-    const { signal, timeoutMs = 5_000 } = options;
+    const { signal, timeoutMs = 5_000 } = checkedValues('waitFor()', options, waitRules);
     signal?.throwIfAborted();
     if (this.#state === 'live' && revision <= this.#revision) return;
     if (this.#state === 'ended') throw this.#lastError;
@@ -375,10 +393,8 @@ function redisValue({ wireValue, valueBytes }: KeyValue): string | Buffer {
   return typeof wireValue === 'string' ? wireValue : Buffer.from(valueBytes);
 }
 
-function checkOptions(options: MirrorOptions, markKey: string): void {
-  const { prefix, keyPrefix, redisTimeoutMs = 1, bytesMax = 1 } = options;
+function checkPrefixes({ prefix, keyPrefix }: MirrorOptions, markKey: string): void {
   const faults: readonly (readonly [boolean, string])[] = [
-    [typeof prefix !== 'string', 'prefix must be a string'],
     [
       typeof keyPrefix !== 'string' || keyPrefix === '',
       'keyPrefix is empty, so all other keys in Redis would be deleted: set a prefix that no other program uses',
@@ -391,8 +407,6 @@ function checkOptions(options: MirrorOptions, markKey: string): void {
       /\p{Surrogate}/u.test(`${prefix}${keyPrefix}${markKey}`),
       'a prefix is not valid text: it contains an unpaired surrogate',
     ],
-    [!(redisTimeoutMs > 0), `redisTimeoutMs is ${redisTimeoutMs}; it must be above 0`],
-    [!(bytesMax > 0), `bytesMax is ${bytesMax}; it must be above 0`],
   ];
   const fault = faults.find(([isWrong]) => isWrong)?.[1];
   if (fault !== undefined) throw invalid(fault);

@@ -1,10 +1,12 @@
 import {
   type Client,
-  checkOptionNames,
+  checkedOptions,
   DeadlineError,
   InvalidError,
   invalid,
   LockstepError,
+  type OptionRules,
+  optionRule as rule,
   Session,
 } from '@lockstep/client';
 import { AllOf, type Lock, Mutex } from '@lockstep/locks';
@@ -31,13 +33,16 @@ export interface RedlockSettings {
   readonly identity?: string | undefined;
 }
 
-const settingNames: Readonly<Record<keyof RedlockSettings, true>> = {
-  retryCount: true,
-  retryDelay: true,
+const settingRules: OptionRules<RedlockSettings> = {
+  retryCount: rule.number(
+    'a whole number, or -1 for no limit',
+    (count) => Number.isSafeInteger(count) && count >= -1,
+  ),
+  retryDelay: rule.delayMs,
   retryJitter: true,
   driftFactor: true,
   automaticExtensionThreshold: true,
-  identity: true,
+  identity: rule.text,
 };
 
 /** Aborts when the locks may have expired. As in Redlock, `error` is the reason. */
@@ -65,8 +70,7 @@ export class Redlock {
       throw invalid('the first argument must be a Lockstep client, not a Redis client');
     }
     this.#client = client;
-    this.#settings = settings;
-    waitOptions(settings);
+    this.#settings = checkedOptions('Redlock', settings, settingRules);
   }
 
   /**
@@ -129,7 +133,7 @@ export class Redlock {
       );
     }
     const lock = await this.#acquire(resources, { duration, expires: false }, settings);
-    const run = new Run(this.#client, []);
+    const run = new Run(this.#client, [], [lock.value]);
     const finished = releasedAfter(
       run.perform(async () => routine(withError(lock.lost), { lock })),
       { current: () => lock, release: () => lock.giveUp(), during: 'the routine was running' },
@@ -206,17 +210,10 @@ function waitOptions(
   readonly timeoutMs: number | undefined;
   readonly identity: string;
 } {
-  checkOptionNames('Redlock', settings, settingNames);
   const {
     retryCount = defaults.retryCount ?? 10,
     retryDelay = defaults.retryDelay ?? 200,
     identity = defaults.identity ?? '',
-  } = settings;
-  if (!Number.isSafeInteger(retryCount) || retryCount < -1) {
-    throw invalid(`retryCount is ${retryCount}; it must be a whole number, or -1 for no limit`);
-  }
-  if (!Number.isFinite(retryDelay) || retryDelay < 0) {
-    throw invalid(`retryDelay is ${retryDelay}; it must be milliseconds, 0 or more`);
-  }
+  } = checkedOptions('Redlock', settings, settingRules);
   return { timeoutMs: retryCount === -1 ? undefined : retryCount * retryDelay, identity };
 }

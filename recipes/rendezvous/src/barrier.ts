@@ -2,8 +2,11 @@ import {
   type CallOptions,
   type Client,
   checkedClient,
+  checkedOptions,
   compare,
+  type OptionRules,
   op,
+  optionRule as rule,
   type Session,
 } from '@lockstep/client';
 import { checkedName } from './name.ts';
@@ -20,6 +23,14 @@ export interface CloseBarrierOptions extends CallOptions {
    */
   readonly session?: Session | undefined;
 }
+
+const closeRules: OptionRules<CloseBarrierOptions> = {
+  identity: rule.text,
+  metadata: rule.object,
+  session: rule.object,
+  timeoutMs: rule.ms,
+  signal: rule.signal,
+};
 
 export interface BarrierState {
   /** The `identity` option of {@link Barrier.close}; empty if another program has written the key. */
@@ -51,7 +62,12 @@ export class Barrier {
    * @throws ClosedError if the session was closed; any error of a session or a write.
    */
   async close(options: CloseBarrierOptions = {}): Promise<boolean> {
-    const { identity = '', metadata = {}, session: given, ...call } = options;
+    const {
+      identity = '',
+      metadata = {},
+      session: given,
+      ...call
+    } = checkedOptions('barrier.close()', options, closeRules);
     const session = await given?.current();
     const reply = await this.#client
       .txn()

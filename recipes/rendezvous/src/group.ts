@@ -5,11 +5,13 @@ import {
   ClosedError,
   type Codec,
   checkedClient,
+  checkedOptions,
   codecs,
   DecodeError,
   type Entry,
-  invalid,
   isQueueKeyOf,
+  type OptionRules,
+  optionRule as rule,
   type Session,
   Space,
 } from '@lockstep/client';
@@ -17,7 +19,7 @@ import { nanoid } from 'nanoid';
 import { Membership } from './membership.ts';
 import { checkedId, checkedName } from './name.ts';
 import { type Snapshot, snapshots } from './snapshot.ts';
-import { unlessAborted, type WaitOptions, withTimeout } from './wait.ts';
+import { unlessAborted, type WaitOptions, waitRules, withTimeout } from './wait.ts';
 
 /** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
 type IfTakenOption =
@@ -90,6 +92,15 @@ export interface GroupChange<Value> {
   readonly changed: readonly Member<Value>[];
 }
 
+const joinRules: OptionRules<JoinOptions<unknown>> = {
+  ...waitRules,
+  value: true,
+  id: true,
+  session: rule.object,
+  ttl: rule.ttl,
+  healMs: rule.delayMs,
+  ifTaken: rule.oneOf('replace', 'refuse'),
+};
 const healMsDefault = 1_000;
 const ttlDefault = 10;
 
@@ -119,16 +130,11 @@ export class Group<Value> {
    * @throws InvalidError; KeyExistsError if the id exists and `ifTaken` is `refuse`; DeadlineError after `timeoutMs`;
    * the signal's reason; DecodeError; any error of a session or a write.
    */
-  async join(options: JoinOptions<Value>): Promise<Membership<Value>> {
+  async join(given: JoinOptions<Value>): Promise<Membership<Value>> {
+    const options = checkedOptions('join()', given, joinRules);
     const { id = nanoid(), value, session, ifTaken = 'replace' } = options;
     const { healMs = healMsDefault, ttl = ttlDefault } = options;
     checkedId(id);
-    if (ifTaken !== 'replace' && ifTaken !== 'refuse') {
-      throw invalid(`ifTaken is ${JSON.stringify(ifTaken)}; valid values are replace and refuse`);
-    }
-    if (!(healMs >= 0 && Number.isFinite(healMs))) {
-      throw invalid(`healMs is ${healMs}; it must be a number of milliseconds, 0 or more`);
-    }
     const late = `the group ${JSON.stringify(this.name)} could not be joined`;
     return withTimeout(this.#client.clock, options, late, async (signal) => {
       const parts = {

@@ -1,4 +1,10 @@
-import { type Clock, DeadlineError, invalid } from '@lockstep/client';
+import {
+  type Clock,
+  checkedValues,
+  DeadlineError,
+  type OptionRules,
+  optionRule as rule,
+} from '@lockstep/client';
 
 export interface WaitOptions {
   /** Cancels the call, which rejects with the signal's reason. */
@@ -7,20 +13,23 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+export const waitRules: OptionRules<WaitOptions> = {
+  signal: rule.signal,
+  timeoutMs: rule.orText(rule.ms),
+};
+
 /**
  * Calls `run` with a signal that aborts at the timeout or with any of the given signals.
  * @throws DeadlineError, with `late` as the start of its message; the reasons of the signals; InvalidError.
  */
 export async function withTimeout<Result>(
   clock: Clock,
-  { signal, timeoutMs }: WaitOptions,
+  options: WaitOptions,
   late: string,
   run: (signal: AbortSignal) => Promise<Result>,
   ...otherSignals: readonly AbortSignal[]
 ): Promise<Result> {
-  if (timeoutMs !== undefined && !(timeoutMs > 0)) {
-    throw invalid(`timeoutMs is ${timeoutMs}; it must be above 0`);
-  }
+  const { signal, timeoutMs } = checkedValues('a wait', options, waitRules);
   const giveUp = new AbortController();
   const cancel =
     timeoutMs === undefined

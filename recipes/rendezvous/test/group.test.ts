@@ -380,7 +380,7 @@ test('a group rejects invalid names, ids and options, and closed sessions', asyn
   await assert.rejects(group.join({ value: '1', ttl: 0 }), /ttl is 0; it must be a whole number/);
   await assert.rejects(group.join({ value: '1', healMs: -1 }), /healMs is -1/);
   const ifTaken = 'share' as 'refuse';
-  await assert.rejects(group.join({ value: '1', ifTaken }), /valid values are replace and refuse/);
+  await assert.rejects(group.join({ value: '1', ifTaken }), /it must be 'replace' or 'refuse'/);
   const unwritable = new Group<unknown>(client, 'web').join({ value: undefined });
   await assert.rejects(unwritable, DecodeError);
   const { session } = await contender(cluster);

@@ -1,4 +1,4 @@
-import { invalid } from '@lockstep/client';
+import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client';
 import type { Labels } from '../policy/labels.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
 import { CompleteHost, type Host } from './host.ts';
@@ -53,11 +53,33 @@ export interface AgentSettings extends AgentOptions {
   readonly onEvent: (sentence: string) => void;
 }
 
+const optionRules: OptionRules<AgentOptions> = {
+  host: rule.required(rule.object),
+  id: true,
+  group: true,
+  // With an empty one of these, the record of the host could not be read, which stops the whole fleet.
+  zone: rule.filledText,
+  name: rule.filledText,
+  member: rule.filledText,
+  credential: rule.filledText,
+  labels: rule.texts,
+  findMember: rule.function,
+  fleet: rule.text,
+  decommissionOnStop: rule.flag,
+  pollMs: rule.orText(rule.ms),
+  checkEveryMs: rule.orText(rule.ms),
+  verifyWithinMs: rule.orText(rule.ms),
+  leaveWithinMs: rule.orText(rule.ms),
+  ttl: rule.ttl,
+  onEvent: rule.function,
+};
+
 /** @throws InvalidError when an option is invalid. */
-export function agentSettings(options: AgentOptions): AgentSettings {
+export function agentSettings(given: AgentOptions): AgentSettings {
+  const options = checkedOptions('new Agent()', given, optionRules);
   checkedId(options.id);
   checkedGroup(options.group);
-  const settings = {
+  return {
     ...options,
     pollMs: options.pollMs ?? 60_000,
     checkEveryMs: options.checkEveryMs ?? 2_000,
@@ -67,13 +89,4 @@ export function agentSettings(options: AgentOptions): AgentSettings {
     onEvent: options.onEvent ?? (() => {}),
     host: new CompleteHost(options.host),
   };
-  // The record of the host could not be read, which stops the whole fleet.
-  for (const name of ['zone', 'name', 'member', 'credential'] as const) {
-    if (settings[name] === '') throw invalid(`${name} is empty; omit it, or give a value`);
-  }
-  for (const name of ['pollMs', 'checkEveryMs', 'verifyWithinMs', 'leaveWithinMs'] as const) {
-    if (settings[name] > 0) continue;
-    throw invalid(`${name} is ${settings[name]}; it must be a number of milliseconds above 0`);
-  }
-  return settings;
 }

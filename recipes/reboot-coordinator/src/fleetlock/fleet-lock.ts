@@ -1,4 +1,13 @@
-import { type Client, compare, invalid, LockstepError, op, pause } from '@lockstep/client';
+import {
+  type Client,
+  checkedOptions,
+  compare,
+  LockstepError,
+  type OptionRules,
+  op,
+  pause,
+  optionRule as rule,
+} from '@lockstep/client';
 import { PolicyError } from '../policy/fault.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import type { HostRecord } from '../policy/records.ts';
@@ -54,6 +63,11 @@ export interface FleetLockCall {
 
 const permitted: FleetLockAnswer = { status: 200, kind: '', value: '' };
 const holdMsMin = 1_000;
+const optionRules: OptionRules<FleetLockOptions> = {
+  fleet: rule.text,
+  holdMs: rule.orText(rule.number(`${holdMsMin} or more`, (ms) => ms >= holdMsMin)),
+  whyNot: rule.function,
+};
 const alertEveryMs = 60_000;
 /** The maximum number of undeclared groups to record per minute, since clients choose the names. */
 const alertsMax = 20;
@@ -75,15 +89,13 @@ export class FleetLock {
   #alerts = { minute: 0, groups: new Set<string>() };
 
   /** @throws InvalidError when `holdMs` is less than 1 s. */
-  constructor(client: Client, options: FleetLockOptions = {}) {
+  constructor(client: Client, given: FleetLockOptions = {}) {
+    const options = checkedOptions('new FleetLock()', given, optionRules);
     this.#client = client;
     this.#keys = new FleetKeys(options.fleet);
     this.#clock = new FleetClock(client);
     this.#store = new FleetStore(client, this.#keys, this.#clock);
     this.#holdMs = options.holdMs ?? 10_000;
-    if (!(this.#holdMs >= holdMsMin)) {
-      throw invalid(`holdMs is ${this.#holdMs}; it must be ${holdMsMin} or more`);
-    }
     this.#whyNot = options.whyNot;
   }
 
