@@ -37,3 +37,9 @@ test('the checks of locks find that work of version 0.1 gets false errors', asyn
   const isFound = /ReentryError: .*, but it does not hold this lock/;
   await assert.rejects(contendInService(t, 1, { versions }), isFound);
 });
+
+test('the checks of locks find the costly waits of version 1.0, and the locks that its close gives away', async (t) => {
+  const versions = [await versionOf('a5d7deb')];
+  await assert.rejects(contendInService(t, 8, { versions }), /made \d+ calls for \d+ waits/);
+  await assert.rejects(contendInService(t, 53, { versions }), /gave away/);
+});

@@ -18,6 +18,9 @@ export interface Flow {
 /** Clients may get into a queue in another order than that of their calls. */
 const orderMs = 100;
 
+/** The calls of a wait, with the release and a write of the work, on average. */
+const callsPerWaitMax = 15;
+
 /** Knows who really waits for whom, and compares the errors of locks with it. */
 export class LockMonitor {
   readonly flows = new Set<Flow>();
@@ -28,6 +31,8 @@ export class LockMonitor {
   /** When the client of a replica was closed. */
   readonly #closedAt = new Map<Replica, number>();
   deadlocks = 0;
+  /** The number of waits of each replica. */
+  readonly #waits = new Map<Replica, number>();
 
   /** @param rooms the number of permits of each lock. */
   constructor(replicas: Replicas, rooms: Readonly<Record<string, number>>) {
@@ -55,16 +60,36 @@ export class LockMonitor {
     return [...this.flows].filter((flow) => flow.replica === replica);
   }
 
+  wait(flow: Flow, lock: string): void {
+    flow.waits = { lock, since: this.#replicas.now };
+    this.#waits.set(flow.replica, (this.#waits.get(flow.replica) ?? 0) + 1);
+  }
+
+  /** Returns the replicas whose waits cost too many calls. Few waits say little, since an outage repeats their calls. */
+  costly(): string[] {
+    return [...this.#waits]
+      .filter(([{ process }, waits]) => waits >= 5 && process.calls > callsPerWaitMax * waits)
+      .map(
+        ([{ identity, process }, waits]) =>
+          `${identity} made ${process.calls} calls for ${waits} waits`,
+      );
+  }
+
   /** Records that a flow runs under a lock. Returns a function that ends it. */
   enter(flow: Flow, name: string, lock: Lock, weight: number): () => void {
     const { process, identity } = flow.replica;
     const since = flow.waits?.since ?? this.#replicas.now;
     flow.waits = undefined;
     flow.holds.push(name);
+    // Closing the client does not end the work before its time is over.
+    const drainLeftMs = (): number =>
+      lock.endedBy === 'close'
+        ? (this.#closedAt.get(flow.replica) ?? 0) + drainMs - this.#replicas.now
+        : 0;
     // A process that does not run cannot act under its lock.
     const believed = {
       token: lock.token,
-      remainingMs: () => (process.isRunning ? lock.remainingMs() : 0),
+      remainingMs: () => (process.isRunning ? Math.max(lock.remainingMs(), drainLeftMs()) : 0),
     } as Lock;
     const occupation = { who: `${flow.what} of ${identity}`, lock: believed, weight, since };
     try {
@@ -76,6 +101,18 @@ export class LockMonitor {
       flow.holds.pop();
       this.#exclusion.get(name)?.leave(occupation);
     };
+  }
+
+  /** Checks that a client has ended only after the work under its locks, or after the time for it. */
+  closed(replica: Replica): void {
+    const { now, faults } = this.#replicas;
+    if (now >= (this.#closedAt.get(replica) ?? 0) + drainMs) return;
+    for (const { what, holds, beganAt } of this.of(replica)) {
+      if (holds.length === 0 || touches(faults, beganAt, now)) continue;
+      this.violations.push(
+        `${replica.identity} gave away [${holds}] while its ${what} had time to work`,
+      );
+    }
   }
 
   /** Checks that an error of a lock is true. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Client, Session } from '@lockstep/client';
-import type { Lockable } from '@lockstep/locks';
+import type { Lock, Lockable } from '@lockstep/locks';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { Random } from '../../server/src/core/base/random.ts';
 import type { Ends } from './contest.ts';
@@ -64,6 +64,7 @@ class LockService {
         this.#pools.set(replica, { tasks: [], workers: 0 });
         this.#serve(replica).catch((error) => this.monitor.violations.push(String(error)));
       },
+      closed: (replica) => this.monitor.closed(replica),
       finish: async (replica) => {
         // Some services only close their client.
         if (random.oneIn(2)) return;
@@ -137,9 +138,11 @@ class LockService {
     if (name === undefined) return;
     const { process } = flow.replica;
     const [lockable, weight] = this.#lockOf(process.version, source, name);
-    flow.waits = { lock: name, since: this.replicas.now };
+    this.monitor.wait(flow, name);
+    // Only deadlocks of `run` are found.
+    const run = !this.#isCareless && this.random.oneIn(3) ? runByHand : runOf;
     try {
-      await lockable.run(async (lock) => {
+      await run(lockable, async (lock) => {
         const leave = this.monitor.enter(flow, name, lock, weight);
         try {
           await process.pause(this.#workMs());
@@ -200,14 +203,29 @@ class LockService {
   }
 
   verify(): void {
-    const found = [...this.monitor.violations, ...this.replicas.violations];
+    const found = [
+      ...this.monitor.violations,
+      ...this.monitor.costly(),
+      ...this.replicas.violations,
+    ];
     assert.ok(found.length === 0, found.join('\n'));
   }
 }
 
+type Work = (lock: Lock) => Promise<void>;
+
+function runOf(lockable: Lockable, work: Work): Promise<void> {
+  return lockable.run(work);
+}
+
+async function runByHand(lockable: Lockable, work: Work): Promise<void> {
+  await using lock = await lockable.acquire();
+  await work(lock);
+}
+
 /**
  * Runs a service whose requests hold locks on three replicas that are suspended, killed and replaced. Checks that locks exclude,
- * that each error is true, and that every wait ends, see {@link LockMonitor}.
+ * that each error is true, and that every wait ends and takes few calls, see {@link LockMonitor}.
  */
 export async function contendInService(
   ends: Ends,
@@ -216,6 +234,11 @@ export async function contendInService(
 ): Promise<LockServiceCounts> {
   const cluster = await createTestCluster({ members: 1, seed, networkDelayMs: 2 });
   ends.after(() => cluster.close());
+  // Other keys below the name of a lock.
+  const put = (at: number) => present.client.op.put(`account/${at}`, 'data');
+  await cluster.advanceUntil(
+    cluster.client().txn({ success: Array.from({ length: 100 }, (_, at) => put(at)) }),
+  );
   const service = new LockService(cluster, seed, versions);
   const { monitor, replicas } = service;
   for (let step = 0; step < steps; step++) {

@@ -32,6 +32,8 @@ export class NodeProcess implements Clock {
   readonly #connections = new Map<Transport, TransportHandler>();
   #state: 'running' | 'suspended' | 'killed' = 'running';
   #late: Arrival[] = [];
+  /** The number of its requests for keys, watches and the keys of leases. */
+  calls = 0;
   /** The time for which the monotonic clock has stood still. */
   #sleptMs = 0;
   #suspended: { readonly at: number; readonly what: Suspension } | undefined;
@@ -166,7 +168,10 @@ export class NodeProcess implements Clock {
     this.#connections.set(transport, own);
     return {
       send: (frames) => {
-        if (!this.isKilled) transport.send(frames);
+        if (this.isKilled) return;
+        this.calls +=
+          frames.join().match(/"method":"(kv\.|watch\.|lease\.timeToLive)/g)?.length ?? 0;
+        transport.send(frames);
       },
       close: () => {
         isClosed = true;

@@ -16,6 +16,9 @@ export class AllOf extends Lockable {
 
   /** @throws InvalidError for 0 or more than 64 locks, a duplicate lock, or locks of different sessions. */
   constructor(locks: readonly Lockable[]) {
+    if (!Array.isArray(locks) || !locks.every((lock) => typeof lock?.acquire === 'function')) {
+      throw invalid('pass an array of locks, such as [mutex, rwLock.write]');
+    }
     const [first] = locks;
     if (first === undefined || locks.length > locksMax) {
       throw invalid(`cannot acquire ${locks.length} locks; give 1 to ${locksMax}`);
@@ -46,9 +49,9 @@ export class AllOf extends Lockable {
   }
 }
 
-export function acquireAll(
+export async function acquireAll(
   locks: readonly Lockable[],
   options: AcquireOptions = {},
 ): Promise<Lock> {
-  return new AllOf(locks).acquire(options);
+  return await new AllOf(locks).acquire(options);
 }

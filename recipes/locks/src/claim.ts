@@ -16,11 +16,13 @@ export interface Claim extends QueueRules {
   free(call: CallOptions): Promise<readonly Compare[] | undefined>;
   /** Waits until the lock can admit the entry at the head of the queue. Calls `queued` if it has to wait. */
   admit?(entry: QueueEntry, signal: AbortSignal, queued: () => void): Promise<void>;
+  /** Admits the entry if that needs no wait. By default, a lock admits an entry that no older key blocks. */
+  tryAdmit?(entry: QueueEntry, signal: AbortSignal): Promise<boolean>;
   /**
    * Returns whether the entry cannot get the lock before one of these entries leaves. By default, that is so for all older
    * entries.
    */
-  needs?(entry: QueueEntry, others: readonly string[]): Promise<boolean>;
+  needs?(entry: QueueEntry, others: readonly string[], call: CallOptions): Promise<boolean>;
   /** Returns the condition that the entry holds the lock. By default, the entry must exist. */
   guard?(entry: QueueEntry): Compare;
 }

@@ -1,194 +1,260 @@
-import { type Client, type KeyValue, op, type Session } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  type KeyValue,
+  kindInQueueKey,
+  op,
+  warn,
+} from '@lockstep/client';
 import type { Claim } from './claim.ts';
 import { DeadlockError, ReentryError } from './errors.ts';
+import { HeldLocks } from './held-locks.ts';
 import { objectIn } from './holder.ts';
 import { isQueueEntry } from './name.ts';
-import { readQueue } from './queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
-import { awaitingRuns, keysOf, type Run, runsOf } from './reentry.ts';
+import { awaitingRuns, keysOf, type Run, runsOfCaller } from './reentry.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
-import { warn } from './warning.ts';
 
-/** The times of the first checks after the begin of a wait. Most waits are shorter and need no check. */
-const checksMs = [2_000, 4_000, 10_000];
-/** The interval of all later checks. */
-const laterMs = 10_000;
-/** From the check with this number on, a task that waits for its own lock has waited long enough. */
-const patientChecks = 2;
-/** The largest number of locks that a search follows. */
-const locksMax = 32;
-const warningsMax = 1_000;
-/** The store returns times in whole seconds. A lease whose end has moved by more has been renewed. */
-const renewedMsMin = 1_500;
+/** Shorter waits cause no call. A task may also give up its wait by itself, with a timer of some seconds. */
+const searchAfterMs = 8_000;
+/** From then on a wait is long. It is checked again at this interval, because its task may only await it later. */
+const longMs = 10_000;
+/** The budget of a wait. A circle of n locks takes n + 1 calls. */
+const callsMax = 8;
+/** One call of a search follows so many locks, and of each the newest waits. */
+const locksMax = 16;
+const waitsMax = 200;
 
-/**
- * The fields in the value of a mutex entry that list the keys of the locks under which the client waits. `under`: locks of
- * tasks that have started the wait, but may not await it. `awaitedUnder`: locks of tasks that cannot end before the wait does.
- */
-export const underField = 'under';
+/** The field in the value of a mutex entry with the keys of the mutexes whose tasks cannot end before this wait does. */
 const awaitedField = 'awaitedUnder';
-type Field = typeof underField | typeof awaitedField;
 
 interface Wait {
   readonly client: Client;
   readonly claims: readonly Claim[];
   readonly entries: readonly QueueEntry[];
   readonly deadline: WaitDeadline;
-  /** When each lease of another client would have ended, as it was first seen. */
-  readonly ends: Map<string, number>;
 }
 
 /**
  * Waits for `turns`. Ends the wait with an error if it certainly cannot succeed, because the caller waits for itself, or tasks
- * of several clients wait for each other's mutexes and this wait was the last to begin. Warns if that is only possible. Only
- * knows tasks that `run` has started: for other locks it is unknown which code holds them.
+ * wait for each other's mutexes. That is only known for tasks that `run` has started. Warns of other long waits under a lock.
  */
-export async function untilTurnOrDeadlock(
-  turns: Promise<void>,
-  waiting: Omit<Wait, 'ends'>,
-): Promise<void> {
-  const { client } = waiting;
-  if (runsOf(client).length === 0) return turns;
-  const wait = { ...waiting, ends: new Map<string, number>() };
-  const { clock } = client;
+export async function untilTurnOrDeadlock(turns: Promise<void>, wait: Wait): Promise<void> {
+  const { client } = wait;
   let isOver = false;
   let cancel = (): void => {};
+  let checked: CheckedWait | undefined;
   const ended = turns.finally(() => {
     isOver = true;
     cancel();
+    checked?.end();
   });
   for (let check = 0; ; check++) {
-    const at = checksMs[check];
-    const ms = at === undefined ? laterMs : at - (checksMs[check - 1] ?? 0);
     const due = new Promise<void>((resolve) => {
-      cancel = clock.after(ms, resolve);
+      cancel = client.clock.after(
+        [searchAfterMs, longMs - searchAfterMs][check] ?? longMs,
+        resolve,
+      );
     });
     await Promise.race([ended, due]);
     if (isOver) return ended;
-    // Errors, such as a missing permission for another lock, only prevent the detection.
-    checkWait(wait, awaitingRuns(client), check).catch(() => {});
+    checked ??= new CheckedWait(wait);
+    checked.check(awaitingRuns(client), check > 0);
   }
 }
 
-async function checkWait(wait: Wait, awaiting: readonly Run[], check: number): Promise<void> {
-  const { client, claims, entries, deadline, ends } = wait;
-  const started = runsOf(client);
-  if (check >= patientChecks) {
-    for (const [at, claim] of claims.entries()) {
-      const isStuck = await isOwnWait(claim, entries[at], awaiting);
-      if (isStuck) return deadline.end(new ReentryError(claim.name));
-      const isSuspect = started.some((run) => run.isUnder(claim) && !awaiting.includes(run));
-      if (isSuspect) {
-        warnOnce(
-          `the lock ${JSON.stringify(claim.name)} is held by the task that has started this wait for it: the wait lasts until the task ends, and for ever if the task waits for it`,
-        );
+interface ClientChecks {
+  /** Resolves when the checks that were begun have ended. They take turns. */
+  last: Promise<void>;
+  /** The number of long waits for each lock of which the client has warned. */
+  readonly warned: Map<string, number>;
+}
+
+const ofClients = new WeakMap<Client, ClientChecks>();
+
+class CheckedWait {
+  readonly #wait: Wait;
+  readonly #ofClient: ClientChecks;
+  readonly #over = new AbortController();
+  #callsLeft = callsMax;
+  /** The keys with which the checks that need calls were last begun. */
+  readonly #asked = { circle: '', reentry: '' };
+  #warnedOf: string | undefined;
+
+  constructor(wait: Wait) {
+    this.#wait = wait;
+    this.#ofClient = ofClients.get(wait.client) ?? { last: Promise.resolve(), warned: new Map() };
+    ofClients.set(wait.client, this.#ofClient);
+  }
+
+  /** @param awaiting the tasks that cannot end before this wait does. */
+  check(awaiting: readonly Run[], isLong: boolean): void {
+    const { claims, deadline } = this.#wait;
+    const mutexes = keysOf(awaiting).filter(isMutexKey);
+    this.#inTurn('circle', mutexes, () => this.#findCircle(mutexes));
+    if (!isLong) return;
+    const own = claims.filter((claim) => awaiting.some((run) => run.isUnder(claim)));
+    const certain = own.find(({ needs }) => needs === undefined);
+    if (certain !== undefined) {
+      deadline.end(new ReentryError(certain.name));
+      return;
+    }
+    const held = own.length === 0 ? [] : keysOf(awaiting);
+    this.#inTurn('reentry', held, () => this.#findReentry(own, held));
+    if (this.#warnedOf === undefined) this.#warn();
+  }
+
+  end(): void {
+    this.#over.abort();
+    if (this.#warnedOf === undefined) return;
+    const { warned } = this.#ofClient;
+    const others = (warned.get(this.#warnedOf) ?? 1) - 1;
+    if (others === 0) warned.delete(this.#warnedOf);
+    else warned.set(this.#warnedOf, others);
+  }
+
+  /** Warns if the caller runs under a lock, or may. Many waits for one lock at the same time share a warning. */
+  #warn(): void {
+    const { client, claims } = this.#wait;
+    const task = runsOfCaller().findLast(({ locks }) => locks.length > 0)?.locks[0]?.name;
+    const held = task ?? HeldLocks.withoutTask(client, longMs);
+    if (held === undefined) return;
+    const wanted = claims.map(({ name }) => name).join(', ');
+    const { warned } = this.#ofClient;
+    const others = warned.get(wanted) ?? 0;
+    warned.set(wanted, others + 1);
+    this.#warnedOf = wanted;
+    if (others > 0) return;
+    const holder = task === undefined ? 'this client' : 'the task that has started it';
+    warn(
+      `a wait for the lock ${JSON.stringify(wanted)} has lasted ${longMs / 1_000} s, while ${holder} holds ${JSON.stringify(held)}: ` +
+        'it never ends if the holders wait for each other, or for this wait',
+    );
+  }
+
+  /** Runs a check after the other checks of the client, unless it has run with these keys. */
+  #inTurn(
+    what: 'circle' | 'reentry',
+    keys: readonly string[],
+    find: () => Promise<Error | undefined>,
+  ): void {
+    const text = keys.join();
+    if (this.#asked[what] === text || this.#callsLeft === 0) return;
+    this.#asked[what] = text;
+    this.#ofClient.last = this.#ofClient.last.then(find).then(
+      (found) => {
+        if (found !== undefined && !this.#over.signal.aborted) this.#wait.deadline.end(found);
+      },
+      // An outage or a missing permission only prevents the detection. The next check tries again.
+      () => {
+        this.#asked[what] = 'failed';
+      },
+    );
+  }
+
+  /** Returns the options of the next call. @throws if the wait has ended, or has used up its budget. */
+  #nextCall(): CallOptions {
+    const { signal } = this.#over;
+    signal.throwIfAborted();
+    if (this.#callsLeft === 0) throw new Error('the budget is used up');
+    this.#callsLeft--;
+    return { signal };
+  }
+
+  async #findReentry(own: readonly Claim[], held: readonly string[]): Promise<Error | undefined> {
+    const { claims, entries } = this.#wait;
+    for (const claim of own) {
+      const entry = entries[claims.indexOf(claim)];
+      if (entry && (await claim.needs?.(entry, held, this.#nextCall())))
+        return new ReentryError(claim.name);
+    }
+    return undefined;
+  }
+
+  /**
+   * Writes under which mutexes the caller waits. Then follows the waits for these mutexes to the mutexes under which they wait,
+   * and so on. All reads are at the revision of that write, so only the last wait of a circle to write finds it.
+   */
+  async #findCircle(held: readonly string[]): Promise<Error | undefined> {
+    const entries = this.#wait.entries.filter(({ rules }) => rules.kind === 'mutex');
+    if (entries.length === 0) return undefined;
+    const revision = await this.#publish(entries, held);
+    const wanted = new Set(entries.map(({ rules }) => rules.prefix));
+    const seen = new Set(held);
+    // A task that waits for its own lock gets a ReentryError.
+    let steps = held.filter((key) => !wanted.has(prefixOf(key))).map((key) => ({ key, from: key }));
+    while (steps.length > 0) {
+      const closing = steps.filter(({ key }) => wanted.has(prefixOf(key)));
+      const followed = [...new Set([...closing, ...steps])].slice(0, locksMax);
+      const queues = await this.#waitsFor(
+        followed.map(({ key }) => key),
+        revision,
+      );
+      steps = [];
+      for (const [at, step] of followed.entries()) {
+        const waits = queues[at];
+        if (waits === undefined) continue;
+        if (closing.includes(step)) return new DeadlockError(lockOf(step.key), lockOf(step.from));
+        for (const key of waits.flatMap(awaitedIn)) {
+          if (!seen.has(key)) steps.push({ key, from: step.from });
+          seen.add(key);
+        }
       }
     }
+    return undefined;
   }
-  for (const entry of entries) {
-    if (entry.rules.kind !== 'mutex') continue;
-    const certain = keysOf(awaiting);
-    if (certain.length > 0) {
-      await publish(entry, certain);
-      const found = await findCircle(entry, certain, awaitedField, ends);
-      if (found !== undefined) return deadline.end(found);
-    }
-    if (check < patientChecks) continue;
-    const suspected = await findCircle(entry, keysOf(started), underField, ends);
-    if (suspected !== undefined) warnOnce(`possible ${suspected.message}`);
+
+  async #publish(entries: readonly QueueEntry[], held: readonly string[]): Promise<number> {
+    const success = entries.map(({ key, value, session }) => {
+      const text = JSON.stringify({ ...JSON.parse(String(value)), [awaitedField]: held });
+      return op.put(key, text, { lease: session.leaseId });
+    });
+    const compare = entries.map(({ condition }) => condition);
+    return (await this.#wait.client.txn({ compare, success }, this.#nextCall())).header.revision;
+  }
+
+  /** Returns the entries behind each holder; undefined for one that no longer exists. */
+  async #waitsFor(
+    holders: readonly string[],
+    revision: number,
+  ): Promise<(readonly KeyValue[] | undefined)[]> {
+    const newest = {
+      revision,
+      sortTarget: 'create',
+      sortOrder: 'descend',
+      limit: waitsMax,
+    } as const;
+    const success = holders.flatMap((key) => [
+      op.range(key, { revision, keysOnly: true }),
+      op.range({ prefix: prefixOf(key) }, newest),
+    ]);
+    const { results } = await this.#wait.client.txn({ success }, this.#nextCall());
+    return holders.map((key, at) => {
+      if (results[2 * at]?.kvs.length !== 1) return undefined;
+      const entries = results[2 * at + 1]?.kvs.filter((kv) =>
+        isQueueEntry(kv, prefixOf(key), 'mutex'),
+      );
+      return entries?.filter(({ wireKey }) => wireKey !== key);
+    });
   }
 }
 
-async function isOwnWait(
-  claim: Claim,
-  entry: QueueEntry | undefined,
-  awaiting: readonly Run[],
-): Promise<boolean> {
-  const own = awaiting.filter((run) => run.isUnder(claim));
-  if (own.length === 0 || entry === undefined) return false;
-  return claim.needs === undefined || claim.needs(entry, keysOf(own));
+function awaitedIn(kv: KeyValue): readonly string[] {
+  const keys = objectIn(kv)[awaitedField];
+  return Array.isArray(keys)
+    ? keys.filter((key) => typeof key === 'string' && isMutexKey(key))
+    : [];
 }
 
-const warned = new Set<string>();
-
-function warnOnce(text: string): void {
-  if (warned.has(text) || warned.size >= warningsMax) return;
-  warned.add(text);
-  warn(text);
+/** The holder of another kind of lock does not block all entries behind it. */
+function isMutexKey(key: string): boolean {
+  return kindInQueueKey(key.slice(prefixOf(key).length)) === 'mutex';
 }
 
-/** Tells other clients under which locks the entry waits. */
-async function publish(entry: QueueEntry, keys: readonly string[]): Promise<void> {
-  const { session, key, condition } = entry;
-  const kv = await session.client.get(key);
-  if (kv === undefined || JSON.stringify(objectIn(kv)[awaitedField]) === JSON.stringify(keys)) {
-    return;
-  }
-  const value = JSON.stringify({ ...objectIn(kv), [awaitedField]: keys });
-  const put = op.put(key, value, { lease: session.leaseId });
-  await session.client.txn().if(condition).do(put).commit();
-}
-
-/** Returns an error if clients wait for each other. Leases of clients that have ended without a release only look like that. */
-async function findCircle(
-  { session, key, token }: QueueEntry,
-  under: readonly string[],
-  field: Field,
-  ends: Wait['ends'],
-): Promise<DeadlockError | undefined> {
-  const waits = [{ key, newest: token, isAlive: true }];
-  const seen = new Set<string>();
-  for (const wait of waits) {
-    for (const blocker of await olderThan(session, wait.key)) {
-      if (under.includes(blocker.key)) {
-        // A task that waits for its own lock gets a ReentryError.
-        const isCircle = wait.key !== key && wait.newest === token && wait.isAlive;
-        return isCircle ? new DeadlockError(lockOf(key), lockOf(blocker.key)) : undefined;
-      }
-      if (seen.has(blocker.key) || seen.size >= locksMax) continue;
-      seen.add(blocker.key);
-      const { kvs, endsAt } = await waitsUnder(session, blocker, field);
-      const firstEnd = ends.get(blocker.lease) ?? endsAt;
-      ends.set(blocker.lease, firstEnd);
-      const isRenewed = blocker.lease === session.leaseId || endsAt - firstEnd > renewedMsMin;
-      for (const kv of kvs) {
-        const newest = Math.max(wait.newest, kv.createRevision);
-        waits.push({ key: kv.key, newest, isAlive: wait.isAlive && isRenewed });
-      }
-    }
-  }
-  return undefined;
-}
-
-/** Returns the entries ahead of a mutex entry. For other locks, older entries do not always block. */
-async function olderThan(session: Session, key: string): Promise<readonly KeyValue[]> {
-  const prefix = key.slice(0, key.lastIndexOf('/') + 1);
-  if (!key.slice(prefix.length).includes('.mutex-')) return [];
-  const kvs = await readQueue(session.client, prefix);
-  const entries = kvs.filter((kv) => isQueueEntry(kv, prefix, 'mutex'));
-  return entries.slice(
-    0,
-    entries.findIndex((kv) => kv.wireKey === key),
-  );
-}
-
-/** Returns the entries that wait under the lock with this key, and when its lease ends if it is not renewed. */
-async function waitsUnder(
-  session: Session,
-  { key, lease }: KeyValue,
-  field: Field,
-): Promise<{ readonly kvs: KeyValue[]; readonly endsAt: number }> {
-  const { client } = session;
-  const info = await client.leases.timeToLive(lease, { keys: true });
-  const others = (info?.keys ?? []).filter((each) => typeof each === 'string' && each !== key);
-  const kvs = await Promise.all(others.map((each) => client.get(String(each))));
-  const waiting = kvs.filter((kv) => {
-    const under = kv === undefined ? undefined : objectIn(kv)[field];
-    return Array.isArray(under) && under.includes(key);
-  }) as KeyValue[];
-  return { kvs: waiting, endsAt: client.clock.now() + (info?.ttl ?? 0) * 1_000 };
+function prefixOf(key: string): string {
+  return key.slice(0, key.lastIndexOf('/') + 1);
 }
 
 function lockOf(key: string): string {
-  return key.slice(0, key.lastIndexOf('/'));
+  return prefixOf(key).slice(0, -1);
 }

@@ -1,13 +1,34 @@
-import { op, pause, type Session, TransientMap, WatchCompactedError } from '@lockstep/client';
+import {
+  type Client,
+  hasDrainTime,
+  type KeyValue,
+  op,
+  pause,
+  type Session,
+  TransientMap,
+  WatchCompactedError,
+} from '@lockstep/client';
 import { LockLostError } from './errors.ts';
+import { freedBy } from './free-lock.ts';
+import { runsOf } from './reentry.ts';
 import { onAbort } from './shared-listener.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface HeldLock {
   readonly keys: readonly string[];
   readonly token: number;
+  /** Returns the name of a lock, unless `run` has acquired it. */
+  nameWithoutTask(): string | undefined;
   /** Called when the lock is lost. */
   lost(reason: LockLostError): void;
+}
+
+interface Holding {
+  /** By the monotonic clock. */
+  readonly since: number;
+  /** Called at the end: leaves the watch, and lets a closing client continue. */
+  leave?: () => void;
+  finish?: () => void;
 }
 
 /** Most locks are released before, and need no watch. A watch starts at the token of the lock, so it misses no event. */
@@ -17,19 +38,42 @@ const keysPerWatch = 64;
 const retryMs = 1_000;
 
 /**
- * The held locks of a session. Reports their loss when the session is lost, or when a key is deleted. Up to 64 keys share a
- * watch, so that 10,000 locks need about 150 watches.
+ * The held locks of a session. Reports their loss when the session is lost, or when a key is deleted or freed. Up to 64 keys
+ * share a watch, so that 10,000 locks need about 150 watches.
  */
 export class HeldLocks {
   static readonly #all = new WeakMap<Session, HeldLocks>();
+  static readonly #ofClients = new WeakMap<Client, Set<HeldLocks>>();
   readonly #session: Session;
-  readonly #held = new TransientMap<HeldLock, { leave?: () => void }>();
+  readonly #held = new TransientMap<HeldLock, Holding>();
   #unwatched = new TransientMap<HeldLock, HeldLock>();
   #isTimerSet = false;
 
   private constructor(session: Session) {
     this.#session = session;
-    onAbort(session.lost, () => this.#loseAll());
+    const { client } = session;
+    const ofClient = HeldLocks.#ofClients.get(client) ?? new Set();
+    HeldLocks.#ofClients.set(client, ofClient.add(this));
+    const stopListening = onAbort(client.closing, () => {
+      for (const lock of this.#held.keys()) this.#keepOpen(lock);
+    });
+    onAbort(session.lost, () => {
+      stopListening();
+      ofClient.delete(this);
+      this.#loseAll();
+    });
+  }
+
+  /** Returns the name of a lock from `acquire` or `tryAcquire` that the client has held for at least `ms`. */
+  static withoutTask(client: Client, ms: number): string | undefined {
+    const until = client.clock.now() - ms;
+    for (const locks of HeldLocks.#ofClients.get(client) ?? []) {
+      for (const lock of locks.#held.keys()) {
+        const name = lock.nameWithoutTask();
+        if (name !== undefined && (locks.#held.get(lock)?.since ?? until) <= until) return name;
+      }
+    }
+    return undefined;
   }
 
   static of(session: Session): HeldLocks {
@@ -41,14 +85,16 @@ export class HeldLocks {
   }
 
   add(lock: HeldLock): void {
-    this.#held.set(lock, {});
+    const { client } = this.#session;
+    this.#held.set(lock, { since: client.clock.now() });
     if (this.#session.lost.aborted) {
       this.#loseAll();
       return;
     }
+    if (client.closing.aborted) this.#keepOpen(lock);
     if (!this.#isTimerSet) {
       this.#isTimerSet = true;
-      this.#session.client.clock.after(watchAfterMs, () => this.#watchNew());
+      client.clock.after(watchAfterMs, () => this.#watchNew());
     }
     this.#unwatched.set(lock, lock);
   }
@@ -58,6 +104,19 @@ export class HeldLocks {
     this.#held.delete(lock);
     this.#unwatched.delete(lock);
     known?.leave?.();
+    known?.finish?.();
+  }
+
+  /** Makes `close` wait for the end of a lock, if it was given a time for that. Otherwise it only waits for tasks of `run`. */
+  #keepOpen(lock: HeldLock): void {
+    const { client } = this.#session;
+    const known = this.#held.get(lock);
+    if (known === undefined || !hasDrainTime(client)) return;
+    const ended = new Promise<void>((resolve) => {
+      known.finish = resolve;
+    });
+    const isCaller = (): boolean => runsOf(client).some(({ keys }) => keys[0] === lock.keys[0]);
+    this.#session.waitUntil(ended, isCaller);
   }
 
   #loseAll(): void {
@@ -107,25 +166,30 @@ export class HeldLocks {
     const { client } = this.#session;
     const keys = [...byKey.keys()];
     let from = Math.min(...[...byKey.values()].map(({ token }) => token)) + 1;
-    const removed = (key: string): void =>
-      byKey.get(key)?.lost(new LockLostError(`the lock is lost: ${key} was deleted`));
+    const check = (key: string, kv: KeyValue | undefined): void => {
+      const held = byKey.get(key);
+      const isGone = kv === undefined || kv.createRevision !== held?.token;
+      const by = isGone ? undefined : freedBy(kv);
+      if (!isGone && by === undefined) return;
+      const why = isGone ? `${key} was deleted` : `${by} has freed it`;
+      held?.lost(new LockLostError(`the lock is lost: ${why}`));
+    };
     let mayHaveMissed = false;
     while (!signal.aborted) {
       try {
         if (mayHaveMissed) {
           // The watch was compacted, so deletions may have been missed.
-          const success = keys.map((key) => op.get(key, { keysOnly: true }));
+          const success = keys.map((key) => op.get(key));
           const call = { signal, timeoutMs: noDeadline };
           const { results, header } = await client.txn({ success }, call);
           from = header.revision + 1;
           mayHaveMissed = false;
-          for (const [at, key] of keys.entries()) {
-            const held = byKey.get(key);
-            if (results[at]?.kv?.createRevision !== held?.token) removed(key);
-          }
+          for (const [at, key] of keys.entries()) check(key, results[at]?.kv);
         }
-        const watching = { ranges: keys, startRevision: from, noPut: true, keysOnly: true, signal };
-        for await (const { key } of client.watch(watching)) removed(key);
+        const watching = { ranges: keys, startRevision: from, signal };
+        for await (const { type, key, kv } of client.watch(watching)) {
+          check(key, type === 'put' ? kv : undefined);
+        }
       } catch (error) {
         if (error instanceof WatchCompactedError) mayHaveMissed = true;
         // For example, a revoked permission, which may be granted again. The locks are still held.

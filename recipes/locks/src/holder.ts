@@ -1,4 +1,11 @@
-import { type Client, invalid, type KeyValue } from '@lockstep/client';
+import {
+  type Client,
+  checkedValues,
+  type KeyValue,
+  type OptionRules,
+  processName,
+  optionRule as rule,
+} from '@lockstep/client';
 
 /** Stored in the queue entries of a client, for `inspect`. */
 export interface HolderOptions {
@@ -13,10 +20,10 @@ export interface HolderOptions {
   readonly replaceOwn?: boolean | undefined;
 }
 
-export const holderOptionNames: Readonly<Record<keyof HolderOptions, true>> = {
-  identity: true,
-  metadata: true,
-  replaceOwn: true,
+export const holderRules: OptionRules<HolderOptions> = {
+  identity: rule.text,
+  metadata: rule.texts,
+  replaceOwn: rule.flag,
 };
 
 /** The client that holds a lock or waits for it. */
@@ -28,6 +35,8 @@ export interface LockHolder {
   /** The `identity` option; empty for other clients, such as `etcdctl lock`. */
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
+  /** The host and the id of the process. Undefined for clients of other programs, and of version 1.0 and earlier. */
+  readonly process?: string | undefined;
   /**
    * When the client requested the lock, by its own clock. For a permit that had to wait: when it was granted. Undefined for
    * clients of other programs and older versions.
@@ -50,30 +59,23 @@ interface Description {
 export function record(
   { identity = '', metadata = {} }: HolderOptions,
   { clock }: Client,
-): Description & { readonly since: number } {
-  return { identity, metadata, since: clock.wall() };
+): Description & { readonly process: string; readonly since: number } {
+  return { identity, metadata, process: processName(), since: clock.wall() };
 }
 
-/** @throws InvalidError if `identity` is not a string, or `metadata` is not an object of strings. */
+/** @throws InvalidError if an option has the wrong type. */
 export function checkedHolder(options: HolderOptions): HolderOptions {
-  const { identity = '', metadata = {} } = options;
-  if (typeof identity !== 'string') {
-    throw invalid(`identity is ${String(identity)}; it must be a string`);
-  }
-  const isObject = typeof metadata === 'object' && metadata !== null && !Array.isArray(metadata);
-  if (!isObject || !Object.values(metadata).every((each) => typeof each === 'string')) {
-    throw invalid('metadata must be an object of strings');
-  }
-  return options;
+  return checkedValues('a lock', options, holderRules);
 }
 
 export function holderOf(kv: KeyValue): LockHolder {
-  const { since } = objectIn(kv);
+  const { process, since } = objectIn(kv);
   return {
     key: kv.key,
     token: kv.createRevision,
     lease: kv.lease,
     ...descriptionIn(kv),
+    ...(typeof process === 'string' ? { process } : {}),
     ...(typeof since === 'number' ? { since: new Date(since) } : {}),
   };
 }

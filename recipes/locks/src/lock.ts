@@ -9,6 +9,7 @@ import {
   type TxnReply,
   type TxnRequest,
 } from '@lockstep/client';
+import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import { type HeldLock, HeldLocks } from './held-locks.ts';
 import { abandon, leave, type QueueEntry } from './queue-entry.ts';
@@ -53,7 +54,17 @@ export class Lock implements AsyncDisposable {
     this.keys = entries.map(({ key }) => key);
     this.token = entries[0]?.token ?? 0;
     const { keys, token } = this;
-    this.#held = { keys, token, lost: (reason) => this.#lose(reason, causeOf(reason)) };
+    // Only `run` listens for the loss. Elections have no claims, and so no name.
+    const nameWithoutTask = (): string | undefined =>
+      this.#onLoss === undefined
+        ? (entries[0]?.rules as Partial<Claim> | undefined)?.name
+        : undefined;
+    this.#held = {
+      keys,
+      token,
+      nameWithoutTask,
+      lost: (reason) => this.#lose(reason, causeOf(reason)),
+    };
     HeldLocks.of(session).add(this.#held);
   }
 
@@ -67,8 +78,8 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Aborts with a LockLostError when the lock is lost: shortly before the lease of the session can expire, or when the key of
-   * the lock is deleted. Also aborts at {@link release}.
+   * Aborts with a LockLostError when the lock is lost: shortly before the lease of the session can expire, when the key of
+   * the lock is deleted, or when an operator frees the lock. Also aborts at {@link release}.
    */
   get lost(): AbortSignal {
     if (this.#lost === undefined) {

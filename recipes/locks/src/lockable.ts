@@ -2,10 +2,13 @@ import {
   AmbiguousError,
   type CallOptions,
   type Client,
-  checkOptionNames,
+  checkedOptions,
+  checkedValues,
   invalid,
   keepOpen,
   LeaseLostError,
+  type OptionRules,
+  optionRule as rule,
   type Session,
   UnavailableError,
 } from '@lockstep/client';
@@ -16,7 +19,7 @@ import type { Lock, Ownership } from './lock.ts';
 import { measuredWait } from './measured-wait.ts';
 import { abandon, leave, QueueEntry } from './queue-entry.ts';
 import { runsOf } from './reentry.ts';
-import { checkMaxMs, type RunLimit, runTask, type Task } from './run-task.ts';
+import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
 import { type SessionSource, sessionSource } from './session-source.ts';
 import { removeStaleEntries } from './stale-entry.ts';
 import { noDeadline, WaitDeadline } from './wait-deadline.ts';
@@ -39,6 +42,16 @@ export interface TryOptions {
 
 export type RunOptions = AcquireOptions & RunLimit;
 
+const tryRules: OptionRules<TryOptions> = { signal: rule.signal };
+const acquireRules: OptionRules<AcquireOptions> = {
+  ...tryRules,
+  timeoutMs: rule.orText({
+    ...rule.ms,
+    must: `${rule.ms.must}; to acquire without waiting, use tryAcquire`,
+  }),
+  onQueued: rule.function,
+};
+
 /** The base class of all locks. Clients acquire a lock in the order of their requests. */
 export abstract class Lockable<
   Held extends Lock = Lock,
@@ -56,12 +69,12 @@ export abstract class Lockable<
     return lock.session;
   }
 
-  /** The names of additional options for this kind of lock. */
-  protected get ownOptionNames(): Readonly<Record<string, true>> {
+  /** The additional options of this kind of lock. */
+  protected get ownOptionNames(): OptionRules {
     return {};
   }
 
-  /** Returns the queues to enter. @throws InvalidError if an option is invalid. */
+  /** Returns the queues to enter. */
   abstract [claimsOf](options?: Options): readonly Claim[];
   protected abstract hold(ownership: Ownership): Held;
 
@@ -70,23 +83,13 @@ export abstract class Lockable<
    * session was lost, all its locks share a new one. If it is lost during the wait, a lock that was made with a client enters the
    * queue again.
    * @throws DeadlineError after `timeoutMs`; the signal's reason; LeaseLostError if the session of the lock is lost; LockLostError
-   * if the queue entry is deleted; ReentryError after 10 s if a task that holds the lock awaits this wait; DeadlockError if tasks
+   * if the queue entry is deleted; ReentryError after 10 s if a task that holds the lock awaits this wait; DeadlockError after 8 s if tasks
    * wait for each other; ClosedError if the client or the session is closed; any error of a write.
    */
-  async acquire(options: AcquireOptions & Options = {} as AcquireOptions & Options): Promise<Held> {
-    checkOptionNames('acquire()', options, {
-      signal: true,
-      timeoutMs: true,
-      onQueued: true,
-      ...this.ownOptionNames,
-    });
+  async acquire(given: AcquireOptions & Options = {} as AcquireOptions & Options): Promise<Held> {
+    const options = checkedOptions('acquire()', given, { ...acquireRules, ...this.ownOptionNames });
     const claims = this[claimsOf](options);
     const { timeoutMs, signal } = options;
-    if (timeoutMs !== undefined && !(timeoutMs > 0)) {
-      throw invalid(
-        `timeoutMs is ${timeoutMs}; it must be greater than 0; to acquire without waiting, use tryAcquire`,
-      );
-    }
     const beganAt = this.session.client.clock.now();
     const wait = (): Promise<Held> => this.#wait(claims, options, beganAt);
     return await this.#measured(claims, signal, () => this.#persist(wait, timeoutMs !== undefined));
@@ -126,6 +129,7 @@ export abstract class Lockable<
         abandon(entries);
         throw error;
       }
+      if (deadline.isTooLate) return await refuse(entries, deadline);
       const lock = this.#toLock(session, claims, entries);
       isHeld = true;
       return lock;
@@ -137,8 +141,8 @@ export abstract class Lockable<
   }
 
   /** Acquires the lock without waiting. Resolves with undefined if it is not free. */
-  async tryAcquire(options: Options = {} as Options): Promise<Held | undefined> {
-    checkOptionNames('tryAcquire()', options, { signal: true, ...this.ownOptionNames });
+  async tryAcquire(given: Options = {} as Options): Promise<Held | undefined> {
+    const options = checkedOptions('tryAcquire()', given, { ...tryRules, ...this.ownOptionNames });
     const claims = this[claimsOf](options);
     const { signal } = options;
     const attempt = (): Promise<Held | undefined> => this.#try(claims, signal);
@@ -154,12 +158,12 @@ export abstract class Lockable<
       const { signal } = deadline;
       const session = await deadline.currentSession(this.session);
       await removeAllStale(session, claims, { signal });
-      for (;;) {
-        const taken = await takeIfFree(session, claims, { signal });
-        if (taken === 'taken') return undefined;
-        // The queue changed between the read and the write: try again.
-        if (taken !== 'changed') return this.#toLock(session, claims, taken);
-      }
+      const found = await takeIfFree(session, claims, { signal });
+      // Any new key below the name is a change, so another attempt of the same kind might never succeed.
+      const entries = found === 'changed' ? await takeIfNext(session, claims, signal) : found;
+      if (entries === 'taken') return undefined;
+      if (deadline.isTooLate) return await refuse(entries, deadline);
+      return this.#toLock(session, claims, entries);
     } catch (error) {
       throw explain(error);
     } finally {
@@ -178,22 +182,36 @@ export abstract class Lockable<
     task: Task<Held, Result>,
     options: RunOptions & Options = {} as RunOptions & Options,
   ): Promise<Result> {
-    if (typeof task !== 'function') {
-      throw invalid(`the task is of type ${typeof task}; it must be a function`);
-    }
-    checkMaxMs(options.maxMs);
-    const { client } = this.session;
-    // Tasks may have started this work without awaiting it, such as a mail. A client that is being closed lets it finish too.
-    const around = runsOf(client);
-    const isCaller = (): boolean => around.some((run) => run.isCaller());
-    const waited = around.length > 0 ? keepOpen(client, isCaller) : undefined;
+    const limit = checkedRun('run()', task, options);
+    const waited = this.#keepOpen();
     let lock: Held;
     try {
       lock = await this.acquire({ ...options, maxMs: undefined });
     } finally {
       waited?.();
     }
-    return runTask(lock, this[claimsOf](options), task, options);
+    return runTask(lock, this[claimsOf](), task, limit);
+  }
+
+  /**
+   * Like {@link run}, but only if the lock is free.
+   * @returns undefined if it is not, otherwise an object with the result of the task.
+   */
+  async tryRun<Result>(
+    task: Task<Held, Result>,
+    options: RunLimit & Options = {} as RunLimit & Options,
+  ): Promise<{ readonly result: Result } | undefined> {
+    const limit = checkedRun('tryRun()', task, options);
+    const lock = await this.tryAcquire({ ...options, maxMs: undefined }).finally(this.#keepOpen());
+    return lock && { result: await runTask(lock, this[claimsOf](), task, limit) };
+  }
+
+  /** Tasks may have started a wait without awaiting it, such as for a mail. A client that is being closed lets it finish too. */
+  #keepOpen(): (() => void) | undefined {
+    const { client } = this.session;
+    const around = runsOf(client);
+    if (around.length === 0) return undefined;
+    return keepOpen(client, () => around.some((run) => run.isCaller()));
   }
 
   #measured<Result>(
@@ -239,6 +257,17 @@ export abstract class Lockable<
   }
 }
 
+function checkedRun(what: string, task: unknown, options: RunLimit): RunLimit {
+  if (typeof task === 'function') return checkedValues(what, options, runLimitRules);
+  throw invalid(`the task is of type ${typeof task}; it must be a function`);
+}
+
+/** Leaves the queues to other clients, and rejects when the closing client has ended. */
+function refuse(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
+  abandon(entries);
+  return deadline.untilEnded();
+}
+
 async function removeAllStale(
   session: Session,
   claims: readonly Claim[],
@@ -258,6 +287,26 @@ async function takeIfFree(
   if (conditions.includes(undefined)) return 'taken';
   const all = conditions.flatMap((each) => each ?? []);
   return (await QueueEntry.takeIf(session, claims, all, call)) ?? 'changed';
+}
+
+/** Enters the queues, and leaves them again if it would have to wait. */
+async function takeIfNext(
+  session: Session,
+  claims: readonly Claim[],
+  signal: AbortSignal,
+): Promise<readonly QueueEntry[] | 'taken'> {
+  const entries = await QueueEntry.take(session, claims, { signal });
+  try {
+    const turns = entries.map(
+      (entry, at) => claims[at]?.tryAdmit?.(entry, signal) ?? entry.isNext(signal),
+    );
+    if (!(await Promise.all(turns)).includes(false)) return entries;
+    await leave(entries);
+    return 'taken';
+  } catch (error) {
+    abandon(entries);
+    throw error;
+  }
 }
 
 async function waitForTurns(

@@ -5,6 +5,8 @@ import {
   hasSubscribers,
   LeaseLostError,
   type TracedWait,
+  traceBegin,
+  traceSettled,
   waitChannels,
 } from '@lockstep/client';
 import { LockLostError } from './errors.ts';
@@ -31,12 +33,10 @@ async function measure<Result>(
   wait: () => Promise<Result>,
 ): Promise<Result> {
   const { clock } = client;
-  const { start, asyncEnd, error: failed } = waitChannels;
   const traced: TracedWait = { kind, name, durationMs: undefined, outcome: undefined };
   const began = clock.now();
-  start.publish(traced);
   try {
-    const result = await wait();
+    const result = await traceBegin(waitChannels, traced, wait);
     traced.durationMs = clock.now() - began;
     traced.outcome = result === undefined ? 'taken' : 'acquired';
     return result;
@@ -44,10 +44,9 @@ async function measure<Result>(
     traced.durationMs = clock.now() - began;
     traced.outcome = outcomeOf(error, signal);
     traced.error = error;
-    failed.publish(traced);
     throw error;
   } finally {
-    asyncEnd.publish(traced);
+    traceSettled(waitChannels, traced);
   }
 }
 

@@ -1,19 +1,10 @@
-import { type Client, type Compare, checkOptionNames, type Session } from '@lockstep/client';
+import { type Client, checkedOptions, type KeyValue, type Session } from '@lockstep/client';
 import { type Claim, claimsOf } from './claim.ts';
-import { underField } from './deadlock.ts';
-import {
-  checkedHolder,
-  type HolderOptions,
-  holderOf,
-  holderOptionNames,
-  type LockQueue,
-  record,
-} from './holder.ts';
+import { type HolderOptions, holderOf, holderRules, type LockQueue, record } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
-import { noNewKeys, readQueue } from './queue.ts';
-import { keysOf, runsOf } from './reentry.ts';
+import { conditionsIfFree, readQueues } from './queue.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 
 const kind = 'mutex';
@@ -29,13 +20,14 @@ export class Mutex extends Lockable {
   readonly #claim: Claim;
 
   /** @throws InvalidError if the name or an option is invalid. */
-  constructor(session: Session | Client, name: string, options: HolderOptions = {}) {
+  constructor(session: Session | Client, name: string, given: HolderOptions = {}) {
     super(session);
     const { client } = this.session;
-    checkOptionNames('new Mutex()', options, holderOptionNames);
+    const options = checkedOptions('new Mutex()', given, holderRules);
     this.name = checkedName(name);
     const prefix = `${name}/`;
-    checkedHolder(options);
+    const queues = [prefix];
+    const blocks = (kv: KeyValue): boolean => isQueueEntry(kv, prefix, kind);
     this.#claim = {
       name,
       kind,
@@ -43,18 +35,10 @@ export class Mutex extends Lockable {
       stale: staleEntriesOf(options, kind, prefix),
       prefix,
       scope: prefix,
-      value: () => {
-        const under = keysOf(runsOf(client));
-        const value = record(options, client);
-        return JSON.stringify(under.length === 0 ? value : { ...value, [underField]: under });
-      },
-      judge: (kv) => (isQueueEntry(kv, prefix, kind) ? 'blocks' : 'unrelated'),
-      free: async (call): Promise<readonly Compare[] | undefined> => {
-        const kvs = await readQueue(client, prefix, call);
-        return kvs.some((kv) => isQueueEntry(kv, prefix, kind))
-          ? undefined
-          : [noNewKeys(prefix, kvs)];
-      },
+      queues,
+      value: () => JSON.stringify(record(options, client)),
+      judge: (kv) => (blocks(kv) ? 'blocks' : 'unrelated'),
+      free: (call) => conditionsIfFree(client, queues, blocks, call),
     };
   }
 
@@ -74,7 +58,7 @@ export class Mutex extends Lockable {
 /** Returns the holder of a mutex, and the waiting clients in order. @throws InvalidError, or any error of a read. */
 export async function inspectMutex(client: Client, name: string): Promise<LockQueue> {
   const prefix = `${checkedName(name)}/`;
-  const kvs = await readQueue(client, prefix);
+  const { kvs } = await readQueues(client, [prefix]);
   const [holder, ...waiting] = kvs.filter((kv) => isQueueEntry(kv, prefix, kind)).map(holderOf);
   return { holder, waiting };
 }

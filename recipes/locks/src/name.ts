@@ -8,7 +8,7 @@ import {
 } from '@lockstep/client';
 import { nanoid } from 'nanoid';
 
-const noLease = '0';
+export const noLease = '0';
 /** In UTF-16 code units; far below the limit for keys. */
 const nameMax = 1_024;
 

@@ -15,7 +15,7 @@ import {
 } from '@lockstep/client';
 import { LockLostError } from './errors.ts';
 import { newEntryId, type QueueKind } from './name.ts';
-import { firstFound } from './queue.ts';
+import { firstFound, type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import { onAbort } from './shared-listener.ts';
 import { traceWait } from './trace-wait.ts';
 import { noDeadline } from './wait-deadline.ts';
@@ -34,6 +34,8 @@ export interface QueueRules {
   readonly prefix: string;
   /** The prefix of all keys that can block an entry. */
   readonly scope: string;
+  /** The prefixes of the queues in the scope. Without them, all keys of the scope are read. */
+  readonly queues?: readonly string[] | undefined;
   /** Returns the value of an entry. @param hasTurn true if the entry does not have to wait any more. */
   value(hasTurn: boolean): Bytes;
   judge(older: KeyValue): Relation;
@@ -67,16 +69,19 @@ export class QueueEntry {
   readonly rules: QueueRules;
   readonly id: string;
   readonly token: number;
+  /** The value with which the entry was created. */
+  readonly value: Bytes;
   #view: QueueView | undefined;
 
   private constructor(
-    made: Pick<QueueEntry, 'session' | 'rules' | 'id' | 'token'>,
+    made: Pick<QueueEntry, 'session' | 'rules' | 'id' | 'token' | 'value'>,
     view?: QueueView,
   ) {
     this.session = made.session;
     this.rules = made.rules;
     this.id = made.id;
     this.token = made.token;
+    this.value = made.value;
     this.#view = view;
   }
 
@@ -130,16 +135,20 @@ export class QueueEntry {
           .map(({ kvs }) => kvs),
       );
       const compare = insteadOf === undefined ? [] : [insteadOf.condition];
-      const puts = putsOf(session, queues, ids, false);
+      const values = queues.map((rules) => rules.value(false));
+      const puts = putsOf(session, queues, ids, values);
       // The reads come first, so that the response for a free lock has no keys.
       const success = [...newest, ...(insteadOf?.removal ?? []), ...puts];
       const reply = await session.client.txn({ compare, success }, call);
       if (!reply.succeeded) throw new LockLostError(`${insteadOf?.key} was deleted`);
       const { revision: token } = reply.header;
       return queues.map((rules, at) => {
-        const [id = '', kvs = []] = [ids[at], reply.results[at]];
+        const [id = '', value = '', kvs = []] = [ids[at], values[at], reply.results[at]];
         const others = kvs.filter(({ wireKey }) => !replaced.some((key) => key === wireKey));
-        return new QueueEntry({ session, rules, id, token }, firstView(rules, others, token));
+        return new QueueEntry(
+          { session, rules, id, token, value },
+          firstView(rules, others, token),
+        );
       });
     });
   }
@@ -152,13 +161,18 @@ export class QueueEntry {
     call: CallOptions,
   ): Promise<readonly QueueEntry[] | undefined> {
     return withNewIds(session, queues, async (ids) => {
-      const puts = putsOf(session, queues, ids, true);
+      const values = queues.map((rules) => rules.value(true));
+      const puts = putsOf(session, queues, ids, values);
       const reply = await session.client.txn({ compare: conditions, success: puts }, call);
       if (!reply.succeeded) return undefined;
       const { revision: token } = reply.header;
       const view = { before: undefined, isOnly: true, revision: token };
       return queues.map(
-        (rules, at) => new QueueEntry({ session, rules, id: ids[at] ?? '', token }, view),
+        (rules, at) =>
+          new QueueEntry(
+            { session, rules, id: ids[at] ?? '', token, value: values[at] ?? '' },
+            view,
+          ),
       );
     });
   }
@@ -186,6 +200,12 @@ export class QueueEntry {
     }
   }
 
+  /** Returns whether no older key blocks this entry, without waiting. @throws as {@link waitForTurn}. */
+  async isNext(signal: AbortSignal): Promise<boolean> {
+    this.#view ??= await this.#look(signal);
+    return this.hasTurn;
+  }
+
   /** The old name of {@link waitForTurn}. */
   turn(options: TurnOptions): Promise<void> {
     return this.waitForTurn(options);
@@ -194,7 +214,8 @@ export class QueueEntry {
   /** Finds the entry directly ahead, and checks in the same read that this entry exists. */
   async #look(signal: AbortSignal): Promise<QueueView> {
     const { kvs, revision } = await this.older({ signal, limit: 2 });
-    const isUnclear = kvs.some((kv) => isUnrelated(this.rules.judge(kv)));
+    const [newest] = kvs;
+    const isUnclear = newest !== undefined && isUnrelated(this.rules.judge(newest));
     const { kvs: all, revision: seenAt } = isUnclear
       ? await this.older({ signal })
       : { kvs, revision };
@@ -217,26 +238,41 @@ export class QueueEntry {
     readonly also: KeyValue | undefined;
     readonly revision: number;
   }> {
-    const { signal, limit = 0, also } = options;
-    const reads = [
-      op.range(this.key, { keysOnly: true }),
-      op.range(
-        { prefix: this.rules.scope },
-        { maxCreateRevision: this.token - 1, sortTarget: 'create', sortOrder: 'descend', limit },
-      ),
-      ...(also === undefined ? [] : [op.range(also)]),
-    ].map((range) => range.map(({ kvs }) => kvs));
-    const { header, results } = await this.session.client.txn(
-      { success: reads },
-      { signal, timeoutMs: noDeadline },
-    );
-    const [own = [], kvs = [], [other] = []] = results;
-    if (own[0]?.createRevision !== this.token) {
+    const { signal, limit = 0 } = options;
+    const { scope, queues } = this.rules;
+    const also = options.also === undefined ? [this.key] : [this.key, options.also];
+    const request = { also, maxCreateRevision: this.token - 1, signal, timeoutMs: noDeadline };
+    const queueOnly = queues !== undefined;
+    const read =
+      limit > 0
+        ? await this.#newest(limit, request)
+        : await readQueues(this.session.client, queues ?? [scope], { ...request, queueOnly });
+    const [own, other] = read.also;
+    if (own?.createRevision !== this.token) {
       throw new LockLostError(
         `${this.key} does not exist: its lease has expired, or it was deleted`,
       );
     }
-    return { kvs, also: other, revision: header.revision };
+    return { kvs: read.kvs.toReversed(), also: other, revision: read.revision };
+  }
+
+  async #newest(
+    limit: number,
+    { also = [], maxCreateRevision, ...call }: QueuesRequest,
+  ): Promise<Queues> {
+    const newest = {
+      maxCreateRevision,
+      sortTarget: 'create',
+      sortOrder: 'descend',
+      limit,
+    } as const;
+    const success = [
+      op.range({ prefix: this.rules.scope }, newest),
+      ...also.map((key) => op.range(key)),
+    ];
+    const { header, results } = await this.session.client.txn({ success }, call);
+    const [kvs = [], ...singles] = results.map((result) => result.kvs);
+    return { kvs: kvs.toReversed(), also: singles.map(([kv]) => kv), revision: header.revision };
   }
 
   /**
@@ -327,13 +363,13 @@ function putsOf(
   { leaseId: lease }: Session,
   queues: readonly QueueRules[],
   ids: readonly string[],
-  hasTurn: boolean,
+  values: readonly Bytes[],
 ): readonly Operation<readonly KeyValue[]>[] {
   return queues.flatMap((rules, at) => {
     const id = ids[at] ?? '';
     const beside = rules.beside?.(id);
     return [
-      { key: rules.prefix + id, value: rules.value(hasTurn) },
+      { key: rules.prefix + id, value: values[at] ?? '' },
       ...(beside === undefined ? [] : [beside]),
     ].map(({ key, value }) => op.put(key, value, { lease }).map(() => []));
   });

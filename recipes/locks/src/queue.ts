@@ -1,15 +1,106 @@
 import {
   type CallOptions,
   type Client,
+  CompactedError,
   type Compare,
   compare,
+  InvalidError,
   type KeyValue,
+  op,
+  type ScanOptions,
+  TooLargeError,
   WatchCompactedError,
   type WatchEvent,
   type WatchRequest,
 } from '@lockstep/client';
+import { noLease } from './name.ts';
 
-/** Returns keys by create revision, oldest first. */
+export interface QueuesRequest extends CallOptions {
+  /** Single keys to read at the same revision. */
+  readonly also?: readonly string[] | undefined;
+  /** Leaves out newer keys. */
+  readonly maxCreateRevision?: number | undefined;
+  /** Returns true if the newest keys of a queue make the others needless. */
+  readonly isEnough?: ((newest: readonly KeyValue[]) => boolean) | undefined;
+  /** False if other keys than entries matter, too. */
+  readonly queueOnly?: boolean | undefined;
+}
+
+export interface Queues {
+  /** The entries of all queues, oldest first. Some other keys may be among them. */
+  readonly kvs: readonly KeyValue[];
+  readonly also: readonly (KeyValue | undefined)[];
+  readonly revision: number;
+}
+
+/** More keys are read with a scan. */
+const newestMax = 64;
+
+/** Reads queues at one revision, with a few calls, whatever else is stored below their prefixes. */
+export async function readQueues(
+  client: Client,
+  prefixes: readonly string[],
+  request: QueuesRequest = {},
+): Promise<Queues> {
+  for (;;) {
+    try {
+      return await readOnce(client, prefixes, request);
+    } catch (error) {
+      if (!(error instanceof CompactedError)) throw error;
+    }
+  }
+}
+
+async function readOnce(
+  client: Client,
+  prefixes: readonly string[],
+  { also = [], maxCreateRevision, isEnough, queueOnly = true, signal, timeoutMs }: QueuesRequest,
+): Promise<Queues> {
+  const call = { signal, timeoutMs };
+  const newest = {
+    sortTarget: 'create',
+    sortOrder: 'descend',
+    limit: newestMax,
+    maxCreateRevision,
+  } as const;
+  const singles = also.map((key) => op.range(key));
+  const ranges = prefixes.map((prefix) => op.range({ prefix }, newest));
+  const { header, results } = await client
+    .txn({ success: [...singles, ...ranges] }, call)
+    .catch((error: unknown) => {
+      if (!(error instanceof TooLargeError)) throw error;
+      return client.txn({ success: singles }, call);
+    });
+  const { revision } = header;
+  const queues = prefixes.map(async (prefix, at) => {
+    const found = results[singles.length + at];
+    if (found !== undefined && (!found.more || isEnough?.(found.kvs) === true)) return found.kvs;
+    return scanQueue(client, prefix, { ...call, revision, queueOnly });
+  });
+  const kvs = (await Promise.all(queues))
+    .flat()
+    .filter(({ createRevision }) => createRevision <= (maxCreateRevision ?? revision))
+    .sort((one, other) => one.createRevision - other.createRevision);
+  return { kvs, also: also.map((_, at) => results[at]?.kvs[0]), revision };
+}
+
+async function scanQueue(
+  client: Client,
+  prefix: string,
+  options: ScanOptions,
+): Promise<KeyValue[]> {
+  const kvs: KeyValue[] = [];
+  try {
+    for await (const kv of client.scan({ prefix }, options)) if (kv.lease !== noLease) kvs.push(kv);
+    return kvs;
+  } catch (error) {
+    // A member of version 1.0 does not know the parameter.
+    if (!(error instanceof InvalidError) || options.queueOnly !== true) throw error;
+    return scanQueue(client, prefix, { ...options, queueOnly: false });
+  }
+}
+
+/** Returns all keys with a prefix by create revision, oldest first. */
 export async function readQueue(
   client: Client,
   prefix: string,
@@ -24,8 +115,23 @@ export async function readQueue(
 
 /** Returns the condition that no key with this prefix was created since `seen` was read. Deletions are ignored. */
 export function noNewKeys(prefix: string, seen: readonly KeyValue[]): Compare {
-  const newest = Math.max(0, ...seen.map(({ createRevision }) => createRevision));
-  return compare.createRevision({ prefix }, '<', newest + 1);
+  return noKeysAfter(prefix, Math.max(0, ...seen.map(({ createRevision }) => createRevision)));
+}
+
+export function noKeysAfter(prefix: string, revision: number): Compare {
+  return compare.createRevision({ prefix }, '<', revision + 1);
+}
+
+/** Returns the conditions for entering without a wait; undefined if a key in one of the queues blocks. */
+export async function conditionsIfFree(
+  client: Client,
+  prefixes: readonly string[],
+  blocks: (kv: KeyValue) => boolean,
+  call: CallOptions,
+): Promise<readonly Compare[] | undefined> {
+  const isEnough = (newest: readonly KeyValue[]): boolean => newest.some(blocks);
+  const { kvs, revision } = await readQueues(client, prefixes, { ...call, isEnough });
+  return kvs.some(blocks) ? undefined : prefixes.map((prefix) => noKeysAfter(prefix, revision));
 }
 
 /**

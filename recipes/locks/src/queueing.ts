@@ -1,5 +1,6 @@
 /** The queue of the locks, for other recipes. */
-export { checkedHolder, holderOf, objectIn } from './holder.ts';
+export { warn } from '@lockstep/client';
+export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
 export { measuredWait } from './measured-wait.ts';
 /** The names after `as` are old names that remain available. */
 export {
@@ -11,7 +12,13 @@ export {
   queueOfEntry,
   recordsSuffix,
 } from './name.ts';
-export { noNewKeys, noNewKeys as nothingNew, readQueue, readQueue as placesIn } from './queue.ts';
+export {
+  noNewKeys,
+  noNewKeys as nothingNew,
+  readQueue,
+  readQueue as placesIn,
+  readQueues,
+} from './queue.ts';
 export {
   abandon,
   leave,
@@ -24,7 +31,7 @@ export {
   type TurnOptions,
 } from './queue-entry.ts';
 export { Run } from './reentry.ts';
-export { releasedAfter } from './run-task.ts';
+export { releasedAfter, withLimit } from './run-task.ts';
 export { onAbort } from './shared-listener.ts';
 export {
   noDeadline,
@@ -33,4 +40,3 @@ export {
   WaitDeadline as Patience,
   type WaitEnds,
 } from './wait-deadline.ts';
-export { warn } from './warning.ts';

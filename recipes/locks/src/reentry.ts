@@ -19,7 +19,7 @@ export class Run {
   readonly keys: readonly string[];
   /** The name of the function in which the task runs. */
   readonly id: string;
-  readonly #locks: ReadonlySet<string>;
+  readonly locks: readonly LockId[];
   #isOver = false;
 
   /** @param keys the keys of the held locks. */
@@ -27,14 +27,15 @@ export class Run {
     this.client = client;
     this.keys = keys;
     this.id = `lockstep-run-${++runs}`;
-    this.#locks = new Set(claims.map(({ lock }) => lock));
+    this.locks = claims;
   }
 
   async perform<Result>(task: () => Promise<Result>): Promise<Result> {
     const { id } = this;
     const { [id]: named = task } = { [id]: async () => await task() };
+    this.#isOver = false;
     try {
-      return await runsAround.run([...(runsAround.getStore() ?? []), this], named);
+      return await runsAround.run([...runsOfCaller(), this], named);
     } finally {
       this.#isOver = true;
     }
@@ -50,7 +51,7 @@ export class Run {
   }
 
   isUnder({ lock }: LockId): boolean {
-    return !this.#isOver && this.#locks.has(lock);
+    return !this.#isOver && this.locks.some((one) => one.lock === lock);
   }
 }
 
@@ -65,9 +66,12 @@ export function keysOf(some: readonly Run[]): readonly string[] {
 }
 
 /** Returns the tasks that have started the caller and still run. */
+export function runsOfCaller(): readonly Run[] {
+  return (runsAround.getStore() ?? []).filter((run) => !run.isOver);
+}
+
 export function runsOf(client: Client): readonly Run[] {
-  const around = runsAround.getStore() ?? [];
-  return around.filter((run) => !run.isOver && run.client === client);
+  return runsOfCaller().filter((run) => run.client === client);
 }
 
 /**
@@ -75,16 +79,18 @@ export function runsOf(client: Client): readonly Run[] {
  * the stack trace of an error. Other engines return none. Call it in an async function after an `await`.
  */
 export function awaitingRuns(client: Client): readonly Run[] {
+  const started = runsOf(client);
   const { stackTraceLimit, prepareStackTrace } = Error;
+  // A program can make the constructor of errors immutable.
+  if (started.length === 0 || !Reflect.set(Error, 'stackTraceLimit', 1_000)) return [];
   try {
-    Error.stackTraceLimit = 1_000;
-    Error.prepareStackTrace = (_error, calls) => calls.map((call) => call.getFunctionName());
+    const namesOf = (_: Error, calls: NodeJS.CallSite[]): unknown =>
+      calls.map((call) => call.getFunctionName());
+    Reflect.set(Error, 'prepareStackTrace', namesOf);
     const names: unknown = new Error().stack;
-    return Array.isArray(names) ? runsOf(client).filter(({ id }) => names.includes(id)) : [];
-  } catch {
-    // A program can make the constructor of errors immutable.
-    return [];
+    return Array.isArray(names) ? started.filter(({ id }) => names.includes(id)) : [];
   } finally {
-    Object.assign(Error, { stackTraceLimit, prepareStackTrace });
+    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+    Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
   }
 }

@@ -1,4 +1,9 @@
-import { DeadlineError, invalid } from '@lockstep/client';
+import {
+  DeadlineError,
+  type OptionRules,
+  optionRule as rule,
+  type Session,
+} from '@lockstep/client';
 import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import type { Lock } from './lock.ts';
@@ -12,6 +17,8 @@ export interface RunLimit {
    */
   readonly maxMs?: number | undefined;
 }
+
+export const runLimitRules: OptionRules<RunLimit> = { maxMs: rule.orText(rule.ms) };
 
 export type Task<Held, Result> = (lock: Held, stop: AbortSignal) => Promise<Result> | Result;
 
@@ -32,7 +39,9 @@ export async function runTask<Held extends Lock, Result>(
     // The client may have been closed just after the lock was acquired.
     if (session.endedBy === 'close') session.assertValid();
     const running = run.perform(async () => task(lock, stop.signal));
-    return maxMs === undefined ? running : withLimit(running, lock, maxMs, stop);
+    if (maxMs === undefined) return running;
+    const late = new DeadlineError(`the task under the lock did not end within ${maxMs} ms`);
+    return withLimit(running, { session, maxMs, stop, late });
   };
   // Only the caller may await the task itself: otherwise `awaitingRuns` does not find the caller.
   let finish = (): void => {};
@@ -43,18 +52,17 @@ export async function runTask<Held extends Lock, Result>(
   try {
     return await releasedAfter(work(), {
       current: () => lock.current,
-      release: (held) => held.release(),
+      release: (held) => {
+        const released = held.release();
+        // Before the next task of this client can get the lock.
+        finish();
+        return released;
+      },
       during: 'the task ran under it',
     });
   } finally {
-    finish();
     stopListening();
   }
-}
-
-export function checkMaxMs(maxMs: number | undefined): void {
-  if (maxMs === undefined || maxMs > 0) return;
-  throw invalid(`maxMs is ${maxMs}; it must be greater than 0`);
 }
 
 interface Releasing<Held> {
@@ -96,15 +104,20 @@ async function release<Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
   return new LockLostError(`${why}, while ${releasing.during}`, details);
 }
 
-function withLimit<Result>(
+interface Limit {
+  readonly session: Session;
+  readonly maxMs: number;
+  readonly stop: AbortController;
+  readonly late: DeadlineError;
+}
+
+/** Aborts `stop` with `late` after `maxMs`, and rejects with it after another TTL. */
+export function withLimit<Result>(
   running: Promise<Result>,
-  { session }: Lock,
-  maxMs: number,
-  stop: AbortController,
+  { session, maxMs, stop, late }: Limit,
 ): Promise<Result> {
   const { clock } = session.client;
   return new Promise((resolve, reject) => {
-    const late = new DeadlineError(`the task under the lock did not end within ${maxMs} ms`);
     let cancel = clock.after(maxMs, () => {
       stop.abort(late);
       cancel = clock.after(session.ttlMs, () => reject(late));

@@ -1,6 +1,6 @@
 import {
   type Client,
-  checkOptionNames,
+  checkedOptions,
   compare,
   type KeyValue,
   op,
@@ -9,10 +9,9 @@ import {
 import { type Claim, claimsOf } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import {
-  checkedHolder,
   type HolderOptions,
   holderOf,
-  holderOptionNames,
+  holderRules,
   type LockHolder,
   objectIn,
   record,
@@ -20,7 +19,7 @@ import {
 import { Lock, type Ownership } from './lock.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
-import { noNewKeys, readQueue } from './queue.ts';
+import { conditionsIfFree, readQueues } from './queue.ts';
 import { abandon } from './queue-entry.ts';
 import { sessionSource } from './session-source.ts';
 import { staleEntriesOf } from './stale-entry.ts';
@@ -51,8 +50,8 @@ export class RwLock {
   readonly #client: Client;
 
   /** @throws InvalidError if the name or an option is invalid. */
-  constructor(session: Session | Client, name: string, options: HolderOptions = {}) {
-    checkOptionNames('new RwLock()', options, holderOptionNames);
+  constructor(session: Session | Client, name: string, given: HolderOptions = {}) {
+    const options = checkedOptions('new RwLock()', given, holderRules);
     this.name = checkedName(name);
     this.#client = sessionSource(session).client;
     this.read = new ReadLocks(session, name, options);
@@ -66,8 +65,8 @@ export class RwLock {
 
 /** Returns the holders and the waiting clients of a readers-writer lock. @throws InvalidError, or any error of a read. */
 export async function inspectRwLock(client: Client, name: string): Promise<RwLockQueue> {
-  const { all: prefix, reads, writes } = prefixesOf(checkedName(name));
-  const kvs = await readQueue(client, prefix);
+  const { reads, writes } = prefixesOf(checkedName(name));
+  const { kvs } = await readQueues(client, [reads, writes]);
   const all = kvs.flatMap((kv): readonly RwLockHolder[] => {
     const isWrite = isQueueEntry(kv, writes, kind);
     if (!isWrite && !isQueueEntry(kv, reads, kind)) return [];
@@ -88,7 +87,7 @@ export class ReadLocks extends Lockable {
     const { client } = this.session;
     this.name = name;
     const { reads, writes } = prefixesOf(name);
-    checkedHolder(options);
+    const blocks = (kv: KeyValue): boolean => isQueueEntry(kv, writes, kind) && !isDowngraded(kv);
     this.#claim = {
       name,
       kind,
@@ -96,15 +95,12 @@ export class ReadLocks extends Lockable {
       stale: staleEntriesOf(options, kind, reads, writes),
       prefix: reads,
       scope: writes,
+      queues: [writes],
       value: () => JSON.stringify(record(options, client)),
       // A downgraded writer held the lock, so there are no older writers.
       judge: (kv) =>
         !isQueueEntry(kv, writes, kind) ? 'unrelated' : isDowngraded(kv) ? 'clears' : 'blocks',
-      free: async (call) => {
-        const kvs = await readQueue(client, writes, call);
-        const blocks = kvs.some((kv) => isQueueEntry(kv, writes, kind) && !isDowngraded(kv));
-        return blocks ? undefined : [noNewKeys(writes, kvs)];
-      },
+      free: (call) => conditionsIfFree(client, [writes], blocks, call),
     };
   }
 
@@ -129,7 +125,6 @@ export class WriteLocks extends Lockable<WriteLock> {
     this.name = name;
     this.#options = options;
     const { all, reads, writes } = prefixesOf(name);
-    checkedHolder(options);
     const isOfThisLock = (kv: KeyValue): boolean =>
       isQueueEntry(kv, reads, kind) || isQueueEntry(kv, writes, kind);
     this.#claim = {
@@ -139,12 +134,10 @@ export class WriteLocks extends Lockable<WriteLock> {
       stale: staleEntriesOf(options, kind, reads, writes),
       prefix: writes,
       scope: all,
+      queues: [reads, writes],
       value: () => JSON.stringify(record(options, client)),
       judge: (kv) => (isOfThisLock(kv) ? 'blocks' : 'unrelated'),
-      free: async (call) => {
-        const kvs = await readQueue(client, all, call);
-        return kvs.some(isOfThisLock) ? undefined : [noNewKeys(all, kvs)];
-      },
+      free: (call) => conditionsIfFree(client, [reads, writes], isOfThisLock, call),
       // `downgrade` writes the key a second time.
       guard: ({ key, token }) => compare.modRevision(key, '=', token),
     };
@@ -176,7 +169,14 @@ export class WriteLock extends Lock {
    * After this call, use and release the returned lock; this one is lost.
    * @throws LockLostError if the lock is lost; any error of a write, after which the lock is released.
    */
-  async downgrade(): Promise<Lock> {
+  downgrade(): Promise<Lock> {
+    const downgrading = this.#downgrade();
+    // Meanwhile no lock is held that would keep a closing client from revoking the lease.
+    this.session.waitUntil(downgrading);
+    return downgrading;
+  }
+
+  async #downgrade(): Promise<Lock> {
     const { session, places } = this.#ownership;
     this.assertHeld();
     // Readers may be admitted before the response arrives, so mark this lock as lost first.

@@ -1,20 +1,21 @@
 import {
   type CallOptions,
   type Client,
-  checkOptionNames,
+  checkedOptions,
   compare,
   invalid,
   type KeyValue,
+  type OptionRules,
   op,
+  optionRule as rule,
   type Session,
 } from '@lockstep/client';
 import { type Claim, claimsOf } from './claim.ts';
 import { LimitMismatchError, NoLimitError } from './errors.ts';
 import {
-  checkedHolder,
   type HolderOptions,
   holderOf,
-  holderOptionNames,
+  holderRules,
   type LockHolder,
   objectIn,
   record,
@@ -22,7 +23,7 @@ import {
 import { Lock, type Ownership } from './lock.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
-import { firstFound, noNewKeys } from './queue.ts';
+import { firstFound, noKeysAfter, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 import { traceWait } from './trace-wait.ts';
@@ -67,11 +68,13 @@ export interface SemaphoreState {
 }
 
 const kind = 'semaphore';
-const optionNames: Readonly<Record<keyof SemaphoreOptions, true>> = {
-  ...holderOptionNames,
-  limit: true,
-  onMismatch: true,
-  weight: true,
+const weightRules = { weight: rule.wholeFrom(1) };
+const limitRules = { limit: rule.wholeFrom(0) };
+const optionRules: OptionRules<SemaphoreOptions> = {
+  ...holderRules,
+  ...limitRules,
+  onMismatch: rule.oneOf('error', 'adopt'),
+  ...weightRules,
 };
 
 /**
@@ -87,26 +90,17 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
   /** @throws InvalidError if the name or an option is invalid. */
   constructor(session: Session | Client, name: string, options: SemaphoreOptions = {}) {
     super(session);
-    checkOptionNames('new Semaphore()', options, optionNames);
+    this.#options = checkedOptions('new Semaphore()', options, optionRules);
     this.name = checkedName(name);
-    this.#options = options;
-    if (options.limit !== undefined) checkedLimit(options.limit);
-    checkedWeight(options.weight);
-    checkedHolder(options);
-    if (!['error', 'adopt', undefined].includes(options.onMismatch)) {
-      throw invalid(
-        `onMismatch is ${JSON.stringify(options.onMismatch)}; it must be 'error' or 'adopt'`,
-      );
-    }
-    staleEntriesOf(options, kind);
+    staleEntriesOf(this.#options, kind);
   }
 
-  protected override get ownOptionNames(): Readonly<Record<string, true>> {
-    return { weight: true };
+  protected override get ownOptionNames(): OptionRules {
+    return weightRules;
   }
 
   override [claimsOf](options: WeightOption = {}): readonly Claim[] {
-    const weight = checkedWeight(options.weight ?? this.#options.weight);
+    const weight = options.weight ?? this.#options.weight ?? 1;
     const permits = `${this.name}/permits/`;
     return [
       {
@@ -116,24 +110,37 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         stale: staleEntriesOf(this.#options, kind, permits),
         prefix: permits,
         scope: permits,
+        queues: [permits],
         value: (held) =>
           JSON.stringify({ ...record(this.#options, this.session.client), weight, held }),
         // Permits are granted in order, so all entries ahead of a holder are also holders.
         judge: (kv) =>
           !isQueueEntry(kv, permits, kind) ? 'unrelated' : isHeld(kv) ? 'clears' : 'blocks',
         free: async (call) => {
-          const { stored, kvs } = await this.#look(weight, call);
+          const isEnough = (newest: readonly KeyValue[]): boolean =>
+            newest.some((kv) => isQueueEntry(kv, permits, kind) && !isHeld(kv));
+          const { stored, kvs, revision } = await this.#look(weight, { ...call, isEnough });
           const entries = kvs.filter((kv) => isQueueEntry(kv, permits, kind));
           if (!entries.every(isHeld) || weightOf(entries) + weight > stored.limit) return undefined;
           const sameLimit = compare.modRevision(limitKey(this.name), '=', stored.modRevision);
-          return [sameLimit, noNewKeys(permits, kvs)];
+          return [sameLimit, noKeysAfter(permits, revision)];
         },
-        admit: (entry, signal, queued) => this.#admit(entry, weight, { signal, queued }),
+        admit: async (entry, signal, queued) => {
+          for (;;) {
+            const fullAt = await this.#admit(entry, weight, signal);
+            if (fullAt === undefined) return;
+            queued();
+            await this.#untilChange(permits, fullAt, signal);
+          }
+        },
+        tryAdmit: async (entry, signal) => (await this.#admit(entry, weight, signal)) === undefined,
         // Other holders may return their permits first.
-        needs: async (_entry, others) => {
-          const { stored, kvs } = await read(this.session.client, this.name);
-          const theirs = kvs.filter(({ key }) => others.includes(key));
-          return stored !== undefined && weightOf(theirs) + weight > stored.limit;
+        needs: async (_entry, others, call) => {
+          const also = [limitKey(this.name), ...others.filter((key) => key.startsWith(permits))];
+          const [kv, ...theirs] = (await readQueues(this.session.client, [], { ...call, also }))
+            .also;
+          const used = weightOf(theirs.filter((one) => one !== undefined));
+          return kv !== undefined && used + weight > limitIn(kv).limit;
         },
       },
     ];
@@ -160,21 +167,21 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
   /** Reads the stored limit and the permits. Creates the semaphore if it does not exist and a limit is declared. */
   async #look(
     weight: number,
-    call: CallOptions,
-  ): Promise<{ readonly stored: StoredLimit; readonly kvs: readonly KeyValue[] }> {
+    request: QueuesRequest,
+  ): Promise<Read & { readonly stored: StoredLimit }> {
     const { limit: declared, onMismatch = 'error' } = this.#options;
     for (;;) {
-      const { stored, kvs } = await read(this.session.client, this.name, call);
+      const { stored, kvs, revision } = await read(this.session.client, this.name, request);
       if (stored !== undefined) {
         if (declared !== undefined && onMismatch === 'error') {
           checkDeclared(this.name, declared, stored);
         }
         checkWeight(this.name, weight, stored.limit);
-        return { stored, kvs };
+        return { stored, kvs, revision };
       }
       // Do not create the semaphore for a request that is refused.
       if (declared !== undefined) checkWeight(this.name, weight, declared);
-      await this.#create(call);
+      await this.#create(request);
     }
   }
 
@@ -185,13 +192,15 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     await declareLimit(this.session.client, this.name, limit, call);
   }
 
-  /** Waits at the head of the queue until the limit allows this permit, and marks the permit as held. */
+  /**
+   * Marks the permit as held if the limit allows it beside all older ones, also those that are not marked yet.
+   * @returns undefined, or the revision at which the limit did not allow it.
+   */
   async #admit(
     entry: QueueEntry,
     weight: number,
-    waiting: { readonly signal: AbortSignal; queued(): void },
-  ): Promise<void> {
-    const { signal } = waiting;
+    signal: AbortSignal,
+  ): Promise<number | undefined> {
     const { client, leaseId: lease } = entry.session;
     const also = limitKey(this.name);
     const { prefix } = entry.rules;
@@ -205,17 +214,13 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
       const stored = limitIn(kv);
       checkWeight(this.name, weight, stored.limit);
       const used = weightOf(kvs.filter((older) => isQueueEntry(older, prefix, kind)));
-      if (used + weight <= stored.limit) {
-        const { succeeded } = await client
-          .txn()
-          .if(entry.condition, compare.modRevision(also, '=', stored.modRevision))
-          .do(op.put(entry.key, entry.rules.value(true), { lease }))
-          .commit({ signal, timeoutMs: noDeadline });
-        if (succeeded) return;
-      } else {
-        waiting.queued();
-        await this.#untilChange(prefix, revision, signal);
-      }
+      if (used + weight > stored.limit) return revision;
+      const { succeeded } = await client
+        .txn()
+        .if(entry.condition, compare.modRevision(also, '=', stored.modRevision))
+        .do(op.put(entry.key, entry.rules.value(true), { lease }))
+        .commit({ signal, timeoutMs: noDeadline });
+      if (succeeded) return undefined;
     }
   }
 
@@ -252,19 +257,20 @@ export function resizeSemaphore(client: Client, name: string, limit: number): Pr
   return resize(client, checkedName(name), limit);
 }
 
-async function read(
-  client: Client,
-  name: string,
-  call: CallOptions = {},
-): Promise<{ readonly stored: StoredLimit | undefined; readonly kvs: readonly KeyValue[] }> {
-  const byAge = { sortTarget: 'create', sortOrder: 'ascend' } as const;
-  const reply = await client
-    .txn()
-    .do(op.get(limitKey(name)), op.range({ prefix: `${name}/permits/` }, byAge))
-    .commit(call);
-  if (!reply.succeeded) throw new Error('a transaction without conditions did not succeed');
-  const [{ kv }, { kvs }] = reply.results;
-  return { stored: kv === undefined ? undefined : limitIn(kv), kvs };
+interface Read {
+  readonly stored: StoredLimit | undefined;
+  readonly kvs: readonly KeyValue[];
+  readonly revision: number;
+}
+
+async function read(client: Client, name: string, request: QueuesRequest = {}): Promise<Read> {
+  const both = { ...request, also: [limitKey(name)] };
+  const {
+    kvs,
+    also: [kv],
+    revision,
+  } = await readQueues(client, [`${name}/permits/`], both);
+  return { stored: kv === undefined ? undefined : limitIn(kv), kvs, revision };
 }
 
 function isHeld(kv: KeyValue): boolean {
@@ -276,11 +282,6 @@ function weightOf(kvs: readonly KeyValue[]): number {
     const { weight } = objectIn(kv);
     return sum + (typeof weight === 'number' ? weight : 1);
   }, 0);
-}
-
-function checkedWeight(weight = 1): number {
-  if (Number.isSafeInteger(weight) && weight > 0) return weight;
-  throw invalid(`the weight is ${shown(weight)}; it must be a whole number, 1 or more`);
 }
 
 /** @throws InvalidError if the permit would block the queue for ever. A limit of 0 is temporary. */
@@ -313,11 +314,6 @@ function limitIn(kv: KeyValue): StoredLimit {
   throw invalid(`the key ${kv.key} does not contain a limit; resize the semaphore to repair it`);
 }
 
-function checkedLimit(limit: number): number {
-  if (isLimit(limit)) return limit;
-  throw invalid(`the limit is ${shown(limit)}; it must be a whole number, 0 or more`);
-}
-
 function isLimit(limit: unknown): limit is number {
   return Number.isSafeInteger(limit) && (limit as number) >= 0;
 }
@@ -348,7 +344,7 @@ async function resize(
   limit: number,
   call: CallOptions = {},
 ): Promise<void> {
-  checkedLimit(limit);
+  checkedOptions('resize()', { limit }, { limit: rule.required(limitRules.limit) });
   const resized = (current: KeyValue | undefined): string => {
     const { declared } = current === undefined ? { declared: undefined } : objectIn(current);
     return encode(limit, isLimit(declared) ? declared : limit);
@@ -358,9 +354,4 @@ async function resize(
 
 function encode(limit: number, declared: number): string {
   return JSON.stringify({ limit, declared });
-}
-
-/** Quotes text, such as a variable of the environment that was passed on as it is. */
-function shown(value: unknown): string {
-  return typeof value === 'string' ? JSON.stringify(value) : String(value);
 }

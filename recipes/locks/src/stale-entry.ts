@@ -1,7 +1,7 @@
 import { type CallOptions, compare, invalid, op, type Session } from '@lockstep/client';
 import { type HolderOptions, holderOf } from './holder.ts';
 import { isQueueEntry, type QueueKind } from './name.ts';
-import { readQueue } from './queue.ts';
+import { readQueues } from './queue.ts';
 
 /** Selects the queue entries that earlier sessions of a crashed process may have left. */
 export interface StaleEntries {
@@ -30,7 +30,7 @@ export async function removeStaleEntries(
   call: CallOptions,
 ): Promise<void> {
   for (const prefix of prefixes) {
-    const kvs = await readQueue(session.client, prefix, call);
+    const { kvs } = await readQueues(session.client, [prefix], call);
     const stale = kvs
       .filter((kv) => isQueueEntry(kv, prefix, kind))
       .map(holderOf)

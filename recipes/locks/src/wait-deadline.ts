@@ -40,13 +40,17 @@ export interface WaitEnds {
 export class WaitDeadline {
   readonly #ended = spares.pop() ?? newController();
   readonly #undo: (() => void)[] = [];
+  readonly #client: Client;
+  readonly #isUnderLock: boolean;
 
   /** @param session may be only its client: then the wait begins before the session is known, see {@link currentSession}. */
   constructor(
     { client, lost }: { readonly client: Client; readonly lost?: AbortSignal | undefined },
     ends: WaitEnds,
   ) {
-    const { signal, timeoutMs, what, outlastsClosing = isUnderLock(client) } = ends;
+    this.#client = client;
+    this.#isUnderLock = isUnderLock(client);
+    const { signal, timeoutMs, what, outlastsClosing = this.#isUnderLock } = ends;
     const closing = outlastsClosing ? undefined : client.closing;
     for (const end of [signal, lost, closing]) this.#endOn(end);
     if (timeoutMs === undefined || this.signal.aborted) return;
@@ -64,9 +68,14 @@ export class WaitDeadline {
     return this.#ended.signal;
   }
 
+  /** True if the client is being closed, and the tasks that ran then have ended. Only code under a lock may still start one. */
+  get isTooLate(): boolean {
+    return !this.#isUnderLock && isFinishing(this.#client);
+  }
+
   /**
-   * Returns the session, or after a loss the one that replaces it. From then on, its loss ends the wait. If the client is being
-   * closed and takes no new work, only returns to code under a lock, and otherwise waits for this end.
+   * Returns the session, or after a loss the one that replaces it. From then on, its loss ends the wait. If it is
+   * {@link isTooLate}, waits for this end.
    * @throws ClosedError if the session was closed; the reason of {@link signal}; any error of a session.
    */
   async currentSession(session: SessionSource): Promise<Session> {
@@ -74,10 +83,9 @@ export class WaitDeadline {
       // Only an open session lasts for some time.
       session.remainingMs() > 0
         ? (session as Session)
-        : await Promise.race([session.current(), this.#untilEnded()]);
+        : await Promise.race([session.current(), this.untilEnded()]);
     this.#endOn(current.lost);
-    const { client } = session;
-    return isFinishing(client) && !isUnderLock(client) ? this.#untilEnded() : current;
+    return this.isTooLate ? this.untilEnded() : current;
   }
 
   end(reason: unknown): void {
@@ -94,7 +102,8 @@ export class WaitDeadline {
     if (signal !== undefined) this.#undo.push(onAbort(signal, (reason) => this.end(reason)));
   }
 
-  #untilEnded(): Promise<never> {
+  /** Rejects with the reason of {@link signal}. */
+  untilEnded(): Promise<never> {
     return new Promise((_, reject) => {
       this.#undo.push(onAbort(this.signal, reject));
     });

@@ -72,13 +72,13 @@ test('acquireAll refuses no locks, duplicate locks and locks of different sessio
   const cluster = await startCluster(t, 1);
   const [one, two] = [await contender(cluster), await contender(cluster)];
   const [a, b] = [new Mutex(one.session, 'a'), new Mutex(two.session, 'b')];
-  assert.throws(() => acquireAll([]), /cannot acquire 0 locks; give 1 to 64/);
-  assert.throws(
-    () => acquireAll(Array.from({ length: 65 }, (_, at) => new Mutex(one.session, `n${at}`))),
+  await assert.rejects(acquireAll([]), /cannot acquire 0 locks; give 1 to 64/);
+  await assert.rejects(
+    acquireAll(Array.from({ length: 65 }, (_, at) => new Mutex(one.session, `n${at}`))),
     /65 locks/,
   );
-  assert.throws(() => acquireAll([a, new Mutex(one.session, 'a')]), /"a" is given twice/);
-  assert.throws(() => acquireAll([a, b]), /belong to different sessions/);
+  await assert.rejects(acquireAll([a, new Mutex(one.session, 'a')]), /"a" is given twice/);
+  await assert.rejects(acquireAll([a, b]), /belong to different sessions/);
   const nested = new AllOf([a, new Mutex(one.session, 'c')]).run(() =>
     assert.rejects(new Mutex(one.session, 'c').acquire(), ReentryError),
   );

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import {
   ClosedError,
   InvalidError,
@@ -19,6 +19,7 @@ import {
   Semaphore,
 } from '@lockstep/locks';
 import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { warningsOf } from '../../../test/support/warnings.ts';
 
 test('a mutex ignores unrelated keys with its prefix, and other kinds of locks with its name', async (t) => {
   const cluster = await startCluster(t, 1);
@@ -59,15 +60,6 @@ test('acquire ends with a ReentryError if the caller keeps the lock through anot
   );
   await cluster.advanceUntil(nested, 11_000);
 });
-
-/** Collects the warnings of this process until the test ends. */
-function warnings(t: TestContext): string[] {
-  const texts: string[] = [];
-  const collect = ({ message }: Error): void => void texts.push(message);
-  process.on('warning', collect);
-  t.after(() => process.off('warning', collect));
-  return texts;
-}
 
 test('locks take a client, and share a session that ends with it', async (t) => {
   const cluster = await startCluster(t, 1);
@@ -117,7 +109,7 @@ test('a wait of a lock that was made with a client outlasts the loss of its sess
 test('work that a task starts and does not await can wait for its lock as long as the task lasts', async (t) => {
   const cluster = await startCluster(t, 1);
   const { session, client } = await contender(cluster);
-  const texts = warnings(t);
+  const texts = warningsOf(t);
   const mutex = new Mutex(session, 'customer/7');
   let mail: Promise<string> | undefined;
   const order = mutex.run(async () => {
@@ -129,7 +121,7 @@ test('work that a task starts and does not await can wait for its lock as long a
   const ours = texts.filter((text) => text.includes('customer/7'));
   assert.match(
     ours.join(),
-    /^the lock "customer\/7" is held by the task that has started this wait/,
+    /^a wait for the lock "customer\/7" has lasted 10 s, while the task that has started it holds "customer\/7"[^,]*, or for this wait$/,
   );
 });
 
@@ -214,8 +206,8 @@ test('the constructors of locks refuse invalid options', async (t) => {
   // Callers without type checks can pass these.
   const made = (options: unknown) => () => new Mutex(session, 'a', options as object);
   assert.throws(made({ identity: 5 }), /identity is 5; it must be a string/);
-  assert.throws(made({ metadata: 'abc' }), /metadata must be an object of strings/);
-  assert.throws(made({ metadata: { pid: 7 } }), /metadata must be an object of strings/);
+  assert.throws(made({ metadata: 'abc' }), /metadata is .*; it must be an object of strings/);
+  assert.throws(made({ metadata: { pid: 7 } }), /metadata is .*; it must be an object of strings/);
   assert.throws(
     () => new Semaphore(session, 'a', { onMismatch: 'ignore' as 'adopt' }),
     /onMismatch is "ignore"; it must be 'error' or 'adopt'/,

@@ -146,6 +146,9 @@ test('a session with a thousand locks sends as many lease renewals as a session 
       ...(await Promise.all(names.map((name) => new Mutex(many.session, name).acquire()))),
     );
   }
+  await cluster.advance(1_000);
+  const wakeUps = many.wakeUps();
+  assert.ok(wakeUps <= locks.length, 'a shared watch may begin before the creation of a key');
   const before = [many, none].map(({ requests }) => requests('lease.keepAlive'));
   await cluster.advance(ttl * 1_000);
   const renewals = [many, none].map(
@@ -153,5 +156,5 @@ test('a session with a thousand locks sends as many lease renewals as a session 
   );
   assert.deepEqual(renewals, [3, 3]);
   for (const lock of locks) lock.assertHeld();
-  assert.equal(many.wakeUps(), 0);
+  assert.equal(many.wakeUps(), wakeUps);
 });

@@ -270,7 +270,10 @@ test('a mutex refuses invalid names and closed sessions', async (t) => {
   ] as const) {
     assert.throws(() => new Mutex(session, name), fault);
   }
-  await assert.rejects(new Mutex(session, 'a').acquire({ timeoutMs: 0 }), /must be greater than 0/);
+  await assert.rejects(
+    new Mutex(session, 'a').acquire({ timeoutMs: 0 }),
+    /timeoutMs is 0; .* above 0/,
+  );
   await session.close();
   await assert.rejects(new Mutex(session, 'a').acquire(), ClosedError);
   await assert.rejects(new Mutex(session, 'a').tryAcquire(), ClosedError);

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { tracingChannel } from 'node:diagnostics_channel';
 import { type TestContext, test } from 'node:test';
 import { ClosedError, DeadlineError, Session, type TracedWait } from '@lockstep/client';
 import { acquireAll, LockLostError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
+import { startCluster } from '../../../test/support/contenders.ts';
 
 /** Returns the waits that have begun, and the lines of those that have ended. */
 function recordWaits(t: TestContext): { readonly begun: TracedWait[]; readonly ended: string[] } {
@@ -84,4 +86,37 @@ test('lockstep.wait tells why a wait for a lock has failed', async (t) => {
     'mutex a lost after 2 s',
     'mutex a closed after 3 s',
   ]);
+});
+
+test('calls and waits publish all events of a tracing channel, and run the stores that are bound to it', async (t) => {
+  const client = (await startCluster(t, 1)).client();
+  const mutex = new Mutex(client, 'a');
+  await mutex.run(() => {});
+  for (const [name, act] of [
+    ['lockstep.call', () => client.get('a')],
+    ['lockstep.wait', () => mutex.run(() => {})],
+  ] as const) {
+    const channel = tracingChannel<string>(name);
+    const store = new AsyncLocalStorage<string>();
+    const events: string[] = [];
+    const note = (event: string) => () => void events.push(`${event} in ${store.getStore()}`);
+    const subscribers = {
+      start: note('start'),
+      end: note('end'),
+      asyncStart: note('asyncStart'),
+      asyncEnd: note('asyncEnd'),
+      error: note('error'),
+    };
+    channel.start.bindStore(store, () => 'span');
+    channel.subscribe(subscribers);
+    await act().finally(() => {
+      channel.unsubscribe(subscribers);
+      channel.start.unbindStore(store);
+    });
+    assert.deepEqual(events.slice(0, 2), ['start in span', 'end in span']);
+    assert.deepEqual(
+      events.slice(2).map((event) => event.split(' ')[0]),
+      ['asyncStart', 'asyncEnd'],
+    );
+  }
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClosedError, DeadlineError, pause, Session } from '@lockstep/client';
-import { DeadlockError, LockLostError, Mutex } from '@lockstep/locks';
+import { DeadlockError, LockLostError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
 
 test('closing the client stops a task under a lock, and keeps the lock until the task has ended', async () => {
@@ -220,4 +220,86 @@ test('loops that always have a lock do not keep a client open, and none of their
   await cluster.advanceUntil(client.close({ drainMs: 60_000 }), 3_000);
   await refused;
   assert.deepEqual(ended.sort(), began.sort());
+});
+
+for (const how of ['acquire', 'tryAcquire'] as const) {
+  test(`with drainMs, close waits for the release of a lock from ${how}`, async () => {
+    await using cluster = await createTestCluster();
+    const [one, two] = [cluster.client(), cluster.client()];
+    const lock = await new Mutex(one, 'import')[how]();
+    const closed = one.close({ drainMs: 25_000 });
+    await cluster.advance(20_000);
+    assert.equal(await new Mutex(two, 'import').tryAcquire(), undefined);
+    assert.equal(await lock?.release(), true);
+    await cluster.advanceUntil(closed, 100);
+    assert.ok(await new Mutex(two, 'import').tryAcquire());
+  });
+}
+
+test('a lock that is still held after drainMs is free only when its lease has expired; without drainMs at once', async () => {
+  await using cluster = await createTestCluster();
+  for (const [options, leastMs, mostMs] of [
+    [{ drainMs: 2_000 }, 8_000, 13_000],
+    [{}, 0, 100],
+  ] as const) {
+    const [one, two] = [cluster.client(), cluster.client()];
+    const writer = await new RwLock(one, 'import').write.acquire();
+    const began = cluster.now;
+    const [downgraded] = [writer.downgrade(), one.close(options)];
+    await cluster.advanceUntil(new RwLock(two, 'import').write.run(() => {}));
+    assert.ok(
+      cluster.now - began >= leastMs && cluster.now - began <= mostMs,
+      `${cluster.now - began} ms`,
+    );
+    assert.equal((await downgraded).endedBy, 'close');
+  }
+});
+
+test('a task that closes its client with drainMs does not wait for its own lock', async () => {
+  await using cluster = await createTestCluster();
+  const client = cluster.client();
+  const task = new Mutex(client, 'a').run(() => client.close({ drainMs: 25_000 }));
+  await cluster.advanceUntil(assert.rejects(task, LockLostError), 1_000);
+});
+
+for (const limit of [1, 3]) {
+  test(`no queued task starts after the ${limit} that ran at the close have ended, and none is cut off`, async () => {
+    await using cluster = await createTestCluster({ networkDelayMs: 1 });
+    const [one, two] = [cluster.client(), cluster.client()];
+    const lockOf = (client: typeof one) =>
+      limit === 1 ? new Mutex(client, 'a') : new Semaphore(client, 'a', { limit });
+    const [starts, ends] = [[] as number[], [] as number[]];
+    const tasks = Array.from({ length: 30 }, () =>
+      lockOf(one).run(async () => {
+        await pause(one.clock, 1_000 + 300 * (starts.push(cluster.now) % 3));
+        ends.push(cluster.now);
+      }),
+    );
+    const results = Promise.allSettled(tasks);
+    await cluster.advance(500);
+    await cluster.advanceUntil(one.close(), 3_500);
+    const firstEnded = ends[limit - 1] ?? 0;
+    assert.deepEqual(
+      starts.filter((at) => at >= firstEnded),
+      [],
+    );
+    const errors = (await results).flatMap((each) =>
+      each.status === 'rejected' ? [each.reason.name] : [],
+    );
+    assert.deepEqual(errors, Array(30 - starts.length).fill('ClosedError'));
+    assert.ok(await cluster.advanceUntil(lockOf(two).tryAcquire()));
+  });
+}
+
+test('tryRun runs a task only if the lock is free, and a closing client waits for it', async () => {
+  await using cluster = await createTestCluster();
+  const [one, two] = [cluster.client(), cluster.client()];
+  const running = new Mutex(one, 'a').tryRun(() => pause(one.clock, 3_000));
+  await cluster.advance(100);
+  const closed = one.close();
+  await cluster.advance(2_000);
+  assert.equal(await new Mutex(two, 'a').tryRun(() => assert.fail('it ran')), undefined);
+  await cluster.advanceUntil(closed);
+  assert.deepEqual(await running, { result: undefined });
+  assert.deepEqual(await new Mutex(two, 'a').tryRun(() => 7), { result: 7 });
 });

@@ -1,0 +1,102 @@
+import {
+  type Client,
+  checkedOptions,
+  compare,
+  type KeyValue,
+  type OptionRules,
+  op,
+  pause,
+  processName,
+  optionRule as rule,
+} from '@lockstep/client';
+import { type LockHolder, objectIn } from './holder.ts';
+import { firstFound } from './queue.ts';
+
+export interface FreeOptions {
+  /** Who frees the lock, for the error of its holder. Default: the host and the id of this process. */
+  readonly by?: string | undefined;
+  /** Ends the wait for the holder, which has then been told, but keeps its key until it releases the lock. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called when the holder has been told, with the longest time that it now has to stop, in milliseconds. */
+  readonly onTold?: ((waitMs: number) => void) | undefined;
+}
+
+/** `gone`: the holder had left before. `stopped`: it was told, and has released the lock. `removed`: it may still work. */
+export type FreeOutcome = 'gone' | 'stopped' | 'removed';
+
+const optionRules: OptionRules<FreeOptions> = {
+  by: rule.text,
+  signal: rule.signal,
+  onTold: rule.function,
+};
+
+/** The field in the value of an entry that tells its holder to stop. */
+const freedField = 'freedBy';
+
+export function freedBy(kv: KeyValue): string | undefined {
+  const by = objectIn(kv)[freedField];
+  return typeof by === 'string' ? by : undefined;
+}
+
+/**
+ * Takes a lock from this holder, and from no later one. Tells the holder first: its signal `lost` aborts. The next client gets
+ * the lock when the holder has released it, or after the TTL of its lease. A holder without a `process` cannot be told, and is
+ * removed at once.
+ * @param holder as `inspectMutex`, `inspectRwLock` or `inspectSemaphore` returns it.
+ * @throws the signal's reason; any error of a write.
+ */
+export async function freeLock(
+  client: Client,
+  holder: Pick<LockHolder, 'key' | 'token' | 'lease'> & { readonly process?: string | undefined },
+  options: FreeOptions = {},
+): Promise<FreeOutcome> {
+  const { by = processName(), signal, onTold } = checkedOptions('freeLock()', options, optionRules);
+  const { key, token, lease } = holder;
+  const canBeTold = holder.process !== undefined;
+  if (canBeTold) {
+    const { kv, revision } = await client.modify(
+      key,
+      (now) =>
+        now?.createRevision === token
+          ? JSON.stringify({ ...objectIn(now), [freedField]: by })
+          : undefined,
+      { signal },
+    );
+    if (kv?.createRevision !== token) return 'gone';
+    const waitMs = ((await client.leases.timeToLive(lease, { signal }))?.grantedTtl ?? 0) * 1_000;
+    onTold?.(waitMs);
+    await untilDeleted(client, { key, revision, waitMs, signal });
+  }
+  const exists = compare.createRevision(key, '=', token);
+  const { succeeded } = await client.txn().if(exists).do(op.delete(key)).commit({ signal });
+  if (succeeded) return 'removed';
+  return canBeTold ? 'stopped' : 'gone';
+}
+
+interface Told {
+  readonly key: string;
+  readonly revision: number;
+  readonly waitMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Resolves when the key is deleted, or the time is over. */
+async function untilDeleted(
+  client: Client,
+  { key, revision, waitMs, signal }: Told,
+): Promise<void> {
+  const late = new AbortController();
+  const cancel = client.clock.after(waitMs, () => late.abort());
+  const either = AbortSignal.any(signal === undefined ? [late.signal] : [late.signal, signal]);
+  try {
+    const watching = { key, startRevision: revision + 1, noPut: true, signal: either };
+    // After a compaction, only the time is left to wait for.
+    if ((await firstFound(client, watching, () => true)) === undefined)
+      await pause(client.clock, waitMs, either);
+  } catch (error) {
+    if (!late.signal.aborted) throw error;
+  } finally {
+    cancel();
+  }
+  signal?.throwIfAborted();
+}

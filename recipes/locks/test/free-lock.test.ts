@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
+import { test } from 'node:test';
+import { type Client, pause } from '@lockstep/client';
+import {
+  freeLock,
+  inspectMutex,
+  inspectRwLock,
+  inspectSemaphore,
+  Mutex,
+  RwLock,
+  Semaphore,
+} from '@lockstep/locks';
+import { versionOf } from '../../../test/released/version.ts';
+import { startCluster } from '../../../test/support/contenders.ts';
+import { clientOf } from '../../../test/support/versions.ts';
+
+const kinds = {
+  mutex: [
+    (client: Client) => new Mutex(client, 'a'),
+    async (client: Client) => (await inspectMutex(client, 'a')).holder,
+  ],
+  writer: [
+    (client: Client) => new RwLock(client, 'a').write,
+    async (client: Client) => (await inspectRwLock(client, 'a')).holders[0],
+  ],
+  permit: [
+    (client: Client) => new Semaphore(client, 'a', { limit: 1 }),
+    async (client: Client) => (await inspectSemaphore(client, 'a')).holders[0],
+  ],
+} as const;
+
+for (const [kind, [lockOf, holderOf]] of Object.entries(kinds)) {
+  for (const [stopMs, outcome, leastMs] of [
+    [3_000, 'stopped', 3_000],
+    [60_000, 'removed', 10_000],
+  ] as const) {
+    test(`the next ${kind} starts ${leastMs} ms after a holder was told that needs ${stopMs} ms to stop`, async (t) => {
+      const cluster = await startCluster(t, 1);
+      const [one, two, operator] = [cluster.client(), cluster.client(), cluster.client()];
+      let toldAt = 0;
+      const stuck = lockOf(one).run(async (_, stop) => {
+        await pause(one.clock, Number.POSITIVE_INFINITY, stop);
+        toldAt = cluster.now;
+        await pause(one.clock, stopMs);
+      });
+      const lost = assert.rejects(stuck, /the lock is lost: ann has freed it/);
+      await cluster.advance(1_000);
+      const other = await new Mutex(one, 'other').acquire();
+      const next = lockOf(two).acquire();
+      const holder = (await holderOf(operator)) ?? assert.fail();
+      assert.equal(holder.process, `${hostname()} pid ${process.pid}`);
+      const freeing = freeLock(operator, holder, { by: 'ann' });
+      const lock = await cluster.advanceUntil(next);
+      assert.ok(
+        toldAt > 0 && Math.abs(cluster.now - toldAt - leastMs) < 100,
+        `${cluster.now - toldAt} ms`,
+      );
+      assert.equal(await cluster.advanceUntil(freeing, 100), outcome);
+      assert.equal(await freeLock(operator, holder), 'gone');
+      await cluster.advanceUntil(lost, 60_000);
+      for (const held of [lock, other]) assert.equal(await held.release(), true);
+    });
+  }
+}
+
+test('a holder of version 1.0 is removed at once, which it notices', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const old = await versionOf('a5d7deb');
+  const lock = await new old.locks.Mutex(clientOf(cluster, old), 'a').acquire();
+  const client = cluster.client();
+  assert.equal(
+    await freeLock(client, (await inspectMutex(client, 'a')).holder ?? assert.fail()),
+    'removed',
+  );
+  await cluster.advanceUntil(() => lock.lost.aborted, 1_000);
+});

@@ -1,0 +1,8 @@
+import type { TestContext } from 'node:test';
+
+/** Collects the warnings of this process, instead of printing them, until the test ends. */
+export function warningsOf(t: TestContext): string[] {
+  const texts: string[] = [];
+  t.mock.method(process, 'emitWarning', (warning: unknown) => void texts.push(String(warning)));
+  return texts;
+}
