@@ -101,3 +101,8 @@ for (const released of withResults) {
 test('the checks of jobs find that version 0.1 starts each missed run', async (t) => {
   await assert.rejects(contendForJobs(t, 2, { versions: [early] }), /when a later one was due/);
 });
+
+test('the checks of jobs find that version 1.0 drops runs without a report', async (t) => {
+  const versions = [await versionOf('a5d7deb')];
+  await assert.rejects(contendForJobs(t, 2, { versions }), /has neither run nor been reported/);
+});

@@ -59,7 +59,7 @@ export const groups: readonly Group[] = [
     slow: [
       ...['wal-crash', 'auth-rights-random', 'json-and-grpc', 'grpc-limits', 'test-cluster'],
       ...['lock-safety', 'cron-job', 'random', 'departures', 'outages', 'application', 'patched'],
-      ...['hosts', 'orders', 'canary'],
+      ...['hosts', 'orders', 'canary', 'long-waits', 'scheduled-times'],
     ],
   },
   {

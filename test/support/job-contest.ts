@@ -20,6 +20,9 @@ const ttlSeconds = 5;
 /** The maximum duration of a run. */
 const longestMs = 25_000;
 const intervalMs = 10_000;
+const maxMs = longestMs + 1_000;
+/** The same times. A deploy may change the expression. */
+const expressions = ['*/10 * * * * *', '0,10,20,30,40,50 * * * * *'];
 
 export interface JobCounts {
   readonly runs: number;
@@ -73,6 +76,7 @@ class JobContest {
     const common = {
       startWithinMs: random.pick([25_000, 600_000]),
       replaceOwn: random.oneIn(3),
+      givenUpMs: maxMs + ttlSeconds * 1_000,
     };
     const rules: readonly JobRules[] = [
       { ...common, name: 'report', everyMs: intervalMs, isCron: true, missed },
@@ -96,10 +100,10 @@ class JobContest {
       this.#work(monitor, process, term, run);
     const common = { identity, replaceOwn, ttl: ttlSeconds, task };
     const schedule = isCron
-      ? { cron: `*/${everyMs / 1_000} * * * * *`, startWithinMs, ...common }
+      ? { cron: this.random.pick(expressions), startWithinMs, ...common }
       : { everyMs, ...common };
-    // The released version runs each missed run.
-    const options = process.version === present ? { ...schedule, missed } : schedule;
+    // Earlier versions warn of the options that they do not know.
+    const options = { ...schedule, missed, maxMs };
     const { PeriodicJob } = process.version.election;
     const job = new PeriodicJob(process.client, name, options as PeriodicJobOptions);
     const ended = (why: string): void => {
@@ -112,10 +116,14 @@ class JobContest {
     return job;
   }
 
-  /** Runs a task, which may take longer than the interval, fail, or end early when it must stop. */
+  /** Runs a task, which may take longer than the interval, fail, hang, or end early when it must stop. */
   async #work(monitor: JobMonitor, process: NodeProcess, term: Term, run: JobRun): Promise<void> {
     const { random } = this;
     const observed = monitor.began(process, term, run);
+    if (this.#isPresent && random.oneIn(40)) {
+      monitor.hangs(observed);
+      return new Promise(() => {});
+    }
     const ms = random.oneIn(5) ? random.below(longestMs) : random.below(2_000);
     const isObedient = random.oneIn(2);
     await pause(process, ms, isObedient ? run.stop : undefined);
@@ -134,8 +142,15 @@ class JobContest {
       monitor.reported(process, error);
       return;
     }
-    const isOwn = error instanceof Error && /^the task of run \d+ has failed$/.test(error.message);
-    if (isOwn || !this.replicas.isQuiet) return;
+    const message = error instanceof Error ? error.message : '';
+    const run = monitor.runs.find(({ number }) => message.includes(`run ${number} `));
+    const isOwn = /^the task of run \d+ has failed$/.test(message);
+    const isLong = run !== undefined && this.replicas.now - run.beganAt >= intervalMs;
+    const isOfLongRun =
+      isLong &&
+      (/ is still in progress after /.test(message) ||
+        (run.hangs && / did not end within /.test(message)));
+    if (isOwn || isOfLongRun || !this.replicas.isQuiet) return;
     this.replicas.violations.push(`${monitor.rules.name} without a fault: ${String(error)}`);
   }
 

@@ -15,6 +15,8 @@ export interface JobRules {
   readonly startWithinMs: number;
   /** Whether a new replica deposes the one that it replaces. */
   readonly replaceOwn: boolean;
+  /** The time after which a run that hangs has lost its leadership. */
+  readonly givenUpMs: number;
 }
 
 /** `interrupted`: the task has thrown the reason for which it had to stop. */
@@ -34,6 +36,8 @@ export interface ObservedRun {
   result?: RunResult;
   /** Whether the process led when the run ended, so that it could record the end. */
   wasLeading?: boolean;
+  /** Whether the task never returns. It counts as ended when its term has. */
+  hangs?: true;
 }
 
 interface Report {
@@ -44,8 +48,6 @@ interface Report {
   readonly at: number;
 }
 
-/** A run with `missed: 'skip'` may be so late, since electing a leader takes some time. */
-const skipAfterMs = 5_000;
 /** The time in which a leader without faults starts a run or records its end. */
 const promptMs = 1_500;
 
@@ -93,11 +95,22 @@ export class JobMonitor {
     run.result = result;
   }
 
+  hangs(run: ObservedRun): void {
+    run.hangs = true;
+    run.term.lost.addEventListener('abort', () => {
+      this.ended(run, 'failed');
+      const { now, faults } = this.#replicas;
+      const ms = now - run.beganAt;
+      if (ms <= this.rules.givenUpMs + promptMs || touches(faults, run.beganAt, now)) return;
+      this.violations.push(`run ${run.number} hung for ${ms} ms`);
+    });
+  }
+
   /** Checks that the client has let runs finish before it was closed. No run takes as long as it may wait. */
   closed(process: NodeProcess): void {
     if (this.rules.replaceOwn) return;
     for (const run of this.runs) {
-      if (run.process !== process || run.endedAt !== undefined) continue;
+      if (run.process !== process || run.endedAt !== undefined || run.hangs) continue;
       if (touches(this.#replicas.faults, run.beganAt, this.#replicas.now)) continue;
       this.violations.push(`run ${run.number} was cut off by the end of its process`);
     }
@@ -135,7 +148,9 @@ export class JobMonitor {
     assert.equal(lastRun.isRequested, this.requested.has(run.number), what);
     assert.ok(this.#statesOf(run).includes(lastRun.state), `${what} is ${lastRun.state}`);
     const last = this.#scheduled.at(-1) ?? run;
-    const next = isCron ? run.scheduledAt - (run.scheduledAt % everyMs) : last.startedAt;
+    const ran = isCron ? run.scheduledAt - (run.scheduledAt % everyMs) : last.startedAt;
+    const missed = this.reports.filter(({ wasStarted }) => !wasStarted);
+    const next = Math.max(ran, ...missed.map(({ scheduledAt }) => scheduledAt));
     assert.equal(nextAt?.getTime(), next + everyMs, what);
   }
 
@@ -195,8 +210,13 @@ export class JobMonitor {
       if (scheduledAt % everyMs !== 0) yield `${run} was never due`;
       if (lateMs < 0) yield `${run} began ${-lateMs} ms too early`;
       if (lateMs > startWithinMs) yield `${run} began ${lateMs} ms late`;
-      if (missed === 'latest' && lateMs >= everyMs) yield `${run} began when a later one was due`;
-      if (missed === 'skip' && lateMs > skipAfterMs) yield `${run} began ${lateMs} ms late`;
+      if (missed !== 'each' && lateMs >= everyMs) yield `${run} began when a later one was due`;
+      const before = this.runs.find((one) => one.number === number - 1);
+      const wasBusy =
+        before &&
+        this.isRecorded(before) &&
+        (before.endedAt ?? 0) > scheduledAt + clockDifferenceMs;
+      if (missed === 'skip' && wasBusy) yield `${run} became due during the one before, but began`;
     }
   }
 
@@ -214,7 +234,9 @@ export class JobMonitor {
       const hasEnded = run?.endedAt !== undefined && run.result !== 'interrupted';
       if (hasEnded && / was interrupted/.test(report.message)) yield `${what}, but it had ended`;
       const lateMs = report.at + process.aheadMs - scheduledAt;
-      if (!wasStarted && lateMs <= this.rules.startWithinMs) yield `${what} after ${lateMs} ms`;
+      const { missed, everyMs, startWithinMs } = this.rules;
+      const leastMs = { each: startWithinMs, latest: everyMs, skip: -clockDifferenceMs }[missed];
+      if (!wasStarted && lateMs < leastMs) yield `${what} after ${lateMs} ms`;
       if (before === undefined) continue;
       // The first leader may have failed before it could record the report.
       const hasFailed = touches(this.#replicas.faults, before.at, before.at + promptMs);
@@ -222,8 +244,9 @@ export class JobMonitor {
     }
   }
 
-  #isCutOff({ beganAt, endedAt, wasLeading }: ObservedRun): boolean {
-    if (endedAt === undefined || wasLeading === true || this.rules.replaceOwn) return false;
+  #isCutOff({ beganAt, endedAt, wasLeading, hangs }: ObservedRun): boolean {
+    if (endedAt === undefined || wasLeading === true || hangs || this.rules.replaceOwn)
+      return false;
     return !touches(this.#replicas.faults, beganAt, endedAt);
   }
 
@@ -235,18 +258,23 @@ export class JobMonitor {
   #faultAt(due: number): string | undefined {
     const run = this.runs.find(({ scheduledAt }) => scheduledAt === due);
     if (run !== undefined) return this.#endFault(run);
-    if (this.reports.some(({ scheduledAt }) => scheduledAt === due)) return undefined;
-    const { everyMs, missed, startWithinMs } = this.rules;
-    const next = this.#scheduled.find(({ scheduledAt }) => scheduledAt > due);
-    // The leader may still run the earlier ones.
-    const isWaiting = next === undefined && this.#freeMs(due, this.#replicas.now) <= promptMs;
-    if (missed === 'each') return isWaiting ? undefined : 'has neither run nor been reported';
-    if (next === undefined) return 'was neither reported nor replaced by a later run';
-    const isTooLate = next.startedAt - due > startWithinMs + promptMs;
-    if (missed === 'latest' && isTooLate) return 'was too late to start, but was not reported';
-    const spanMs = missed === 'skip' ? skipAfterMs : everyMs;
-    const freeMs = this.#freeMs(due + clockDifferenceMs / 2, due + spanMs - clockDifferenceMs / 2);
-    return freeMs > promptMs ? `did not run, although a leader had time for it` : undefined;
+    const { now } = this.#replicas;
+    if (!this.reports.some(({ scheduledAt }) => scheduledAt === due)) {
+      // The leader may still run an earlier one.
+      const isLast = !this.#scheduled.some(({ scheduledAt }) => scheduledAt > due);
+      return isLast && this.#freeMs(due, now) <= promptMs
+        ? undefined
+        : 'has neither run nor been reported';
+    }
+    const { everyMs, missed } = this.rules;
+    const margin = clockDifferenceMs / 2;
+    const isSkipped =
+      missed === 'skip' &&
+      this.#freeMs(due - everyMs - margin, due + margin) < everyMs + 2 * margin;
+    const freeMs = this.#freeMs(due + margin, due + everyMs - margin);
+    return freeMs > promptMs && !isSkipped
+      ? 'did not run, although a leader had time for it'
+      : undefined;
   }
 
   /** Returns what is wrong if the run was interrupted, and no leader has said so. */
@@ -260,7 +288,7 @@ export class JobMonitor {
   *#periodFaults(): Generator<string> {
     const { everyMs, missed } = this.rules;
     for (const { scheduledAt, wasStarted } of this.reports) {
-      if (!wasStarted) yield `${shown(scheduledAt)} was reported as missed`;
+      if (!wasStarted && missed !== 'skip') yield `${shown(scheduledAt)} was reported as missed`;
     }
     for (const [at, run] of this.#scheduled.entries()) {
       const next = this.#scheduled[at + 1];
@@ -276,9 +304,11 @@ export class JobMonitor {
       const gapMs = next.startedAt - run.startedAt;
       const leastMs = next.process === run.process ? everyMs : everyMs - clockDifferenceMs;
       if (gapMs < leastMs) yield `${gap}, the next one began after ${gapMs} ms`;
-      const lateMs = (gapMs + clockDifferenceMs) % everyMs;
-      if (missed === 'skip' && lateMs > skipAfterMs + promptMs + 2 * clockDifferenceMs) {
-        yield `${gap}, the next one began after ${gapMs} ms, when none was due`;
+      const left = Math.floor((gapMs - promptMs - clockDifferenceMs) / everyMs) - 1;
+      const isBetween = ({ scheduledAt }: Report): boolean =>
+        scheduledAt > run.startedAt && scheduledAt < next.startedAt;
+      if (missed === 'skip' && this.reports.filter(isBetween).length < left) {
+        yield `${gap}, ${left} runs were left out, and not all were reported`;
       }
     }
   }

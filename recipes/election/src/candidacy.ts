@@ -4,6 +4,7 @@ import {
   type Compare,
   compare,
   op,
+  processName,
   type Session,
 } from '@lockstep/client';
 import { LockLostError } from '@lockstep/locks';
@@ -17,10 +18,15 @@ import { type CandidateRecord, encodeRecord } from './candidate.ts';
 import type { ElectionKeys } from './keys.ts';
 import { isToLead, standingOf } from './standing.ts';
 
-export interface Proposal extends Omit<CandidateRecord, 'inOffice' | 'since' | 'came'> {
+export interface Proposal extends Omit<CandidateRecord, 'inOffice' | 'since' | 'came' | 'process'> {
   readonly value: Bytes;
   /** Removes older candidates with the same identity first. */
   readonly replaceOwn: boolean;
+}
+
+interface Waiting extends TurnOptions {
+  /** Called with each entry of the candidate. After an error, the caller deletes the last one. */
+  entered(entry: QueueEntry): void;
 }
 
 /**
@@ -32,7 +38,7 @@ export async function takeOffice(
   session: Session,
   keys: ElectionKeys,
   proposal: Proposal,
-  { signal, onQueued }: TurnOptions,
+  { signal, onQueued, entered }: Waiting,
 ): Promise<QueueEntry> {
   const call = { signal, timeoutMs: noDeadline };
   const { client, leaseId: lease } = session;
@@ -41,11 +47,15 @@ export async function takeOffice(
   const inOffice = rulesOf(keys, proposal, { inOffice: true, since });
   const noCandidates = compare.missing({ prefix: keys.candidates });
   const [first] = (await QueueEntry.takeIf(session, [inOffice], [noCandidates], call)) ?? [];
-  if (first !== undefined) return first;
+  if (first !== undefined) {
+    entered(first);
+    return first;
+  }
   const waiting = { inOffice: false, since };
   let entry = await enqueue(session, rulesOf(keys, proposal, waiting), call);
   const came = entry.token;
   for (;;) {
+    entered(entry);
     await entry.waitForTurn({ signal, onQueued });
     const standing = await standingOf(client, keys, call);
     if (standing.candidates[0]?.id !== entry.id) throw removed(entry);
@@ -70,6 +80,7 @@ function rulesOf(keys: ElectionKeys, proposal: Proposal, stage: Stage): QueueRul
     kind: keys.kind,
     prefix: keys.candidates,
     scope: keys.candidates,
+    queues: [keys.candidates],
     value: () => proposal.value,
     judge: (kv) => (keys.candidateOf(kv) !== undefined ? 'blocks' : 'unrelated'),
     beside: (id) => ({ key: keys.record(id), value }),
@@ -77,7 +88,7 @@ function rulesOf(keys: ElectionKeys, proposal: Proposal, stage: Stage): QueueRul
 }
 
 function recordOf({ identity, metadata, priority }: Proposal, stage: Stage): string {
-  return encodeRecord({ identity, metadata, priority, ...stage });
+  return encodeRecord({ identity, metadata, process: processName(), priority, ...stage });
 }
 
 async function enqueue(

@@ -5,6 +5,7 @@ import { holderOf, objectIn } from '@lockstep/locks/queueing';
 export interface CandidateRecord {
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
+  readonly process?: string | undefined;
   readonly priority: number;
   /** True for the leader. The first candidate in the queue only leads when this is set. */
   readonly inOffice: boolean;
@@ -35,6 +36,8 @@ export interface ElectionCandidate {
   /** Empty for candidates of other programs. */
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
+  /** The host and the id of the process. Undefined for candidates of other programs, and of version 1.0 and earlier. */
+  readonly process?: string;
   readonly priority: number;
   readonly inOffice: boolean;
   /** The start of the wait or of the term, by the wall clock of the candidate. Undefined for other programs. */
@@ -47,11 +50,12 @@ export function encodeRecord(record: CandidateRecord): string {
 
 /** Other versions may have written records with more or fewer fields. */
 export function recordIn(kv: KeyValue): CandidateRecord {
-  const { identity, metadata } = holderOf(kv);
+  const { identity, metadata, process } = holderOf(kv);
   const { priority, inOffice, since, came } = objectIn(kv);
   return {
     identity,
     metadata,
+    process,
     priority: typeof priority === 'number' ? priority : 0,
     inOffice: inOffice === true,
     since: typeof since === 'number' ? since : 0,
@@ -76,6 +80,7 @@ export function shown(candidate: Candidate, isFirst: boolean): ElectionCandidate
     value: typeof kv.wireValue === 'string' ? kv.wireValue : undefined,
     identity: record?.identity ?? '',
     metadata: record?.metadata ?? {},
+    ...(record?.process === undefined ? {} : { process: record.process }),
     priority: record?.priority ?? 0,
     inOffice: isFirst && isInOffice(candidate),
     since: record === undefined ? undefined : new Date(record.since),

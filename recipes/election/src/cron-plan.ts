@@ -1,13 +1,16 @@
 import type { Clock } from '@lockstep/client';
-import type { CronSchedule } from './cron-schedule.ts';
-import type { JobPlan, Start, Step, Wait } from './job-plan.ts';
+import { CronSchedule } from './cron-schedule.ts';
+import {
+  type JobPlan,
+  type MissedRuns,
+  missedMax,
+  type Obstacle,
+  type Start,
+  type Step,
+  type Wait,
+  type Write,
+} from './job-plan.ts';
 import type { JobRecord } from './job-record.ts';
-
-/**
- * What to do with runs that could not start in time, because an earlier run took long, there was no leader, or the computer
- * was suspended. `latest`: only the latest of them starts. `each`: all of them start, one after the other. `skip`: none.
- */
-export type MissedRuns = 'latest' | 'each' | 'skip';
 
 export interface CronOptions {
   readonly schedule: CronSchedule;
@@ -19,15 +22,11 @@ export interface CronOptions {
 const waitMsMax = 60_000;
 /** A larger difference between the clocks of two leaders is reported. */
 const clockDifferenceMsMax = 60_000;
-/** The maximum number of missed runs in one record and report. The times of later ones are not calculated. */
-const missedMax = 1_000;
-/** With `missed: 'skip'`, a run that is later than this is left out. Electing a leader takes a second or two. */
-export const skipAfterMs = 5_000;
 
 /** A record with the fields of a cron expression. */
 type CronRecord = JobRecord & { readonly scheduledAt: number };
 
-/** Starts a run at each time of a cron expression. */
+/** Starts a run at each time of a cron expression, or records that the time was missed. */
 export class CronPlan implements JobPlan {
   readonly #clock: Clock;
   readonly #options: CronOptions;
@@ -40,37 +39,10 @@ export class CronPlan implements JobPlan {
     this.#onClockDifference = onClockDifference;
   }
 
-  next(found: JobRecord): Step {
-    const { schedule } = this.#options;
-    const { number, startedAt, scheduledAt, lastRun } = found;
+  next(record: JobRecord): Step {
     const wallMs = this.#clock.wall();
-    const { text } = schedule;
-    if (scheduledAt === undefined) {
-      const first = { number, startedAt, schedule: text, scheduledAt: wallMs, lastRun };
-      return { kind: 'write', record: first };
-    }
-    if (found.schedule !== text) {
-      // The schedule has changed. Times of the new one that are in the past were not missed.
-      const from = Math.max(scheduledAt, wallMs);
-      return { kind: 'write', record: { ...found, schedule: text, scheduledAt: from } };
-    }
-    return this.#nextOf({ ...found, scheduledAt }, wallMs);
-  }
-
-  /** Waits for the next scheduled time, starts a run, or records that runs were missed. */
-  #nextOf(record: CronRecord, wallMs: number): Step {
-    const { schedule, startWithinMs, missed } = this.#options;
-    this.#checkClock(record.scheduledAt - wallMs);
-    const next = schedule.next(record.scheduledAt);
-    if (next === undefined || next > wallMs) {
-      return { kind: 'wait', ms: Math.min(waitMsMax, (next ?? Infinity) - wallMs) };
-    }
-    const tooLate = wallMs - startWithinMs;
-    if (next < tooLate) return { kind: 'write', record: this.#withMissed(record, tooLate) };
-    const due = missed === 'each' ? next : schedule.latest(wallMs, next);
-    if (missed === 'skip' && due < wallMs - skipAfterMs) {
-      return { kind: 'write', record: { ...record, scheduledAt: due } };
-    }
+    const due = this.#due(record, wallMs, undefined);
+    if (typeof due !== 'number') return due;
     return {
       kind: 'start',
       record: { ...record, startedAt: wallMs, scheduledAt: due },
@@ -79,10 +51,61 @@ export class CronPlan implements JobPlan {
     };
   }
 
+  behind(obstacle: Obstacle, record: JobRecord): Wait | Write {
+    const due = this.#due(record, this.#clock.wall(), obstacle);
+    return typeof due === 'number' ? { kind: 'wait', ms: 0 } : due;
+  }
+
+  /** Returns the scheduled time whose run may start, or what comes first. */
+  #due(found: JobRecord, wallMs: number, obstacle: Obstacle | undefined): number | Wait | Write {
+    const { schedule } = this.#options;
+    const { scheduledAt = wallMs } = found;
+    const record = { ...found, scheduledAt };
+    // After a change of the expression, the times of the old one count until now.
+    const isChanged = found.schedule !== schedule.text;
+    const times = isChanged ? CronSchedule.from(found.schedule ?? '') : schedule;
+    const next = times?.next(scheduledAt) ?? Infinity;
+    if (times !== undefined && next <= wallMs) {
+      const until = this.#missedUntil(times, { next, wallMs, obstacle, record });
+      if (next <= until) return withMissed(times, record, until);
+      return !isChanged || schedule.has(next) ? next : withMissed(times, record, next);
+    }
+    if (isChanged) {
+      const own = {
+        schedule: schedule.text,
+        scheduledAt: Math.max(scheduledAt, wallMs),
+        everyMs: undefined,
+      };
+      return { kind: 'write', record: { ...found, ...own } };
+    }
+    this.#checkClock(scheduledAt - wallMs);
+    return { kind: 'wait', ms: Math.min(waitMsMax, next - wallMs) };
+  }
+
+  /** Returns the time until which all runs that are due are missed. */
+  #missedUntil(
+    times: CronSchedule,
+    {
+      next,
+      wallMs,
+      obstacle,
+      record,
+    }: { next: number; wallMs: number; obstacle: Obstacle | undefined; record: JobRecord },
+  ): number {
+    const { startWithinMs, missed } = this.#options;
+    if (obstacle === 'pause') return wallMs;
+    const tooLate = wallMs - startWithinMs - 1;
+    if (missed === 'each') return tooLate;
+    const latest = times.latest(wallMs, next);
+    if (missed === 'latest') return Math.max(tooLate, latest - 1);
+    const wasBusy = obstacle === 'run' || next < (record.lastRun?.endedAt ?? 0);
+    return wasBusy || latest > next ? wallMs : tooLate;
+  }
+
   requested(record: JobRecord): Start | Wait {
     const wallMs = this.#clock.wall();
     const { scheduledAt: last = wallMs } = record;
-    // Each run has its own time. No scheduled time has passed since the last one, or `next` would not wait.
+    // Each run has its own time.
     const scheduledAt = Math.max(wallMs, last + 1);
     const next = this.#options.schedule.next(last);
     if (next !== undefined && next <= scheduledAt) return { kind: 'wait', ms: next - wallMs };
@@ -94,20 +117,20 @@ export class CronPlan implements JobPlan {
     };
   }
 
-  /** Records the runs that were due before `tooLate`, so that they are reported. */
-  #withMissed(record: CronRecord, tooLate: number): JobRecord {
-    const { schedule } = this.#options;
-    const missed: number[] = [];
-    let due = schedule.next(record.scheduledAt);
-    for (; due !== undefined && due < tooLate; due = schedule.next(due)) {
-      if (missed.push(due) === missedMax) return { ...record, scheduledAt: tooLate - 1, missed };
-    }
-    return { ...record, scheduledAt: missed.at(-1) ?? record.scheduledAt, missed };
-  }
-
   #checkClock(aheadMs: number): void {
     if (aheadMs <= clockDifferenceMsMax || this.#hasReportedClock) return;
     this.#hasReportedClock = true;
     this.#onClockDifference(aheadMs);
   }
+}
+
+/** Records the runs that were due until a time, so that they are reported. */
+function withMissed(times: CronSchedule, record: CronRecord, until: number): Write {
+  const missed: number[] = [];
+  let due = times.next(record.scheduledAt);
+  for (; due !== undefined && due <= until && missed.length < missedMax; due = times.next(due))
+    missed.push(due);
+  const isCut = due !== undefined && due <= until;
+  const scheduledAt = isCut ? until : (missed.at(-1) ?? until);
+  return { kind: 'write', record: { ...record, scheduledAt, missed } };
 }

@@ -1,29 +1,36 @@
 import { invalid } from '@lockstep/client';
-import { Cron } from 'croner';
+import { Cron, CronPattern } from 'croner';
+import { dayMs, TimeZone } from './time-zone.ts';
 
-/** The scheduled times of a cron expression. */
+/**
+ * The scheduled times of a cron expression. When clocks change, an expression for every hour follows the time that passes.
+ * For all others, a time of day that is repeated counts only the first time, and one that is left out is later by as much as
+ * the clocks have jumped.
+ */
 export class CronSchedule {
   readonly cron: string;
   readonly timeZone: string;
-  readonly #times: Cron;
+  /** Matches the times that clocks show, as if they were in UTC. */
+  readonly #shownTimes: Cron;
+  readonly #zone: TimeZone;
+  readonly #isHourly: boolean;
 
   /** @throws InvalidError if the expression or the time zone is invalid, or no date matches the expression. */
   constructor(cron: string, timeZone: string) {
     const given = `cron is ${JSON.stringify(cron)} and timeZone is ${JSON.stringify(timeZone)}`;
-    if (typeof cron !== 'string' || typeof timeZone !== 'string') {
-      throw invalid(`${given}; both must be strings`);
-    }
     this.cron = cron;
     this.timeZone = timeZone;
-    let first: number | undefined;
+    const refusal = (why: unknown): Error =>
+      invalid(`${given}: ${why instanceof Error ? why.message : why}`);
     try {
-      this.#times = new Cron(cron, { timezone: timeZone });
-      first = this.next(0);
+      this.#zone = new TimeZone(timeZone);
+      this.#shownTimes = new Cron(cron, { utcOffset: 0 });
     } catch (error) {
-      throw invalid(`${given}: ${error instanceof Error ? error.message : String(error)}`);
+      throw refusal(error);
     }
-    if (this.#times.getOnce() !== null) throw invalid(`${given}; cron must not be a date`);
-    if (first === undefined) throw invalid(`${given}; no date matches`);
+    if (this.#shownTimes.getOnce() !== null) throw refusal('cron must not be a date');
+    this.#isHourly = new CronPattern(cron).hour.every(Boolean);
+    if (this.#nextAt(0, 0) === Infinity) throw refusal('no date matches');
   }
 
   /** The form in the record of a job. */
@@ -31,10 +38,18 @@ export class CronSchedule {
     return `${this.cron} ${this.timeZone}`;
   }
 
-  /** Reads {@link text}. @throws InvalidError */
-  static from(text: string): CronSchedule {
+  /** Reads {@link text}. Returns undefined for an expression or a time zone that only another process knows. */
+  static from(text: string): CronSchedule | undefined {
     const end = text.lastIndexOf(' ');
-    return new CronSchedule(text.slice(0, end), text.slice(end + 1));
+    try {
+      return new CronSchedule(text.slice(0, end), text.slice(end + 1));
+    } catch {
+      return undefined;
+    }
+  }
+
+  has(ms: number): boolean {
+    return this.next(ms - 1) === ms;
   }
 
   /** Returns the last scheduled time until `ms`. @param known a scheduled time that is not later than `ms`. */
@@ -56,6 +71,25 @@ export class CronSchedule {
 
   /** Returns the first scheduled time after `ms`; undefined if there is none. */
   next(ms: number): number | undefined {
-    return this.#times.nextRun(new Date(ms))?.getTime();
+    for (let from = ms; ; ) {
+      const found = this.#nextNear(from);
+      if (found <= from + dayMs) return found;
+      if (found === Infinity) return undefined;
+      from = Math.max(from + dayMs, found - dayMs);
+    }
+  }
+
+  /** Like {@link next}, but a result more than a day ahead may be wrong by a change of the clocks. */
+  #nextNear(ms: number): number {
+    const { before, after, at } = this.#zone.changeNear(ms);
+    if (before === after) return this.#nextAt(ms, before);
+    const jumpMs = this.#isHourly ? 0 : after - before;
+    const early = this.#nextAt(ms, before);
+    const late = this.#nextAt(Math.max(ms, at + Math.max(0, -jumpMs) - 1), after);
+    return early < at + Math.max(0, jumpMs) ? Math.min(early, late) : late;
+  }
+
+  #nextAt(ms: number, offsetMs: number): number {
+    return (this.#shownTimes.nextRun(new Date(ms + offsetMs))?.getTime() ?? Infinity) - offsetMs;
   }
 }

@@ -5,21 +5,25 @@ import {
   ClosedError,
   type Codec,
   checkedClient,
-  checkOptionNames,
+  checkedOptions,
+  checkedValues,
   codecs,
   compare,
   DecodeError,
   invalid,
   type KeyValue,
+  type LeaseOptions,
+  leaseOptionRules,
+  type OptionRules,
   op,
-  Session,
-  type SessionOptions,
+  optionRule as rule,
   Space,
   type WatchEvent,
 } from '@lockstep/client';
 import {
-  checkedHolder,
+  holderRules,
   measuredWait,
+  type QueueEntry,
   type QueueKind,
   WaitDeadline,
   type WaitEnds,
@@ -44,11 +48,10 @@ import {
   taskOf,
 } from './running.ts';
 import { candidateIn, type ElectionState, shownStanding, standingOf } from './standing.ts';
+import { ownSession, sharedSession } from './tenancy.ts';
 import { Term } from './term.ts';
 
-/** Each campaign opens a session with these options. */
-type LeaseOptions = Pick<SessionOptions, 'ttl' | 'marginMs' | 'handoverDelayMs' | 'keepAlive'>;
-
+/** A campaign opens a session with the options of the lease. */
 export interface ElectionOptions<Value> extends LeaseOptions {
   /** Published while this candidate leads, for example its address. Default: `identity`. */
   readonly value?: Value | undefined;
@@ -82,23 +85,26 @@ export interface CampaignOptions {
   readonly onQueued?: ((position: number) => void) | undefined;
 }
 
-export const candidateOptionNames = {
-  ttl: true,
-  marginMs: true,
-  handoverDelayMs: true,
-  keepAlive: true,
-  identity: true,
-  metadata: true,
-  priority: true,
-  replaceOwn: true,
-} as const;
-const electionOptionNames: Readonly<Record<keyof ElectionOptions<unknown>, true>> = {
-  ...candidateOptionNames,
+export const candidateRules: OptionRules<Omit<ElectionOptions<unknown>, 'value' | 'codec'>> = {
+  ...leaseOptionRules,
+  ...holderRules,
+  priority: rule.number('a whole number', Number.isSafeInteger),
+};
+const electionRules: OptionRules<ElectionOptions<unknown>> = {
+  ...candidateRules,
   value: true,
   codec: true,
 };
-const campaignOptionNames = { signal: true, timeoutMs: true, onQueued: true } as const;
-const runOptionNames = { signal: true, restart: true, onError: true } as const;
+const campaignRules: OptionRules<CampaignOptions> = {
+  signal: rule.signal,
+  timeoutMs: rule.orText(rule.ms),
+  onQueued: rule.function,
+};
+export const runRules: OptionRules<RunOptions> = {
+  signal: rule.signal,
+  restart: rule.oneOf('always', 'never'),
+  onError: rule.function,
+};
 
 /**
  * Elects one leader at a time among any number of candidates. Every client can observe the leader. The election cannot stop a
@@ -126,12 +132,16 @@ export class Election<Value = string> {
     options?: ElectionOptions<Value> & CodecOption<Value>,
     kind: QueueKind = 'election',
   ) {
-    const given: ElectionOptions<Value> = options ?? {};
-    if (kind === 'election') checkOptionNames('new Election()', given, electionOptionNames);
+    const given: ElectionOptions<Value> = checkedOptions(
+      'new Election()',
+      options ?? {},
+      electionRules,
+    );
     this.#client = checkedClient('new Election()', client);
     this.#keys = new ElectionKeys(name, kind);
     this.name = name;
-    checkOptions(given);
+    if (given.replaceOwn === true && !given.identity)
+      throw invalid('replaceOwn requires an identity');
     this.#options = given;
     // The type CodecOption requires a codec for values that are not text.
     this.#codec = given.codec ?? (codecs.text as unknown as Codec<Value>);
@@ -150,18 +160,15 @@ export class Election<Value = string> {
    * of the candidate is deleted; InvalidError if this candidate already leads or campaigns; any error of a write.
    */
   async campaign(options: CampaignOptions = {}): Promise<Term<Value>> {
-    checkOptionNames('election.campaign()', options, campaignOptionNames);
-    return this.#campaign(options, { outlastsClosing: true });
+    return this.#campaign(checkedOptions('election.campaign()', options, campaignRules), {
+      outlastsClosing: true,
+    });
   }
 
   async #campaign(
     options: CampaignOptions,
     ends: Pick<WaitEnds, 'outlastsClosing'>,
   ): Promise<Term<Value>> {
-    const { timeoutMs } = options;
-    if (timeoutMs !== undefined && !(timeoutMs > 0)) {
-      throw invalid(`timeoutMs is ${timeoutMs}; it must be greater than 0`);
-    }
     if (this.#isCampaigning || this.isLeader) {
       throw invalid(
         `this candidate already ${this.isLeader ? 'leads' : 'campaigns in'} the election ${JSON.stringify(this.name)}; resign first, or create another Election`,
@@ -190,7 +197,9 @@ export class Election<Value = string> {
     const began = clock.now();
     const { ttl, marginMs, handoverDelayMs, keepAlive } = this.#options;
     const lease = { ttl, marginMs, handoverDelayMs, keepAlive };
-    const session = await Session.open(this.#client, { ...lease, signal, timeoutMs });
+    const open = this.#keys.kind === 'job' ? sharedSession : ownSession;
+    const tenancy = await open(this.#client, lease, { signal, timeoutMs });
+    const { session } = tenancy;
     const spent = clock.now() - began;
     const deadline = new WaitDeadline(session, {
       signal,
@@ -198,16 +207,21 @@ export class Election<Value = string> {
       what: `the leadership of ${JSON.stringify(this.name)}`,
       ...ends,
     });
+    let last: QueueEntry | undefined;
+    const entered = (entry: QueueEntry): void => {
+      last = entry;
+    };
     try {
-      const waiting = { signal: deadline.signal, onQueued };
+      const waiting = { signal: deadline.signal, onQueued, entered };
       const proposal = { value, identity, metadata, priority, replaceOwn };
       const entry = await takeOffice(session, this.#keys, proposal, waiting);
       session.assertValid();
       deadline.signal.throwIfAborted();
+      if (deadline.isTooLate) throw new ClosedError();
       const encode = (next: Value): Bytes => this.#encode(next);
-      return new Term({ session, entry, keys: this.#keys, encode });
+      return new Term({ tenancy, entry, keys: this.#keys, encode });
     } catch (error) {
-      session.close().catch(() => {}); // Revokes the lease, which deletes the keys of the candidate.
+      tenancy.end(last).catch(() => {});
       throw error;
     } finally {
       deadline.stop();
@@ -223,12 +237,11 @@ export class Election<Value = string> {
    */
   async run(
     task: LeaderTask<Value> | LeaderCallbacks<Value>,
-    options: RunOptions = {},
+    given: RunOptions = {},
   ): Promise<void> {
-    checkOptionNames('election.run()', options, runOptionNames);
-    const { restart = 'always' } = options;
-    if (restart !== 'always' && restart !== 'never') {
-      throw invalid(`restart is ${JSON.stringify(restart)}; it must be 'always' or 'never'`);
+    const options = checkedOptions('election.run()', given, runRules);
+    if (typeof task !== 'function' && typeof task?.onElected !== 'function') {
+      throw invalid('the task must be a function, or { onElected, onEnded }');
     }
     if (this.#isRunning)
       throw invalid(`run is already active for the election ${JSON.stringify(this.name)}`);
@@ -260,17 +273,17 @@ export class Election<Value = string> {
     }
   }
 
-  /** Returns the first candidate in the queue, without its record. */
+  /** Returns the first candidate in the queue, perhaps without its record. */
   async #first(call: CallOptions): Promise<Candidate | undefined> {
     const byAge = { sortTarget: 'create', sortOrder: 'ascend', ...call } as const;
-    const range = { prefix: this.#keys.candidates };
-    // Usually the oldest key is a candidate. Otherwise, read all keys.
-    for (const limit of [1, 0]) {
-      const { kvs, more } = await this.#client.range(range, { ...byAge, limit });
-      const [first] = kvs.flatMap((kv) => candidateIn(this.#keys, kv, () => undefined) ?? []);
-      if (first !== undefined || !more) return first;
-    }
-    return undefined;
+    const {
+      kvs: [oldest],
+      more,
+    } = await this.#client.range({ prefix: this.#keys.candidates }, { ...byAge, limit: 1 });
+    const first = oldest && candidateIn(this.#keys, oldest, () => undefined);
+    // Usually the oldest key is a candidate.
+    if (first !== undefined || !more) return first;
+    return (await standingOf(this.#client, this.#keys, call)).candidates[0];
   }
 
   /**
@@ -282,6 +295,7 @@ export class Election<Value = string> {
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<Leader<Value> | undefined, void, undefined> {
     this.#client.closing.throwIfAborted();
+    checkedValues('election.observe()', options, campaignRules);
     const latest = new Latest<Leader<Value> | undefined>(Leader.isSame);
     const over = new AbortController();
     const end = (): void => over.abort(options.signal?.reason);
@@ -350,17 +364,6 @@ export async function inspectElection(client: Client, name: string): Promise<Ele
       ? election
       : await standingOf(client, new ElectionKeys(name, 'job')),
   );
-}
-
-function checkOptions(options: Omit<ElectionOptions<unknown>, 'codec'>): void {
-  const { identity = '', priority = 0, replaceOwn = false } = options;
-  checkedHolder(options);
-  if (!Number.isSafeInteger(priority)) {
-    throw invalid(`priority is ${priority}; it must be a whole number`);
-  }
-  if (replaceOwn && identity === '') {
-    throw invalid('replaceOwn requires an identity');
-  }
 }
 
 /**

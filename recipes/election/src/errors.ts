@@ -20,27 +20,55 @@ export class MissedRunError extends Error {
   readonly wasStarted: boolean;
 
   /** @internal @param isCut true if there were more runs than `scheduledAt` has. */
-  constructor(job: string, scheduledAt: readonly Date[], wasStarted: boolean, isCut = false) {
-    super(messageOf(JSON.stringify(job), scheduledAt, { wasStarted, isCut }));
+  constructor(
+    job: string,
+    scheduledAt: readonly Date[],
+    wasStarted: boolean,
+    isCut = false,
+    why?: string,
+  ) {
+    super(messageOf(JSON.stringify(job), scheduledAt, { wasStarted, isCut, why }));
     this.scheduledAt = scheduledAt;
     this.wasStarted = wasStarted;
+  }
+}
+
+/** A run is still in progress although the next one is due. `PeriodicJob` passes this error to `onError`, less and less often. */
+export class OverdueRunError extends Error {
+  override readonly name = 'OverdueRunError';
+  /** The number of the run. */
+  readonly number: number;
+  readonly runningMs: number;
+
+  /** @internal @param consequence what it means that the run goes on. */
+  constructor(job: string, number: number, runningMs: number, consequence: string) {
+    const seconds = Math.round(runningMs / 1_000);
+    super(
+      `run ${number} of ${JSON.stringify(job)} is still in progress after ${seconds} s: ${consequence}`,
+    );
+    this.number = number;
+    this.runningMs = runningMs;
   }
 }
 
 function messageOf(
   name: string,
   scheduledAt: readonly Date[],
-  { wasStarted, isCut }: { readonly wasStarted: boolean; readonly isCut: boolean },
+  {
+    wasStarted,
+    isCut,
+    why,
+  }: { readonly wasStarted: boolean; readonly isCut: boolean; readonly why: string | undefined },
 ): string {
   const { length } = scheduledAt;
   const [first, last] = [scheduledAt.at(0)?.toISOString(), scheduledAt.at(-1)?.toISOString()];
   const run = `the run of ${name} scheduled for ${first} was`;
   if (wasStarted) {
-    return `${run} started, but its end was not recorded: it may have been interrupted`;
+    return `${run} started, but its end was not recorded: it may have been interrupted, or may still run without the leadership`;
   }
-  if (length === 1) return `${run} missed: it could not start in time`;
+  if (length === 1) return `${run} missed: ${why ?? 'it could not start in time'}`;
   const runs = isCut
     ? `more than ${length} runs of ${name} scheduled from ${first} on`
     : `${length} runs of ${name} scheduled from ${first} to ${last}`;
-  return `${runs} were missed: they could not start in time`;
+  return `${runs} were missed: ${why ?? 'they could not start in time'}`;
 }

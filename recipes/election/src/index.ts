@@ -1,15 +1,16 @@
 /** Leader election over a client. */
 export type { ElectionCandidate } from './candidate.ts';
-export type { MissedRuns } from './cron-plan.ts';
 export {
   type CampaignOptions,
   Election,
   type ElectionOptions,
   inspectElection,
 } from './election.ts';
-export { MissedRunError, TransferError } from './errors.ts';
+export { MissedRunError, OverdueRunError, TransferError } from './errors.ts';
 export { listJobs } from './job-list.ts';
-export type { CronRun, CronTask, JobRun, JobTask } from './job-run.ts';
+export { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
+export type { MissedRuns } from './job-plan.ts';
+export type { CronRun, CronTask, JobRun, JobTask, ScheduledRun, ScheduledTask } from './job-run.ts';
 export { inspectJob, type JobRunStatus, type JobStatus } from './job-status.ts';
 export type { Leader } from './leader.ts';
 export {

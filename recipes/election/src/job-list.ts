@@ -1,6 +1,7 @@
 import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
 import { queueOfEntry } from '@lockstep/locks/queueing';
-import { type JobStatus, recordSuffix, statusOf } from './job-status.ts';
+import { recordSuffix } from './job-record.ts';
+import { type JobStatus, statusOf } from './job-status.ts';
 import { ElectionKeys } from './keys.ts';
 
 /** The number of jobs that are read at the same time. */

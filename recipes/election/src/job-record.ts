@@ -18,10 +18,16 @@ export interface JobRecord {
   readonly scheduledAt?: number | undefined;
   /** The period, if there is no cron expression. */
   readonly everyMs?: number | undefined;
+  /** With a period: the number of runs that were left out since `startedAt`. */
+  readonly skipped?: number | undefined;
   /** The fencing token of the leader that started the last run, until the run has finished. */
   readonly runningUnder?: number | undefined;
   /** The scheduled times of missed runs that have not been reported yet. */
   readonly missed?: readonly number[] | undefined;
+  /** The scheduled time of the last run that was reported as missed or interrupted. */
+  readonly lastMissedAt?: number | undefined;
+  /** True from when a leader has seen the pause of the job, until the times of the pause are recorded as missed. */
+  readonly isPaused?: boolean | undefined;
   readonly lastRun?: LastRun | undefined;
 }
 
@@ -33,7 +39,14 @@ export interface LastRun {
   readonly endedAt?: number | undefined;
   /** The message of the error, if the task failed. */
   readonly error?: string | undefined;
+  /** Counts the calls of the task from 1. Undefined for the first. */
+  readonly attempt?: number | undefined;
+  /** When a failed run is tried again. */
+  readonly retryAt?: number | undefined;
 }
+
+/** The name of a job with this suffix is the key of its record. */
+export const recordSuffix = '.last-run';
 
 /** Returns the valid fields of a record. Without a valid record, the number is 0. */
 export function jobRecordIn(kv: KeyValue | undefined): JobRecord {
@@ -54,6 +67,9 @@ export function jobRecordIn(kv: KeyValue | undefined): JobRecord {
     schedule: isCron ? schedule : undefined,
     scheduledAt: isCron ? scheduledAt : undefined,
     everyMs: everyMs !== undefined && everyMs > 0 ? everyMs : undefined,
+    skipped: numberIn(fields.skipped),
+    lastMissedAt: numberIn(fields.lastMissedAt),
+    isPaused: fields.isPaused === true ? true : undefined,
     runningUnder: numberIn(fields.runningUnder),
     missed: Array.isArray(missed) ? missed.filter((one) => numberIn(one) !== undefined) : undefined,
     lastRun: lastRunFrom(fields.lastRun),
@@ -71,6 +87,8 @@ function lastRunFrom(value: unknown): LastRun | undefined {
     isRequested: fields.isRequested === true ? true : undefined,
     endedAt: numberIn(fields.endedAt),
     error: typeof fields.error === 'string' ? fields.error : undefined,
+    attempt: numberIn(fields.attempt),
+    retryAt: numberIn(fields.retryAt),
   };
 }
 

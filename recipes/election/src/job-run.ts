@@ -8,8 +8,8 @@ export interface JobRun {
   /** The start of the previous run, by the wall clock of the member that ran it. Undefined for the first run. */
   readonly lastStartedAt: Date | undefined;
   /**
-   * Aborts when the term is lost or the job is stopped. The task must then return. Each run has its own signal, so that
-   * listeners of earlier runs do not accumulate.
+   * Aborts when the term is lost, the job is stopped, or `maxMs` is over. The task must then return. Each run has its own
+   * signal, so that listeners of earlier runs do not accumulate.
    */
   readonly stop: AbortSignal;
 }
@@ -22,3 +22,11 @@ export interface CronRun extends JobRun {
 }
 
 export type CronTask = (term: Term, run: CronRun) => Promise<void> | void;
+
+export interface ScheduledRun extends CronRun {
+  /** 1, and higher for the retries of a run, which keep its number and its scheduled time. */
+  readonly attempt: number;
+}
+
+/** With a period, `scheduledAt` is the start of the run. The result is ignored. */
+export type ScheduledTask = (term: Term, run: ScheduledRun) => unknown;

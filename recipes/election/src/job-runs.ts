@@ -1,18 +1,35 @@
-import { type Client, compare, type KeyValue, op, pause } from '@lockstep/client';
-import { MissedRunError } from './errors.ts';
-import type { JobPlan, Start } from './job-plan.ts';
-import { type JobRecord, jobRecordIn, type LastRun, lastRunOf } from './job-record.ts';
-import type { CronTask } from './job-run.ts';
-import { answerTo, type RequestAnswer, RunRequests } from './run-requests.ts';
+import {
+  type Client,
+  type Compare,
+  compare,
+  DeniedError,
+  type KeyValue,
+  op,
+  pause,
+} from '@lockstep/client';
+import { MissedRunError, OverdueRunError } from './errors.ts';
+import { type CallEnd, callTask } from './job-call.ts';
+import { pauseSuffix } from './job-pause.ts';
+import { type JobPlan, missedMax, type Start } from './job-plan.ts';
+import {
+  type JobRecord,
+  jobRecordIn,
+  type LastRun,
+  lastRunOf,
+  recordSuffix,
+} from './job-record.ts';
+import type { ScheduledTask } from './job-run.ts';
+import { answerTo, RunRequests } from './run-requests.ts';
 import { isStopReason } from './running.ts';
 import type { Term } from './term.ts';
 
 export interface Job {
   readonly client: Client;
   readonly name: string;
-  /** The key of the record in the store. */
-  readonly key: string;
-  readonly task: CronTask;
+  readonly task: ScheduledTask;
+  readonly maxMs: number | undefined;
+  readonly retries: number;
+  readonly retryDelayMs: number;
   /** The last scheduled time of the last report, which this process does not repeat if the record could not be written. */
   reportedAt?: number;
 }
@@ -21,6 +38,19 @@ export interface Job {
 const retryMs = 1_000;
 /** The maximum length of the message of an error in the record. */
 const errorLengthMax = 1_000;
+/** While a run is overdue or the job is paused, the time between two reports doubles from the first to the second. */
+const reportMsMin = 10_000;
+const reportMsMax = 3_600_000;
+
+interface Stored {
+  readonly record: JobRecord;
+  readonly revision: number;
+}
+
+interface Extras {
+  readonly conditions?: readonly Compare[] | undefined;
+  readonly writes?: ReturnType<typeof answerTo>['writes'] | undefined;
+}
 
 /**
  * Runs the task of a job while this member leads. Each step reads the record in the store and makes one change to it: it starts
@@ -32,10 +62,14 @@ export class JobRuns {
   readonly #term: Term;
   readonly #stop: AbortSignal;
   readonly #onError: (error: unknown) => void;
-  /** The number of the last run whose task was called in this term. */
-  #called: number | undefined;
-  /** How that run ended. */
-  #end: Pick<LastRun, 'endedAt' | 'error'> = {};
+  /** The last call of the task in this term, and how it ended. */
+  #called: { readonly id: string; end: Pick<LastRun, 'endedAt' | 'error' | 'retryAt'> } | undefined;
+  #hasAbandoned = false;
+  /** When the times that a pause has cost are reported next, by the monotonic clock. */
+  #pauseReport = { atMs: 0, afterMs: reportMsMin };
+  /** Why the times in the record were missed, if this leader knows it. */
+  #whyMissed: string | undefined;
+  #mayReadPause = true;
 
   constructor(
     job: Job,
@@ -51,12 +85,15 @@ export class JobRuns {
     this.#onError = onError;
   }
 
-  /** Resolves when the term is lost or the job is stopped, and a running task has finished. */
+  /**
+   * Resolves when the term is lost or the job is stopped, and a running task has finished. Also resolves when a run was
+   * abandoned: the next one must not start under its term.
+   */
   async lead(): Promise<void> {
     const { client, name } = this.#job;
     const requests = new RunRequests(client, name, this.#onError);
     try {
-      while (!this.#stop.aborted) {
+      while (!this.#stop.aborted && !this.#hasAbandoned) {
         try {
           await this.#step(requests);
         } catch (error) {
@@ -71,119 +108,254 @@ export class JobRuns {
   }
 
   async #step(requests: RunRequests): Promise<void> {
-    const { client, key } = this.#job;
-    const kv = await client.get(key, { signal: this.#stop });
-    const found = jobRecordIn(kv);
-    const revision = kv?.modRevision ?? 0;
-    if (found.runningUnder !== undefined) return this.#finish(found, revision);
-    if (found.missed !== undefined) return this.#report(found, revision);
-    const step = this.#plan.next(found);
-    if (step.kind === 'start') return this.#start(step, found, revision);
-    if (step.kind === 'write') {
-      await this.#write(step.record, revision);
-      return;
-    }
+    const [stored, isPaused] = await Promise.all([this.#read(this.#stop), this.#isPaused()]);
+    const { record } = stored;
+    if (record.runningUnder !== undefined) return this.#finish(stored);
+    if (record.missed !== undefined) return this.#report(stored);
     const { first: request } = requests;
-    if (request === undefined) return requests.wait(step.ms, this.#stop);
-    const requested = this.#plan.requested(found);
-    if (requested.kind === 'wait') return requests.wait(requested.ms, this.#stop);
-    await this.#start(requested, found, revision, request);
+    const waitMs =
+      isPaused || record.isPaused
+        ? await this.#pausedStep(stored, isPaused, request !== undefined)
+        : await this.#scheduledStep(stored);
+    if (waitMs === undefined) return;
+    if (request === undefined) return requests.wait(waitMs, this.#stop);
+    const requested =
+      record.lastRun?.retryAt === undefined ? this.#plan.requested(record) : 'retry';
+    if (requested !== 'retry' && requested.kind === 'wait')
+      return requests.wait(requested.ms, this.#stop);
+    await this.#start(requested, stored, request);
     await requests.check(request);
   }
 
-  /** Records the start of a run, which answers the request, and calls the task. */
-  async #start(
-    { record, scheduledAt, startedAt }: Start,
-    before: JobRecord,
-    revision: number,
-    request?: KeyValue,
-  ): Promise<void> {
-    const number = before.number + 1;
-    const started = {
-      ...record,
+  /** Returns the time until the next step if there is nothing to do now. */
+  async #scheduledStep(stored: Stored): Promise<number | undefined> {
+    const { client, retryDelayMs } = this.#job;
+    const { retryAt } = stored.record.lastRun ?? {};
+    const retryInMs = (retryAt ?? 0) - client.clock.wall();
+    // The clock of the last leader may have been ahead.
+    if (retryInMs > 0 && retryInMs <= retryDelayMs) return retryInMs;
+    const step = retryAt === undefined ? this.#plan.next(stored.record) : 'retry';
+    if (step === 'retry' || step.kind === 'start') await this.#start(step, stored);
+    else if (step.kind === 'write') await this.#write(step.record, stored);
+    else return step.ms;
+    return undefined;
+  }
+
+  /** Records the times that pass during a pause as missed, and then its end. Returns as `#scheduledStep`. */
+  async #pausedStep(
+    stored: Stored,
+    isPaused: boolean,
+    isRequested: boolean,
+  ): Promise<number | undefined> {
+    const { record } = stored;
+    const step = this.#plan.behind('pause', record);
+    const { atMs, afterMs } = this.#pauseReport;
+    const nowMs = this.#job.client.clock.now();
+    if (step.kind === 'write') {
+      if (isPaused && record.isPaused && !isRequested && nowMs < atMs) return atMs - nowMs;
+      this.#pauseReport = { atMs: nowMs + afterMs, afterMs: Math.min(2 * afterMs, reportMsMax) };
+      this.#whyMissed = 'the job was paused';
+      await this.#write({ ...step.record, isPaused: isPaused || undefined }, stored);
+    } else if (isPaused && record.isPaused) {
+      return Math.min(step.ms, reportMsMax);
+    } else {
+      this.#pauseReport = { atMs: 0, afterMs: reportMsMin };
+      await this.#write({ ...record, isPaused: isPaused || undefined }, stored);
+    }
+    return undefined;
+  }
+
+  /** Records the start of a run or of its retry, which answers the request, and calls the task. */
+  async #start(step: Start | 'retry', stored: Stored, request?: KeyValue): Promise<void> {
+    const { client, name } = this.#job;
+    const before = stored.record;
+    const started =
+      step === 'retry'
+        ? retried(before, client.clock.wall())
+        : begun(step, before, request !== undefined);
+    const {
       number,
-      lastStartedAt: lastRunOf(before)?.startedAt,
-      runningUnder: this.#term.token,
-      lastRun: { scheduledAt, startedAt, isRequested: request === undefined ? undefined : true },
-    };
-    const answer = request === undefined ? undefined : answerTo(request, { number, startedAt });
-    const written = await this.#write(started, revision, answer);
-    // Otherwise the record has changed, or the next leader reports the run.
-    if (written !== undefined && !this.#stop.aborted) await this.#finish(started, written);
+      lastRun: { startedAt },
+    } = started;
+    const conditions = this.#mayReadPause ? [compare.missing(name + pauseSuffix)] : [];
+    const extras =
+      request === undefined ? { conditions } : answerTo(request, { number, startedAt });
+    const written = await this.#write(
+      { ...started, runningUnder: this.#term.token },
+      stored,
+      extras,
+    );
+    if (written === undefined) return;
+    // The job was stopped during the write, so the next leader starts the run. A request has its answer already.
+    if (this.#stop.aborted && request === undefined) await this.#write(before, written);
+    else await this.#finish(written);
   }
 
   /** Calls the task if this leader has recorded the start. Otherwise reports that the run was interrupted. */
-  async #finish(record: JobRecord, revision: number): Promise<void> {
-    const { number, runningUnder } = record;
-    const lastRun = lastRunOf(record);
-    if (runningUnder !== this.#term.token) {
-      this.#reportOnce(record, [lastRun?.scheduledAt ?? record.startedAt], true);
-      await this.#write({ ...record, runningUnder: undefined }, revision);
+  async #finish(stored: Stored): Promise<void> {
+    const { record } = stored;
+    const {
+      scheduledAt = record.startedAt,
+      startedAt = record.startedAt,
+      attempt = 1,
+    } = lastRunOf(record) ?? {};
+    if (record.runningUnder !== this.#term.token) {
+      this.#reportOnce([scheduledAt], true, false);
+      await this.#write({ ...record, runningUnder: undefined, lastMissedAt: scheduledAt }, stored);
       return;
     }
-    if (this.#called !== number) await this.#call(record);
-    const ended = lastRun === undefined ? undefined : { ...lastRun, ...this.#end };
-    await this.#write({ ...record, runningUnder: undefined, lastRun: ended }, revision);
-  }
-
-  async #call(record: JobRecord): Promise<void> {
-    const { client, task } = this.#job;
-    const { number, lastStartedAt } = record;
-    const { scheduledAt = record.startedAt, startedAt = record.startedAt } =
-      lastRunOf(record) ?? {};
-    this.#term.assertHeld();
-    this.#called = number;
-    this.#end = {};
-    const run = {
-      number,
-      startedAt: new Date(startedAt),
-      lastStartedAt: lastStartedAt === undefined ? undefined : new Date(lastStartedAt),
-      scheduledAt: new Date(scheduledAt),
-      stop: AbortSignal.any([this.#stop]),
-    };
-    let failure: { readonly error: string } | undefined;
-    try {
-      await task(this.#term, run);
-    } catch (error) {
-      if (isStopReason(error, this.#stop)) throw error; // The next leader finds no end of this run.
-      const message = error instanceof Error ? error.message || error.name : String(error);
-      failure = { error: message.slice(0, errorLengthMax) };
-      this.#onError(error);
+    const id = `${record.number} ${attempt}`;
+    let now = stored;
+    if (this.#called?.id !== id) {
+      this.#term.assertHeld();
+      this.#called = { id, end: {} };
+      const { number, lastStartedAt } = record;
+      const run = {
+        number,
+        attempt,
+        startedAt: new Date(startedAt),
+        lastStartedAt: lastStartedAt === undefined ? undefined : new Date(lastStartedAt),
+        scheduledAt: new Date(scheduledAt),
+      };
+      const [end, hasWritten] = await this.#supervise(
+        callTask(this.#job, this.#term, run, this.#stop),
+        record,
+      );
+      if (end.how === 'interrupted') throw end.error; // The next leader finds no end of this run.
+      this.#called.end = this.#ended(end, attempt);
+      if (hasWritten) now = await this.#read();
     }
-    this.#end = { endedAt: client.clock.wall(), ...failure };
+    const lastRun = { scheduledAt, startedAt, ...record.lastRun, ...this.#called.end };
+    await this.#write({ ...now.record, runningUnder: undefined, lastRun }, now);
   }
 
-  async #report(record: JobRecord, revision: number): Promise<void> {
-    this.#reportOnce(record, record.missed ?? [], false);
-    await this.#write({ ...record, missed: undefined }, revision);
+  #ended({ how, error }: CallEnd, attempt: number): Pick<LastRun, 'endedAt' | 'error' | 'retryAt'> {
+    const { client, retries, retryDelayMs } = this.#job;
+    const endedAt = client.clock.wall();
+    if (how === 'succeeded') return { endedAt };
+    this.#hasAbandoned = how === 'abandoned';
+    this.#onError(error);
+    const message = error instanceof Error ? error.message || error.name : String(error);
+    const retryAt = attempt <= retries ? endedAt + retryDelayMs : undefined;
+    return { endedAt, error: message.slice(0, errorLengthMax), retryAt };
   }
 
-  #reportOnce(record: JobRecord, runs: readonly number[], wereStarted: boolean): void {
+  /**
+   * Waits for the end of a call. While the next run is due, reports that now and then, with the times that are missed.
+   * @returns also whether the record may have changed.
+   */
+  async #supervise(call: Promise<CallEnd>, record: JobRecord): Promise<[CallEnd, boolean]> {
+    const { clock } = this.#job.client;
+    const over = new AbortController();
+    const ended = call.finally(() => over.abort());
+    const beganMs = clock.now();
+    let hasWritten = false;
+    for (let afterMs = reportMsMin; ; ) {
+      await pause(clock, afterMs, over.signal);
+      if (over.signal.aborted) return [await ended, hasWritten];
+      const step = this.#plan.behind('run', record);
+      const isLeader = this.#term.remainingMs() > 0;
+      if (isLeader && !this.#stop.aborted && step.kind === 'wait' && step.ms > 0) continue;
+      const runningMs = clock.now() - beganMs;
+      afterMs = Math.min(Math.max(runningMs, reportMsMin), reportMsMax);
+      const consequence = isLeader
+        ? 'no other run starts until it ends; the option maxMs limits a run'
+        : 'it has lost the leadership, so it may overlap with other runs';
+      this.#onError(new OverdueRunError(this.#job.name, record.number, runningMs, consequence));
+      hasWritten ||= isLeader;
+      if (isLeader) await this.#reportWhileRunning().catch(this.#onError);
+    }
+  }
+
+  async #reportWhileRunning(): Promise<void> {
+    const stored = await this.#read();
+    if (stored.record.missed !== undefined) return this.#report(stored);
+    const step = this.#plan.behind('run', stored.record);
+    if (step.kind === 'wait') return;
+    this.#whyMissed = `run ${stored.record.number} is still in progress`;
+    const written = await this.#write(step.record, stored);
+    if (written !== undefined) await this.#report(written);
+  }
+
+  async #report(stored: Stored): Promise<void> {
+    const { record } = stored;
+    const { missed = [], scheduledAt, lastMissedAt } = record;
+    this.#reportOnce(missed, false, missed.length >= missedMax && scheduledAt !== missed.at(-1));
+    await this.#write(
+      { ...record, missed: undefined, lastMissedAt: missed.at(-1) ?? lastMissedAt },
+      stored,
+    );
+  }
+
+  #reportOnce(runs: readonly number[], wereStarted: boolean, isCut: boolean): void {
     // The next leader may have reported them while this process was suspended.
     this.#term.assertHeld();
+    const why = this.#whyMissed;
+    this.#whyMissed = undefined;
     const last = runs.at(-1);
     if (last === undefined || this.#job.reportedAt === last) return;
     this.#job.reportedAt = last;
     const times = runs.map((ms) => new Date(ms));
-    const isCut = !wereStarted && record.scheduledAt !== last;
-    this.#onError(new MissedRunError(this.#job.name, times, wereStarted, isCut));
+    this.#onError(new MissedRunError(this.#job.name, times, wereStarted, isCut, why));
+  }
+
+  async #read(signal?: AbortSignal): Promise<Stored> {
+    const { client, name } = this.#job;
+    const kv = await client.get(name + recordSuffix, { signal });
+    return { record: jobRecordIn(kv), revision: kv?.modRevision ?? 0 };
+  }
+
+  /** A role that was made for version 1.0 may permit only the other keys. */
+  async #isPaused(): Promise<boolean> {
+    const { client, name } = this.#job;
+    if (!this.#mayReadPause) return false;
+    try {
+      return (await client.get(name + pauseSuffix, { signal: this.#stop })) !== undefined;
+    } catch (error) {
+      if (!(error instanceof DeniedError)) throw error;
+      this.#mayReadPause = false;
+      const why = `the job ${JSON.stringify(name)} runs as scheduled, but cannot be paused: ${error.message}`;
+      this.#onError(new Error(why, { cause: error }));
+      return false;
+    }
   }
 
   /**
-   * Replaces the record and returns its revision, or undefined if the record has changed since it was read. The next step reads
-   * it again. Has no stop signal, because the end of a run is recorded after the job was stopped.
+   * Replaces the record. Returns undefined if it has changed since it was read: the next step reads it again. Has no stop signal,
+   * because the end of a run is recorded after the job was stopped.
    */
   async #write(
     record: JobRecord,
-    revision: number,
-    answer?: RequestAnswer,
-  ): Promise<number | undefined> {
-    const { key } = this.#job;
+    { revision }: Stored,
+    extras: Extras = {},
+  ): Promise<Stored | undefined> {
+    const key = this.#job.name + recordSuffix;
+    const { conditions = [], writes = [] } = extras;
     const { succeeded, header } = await this.#term
       .txn()
-      .if(compare.modRevision(key, '=', revision), ...(answer?.conditions ?? []))
-      .do(op.put(key, JSON.stringify(record)), ...(answer?.writes ?? []))
+      .if(compare.modRevision(key, '=', revision), ...conditions)
+      .do(op.put(key, JSON.stringify(record)), ...writes)
       .commit();
-    return succeeded ? header.revision : undefined;
+    return succeeded ? { record, revision: header.revision } : undefined;
   }
+}
+
+type Started = JobRecord & { readonly lastRun: LastRun };
+
+function begun(
+  { record, scheduledAt, startedAt }: Start,
+  before: JobRecord,
+  isRequested: boolean,
+): Started {
+  return {
+    ...record,
+    number: before.number + 1,
+    lastStartedAt: lastRunOf(before)?.startedAt,
+    lastRun: { scheduledAt, startedAt, isRequested: isRequested || undefined },
+  };
+}
+
+function retried(record: JobRecord, startedAt: number): Started {
+  const { scheduledAt = startedAt, isRequested, attempt = 1 } = record.lastRun ?? {};
+  return { ...record, lastRun: { scheduledAt, startedAt, isRequested, attempt: attempt + 1 } };
 }

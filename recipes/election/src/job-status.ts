@@ -1,9 +1,10 @@
-import { type CallOptions, type Client, op } from '@lockstep/client';
+import type { CallOptions, Client } from '@lockstep/client';
 import type { ElectionCandidate } from './candidate.ts';
 import { CronSchedule } from './cron-schedule.ts';
-import { type JobRecord, jobRecordIn, lastRunOf } from './job-record.ts';
+import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
+import { type JobRecord, jobRecordIn, lastRunOf, recordSuffix } from './job-record.ts';
 import { ElectionKeys } from './keys.ts';
-import { shownStanding, standingIn, standingReads } from './standing.ts';
+import { shownStanding, standingOf } from './standing.ts';
 
 /** The state of a job that was read at one time from the store. */
 export interface JobStatus {
@@ -17,6 +18,10 @@ export interface JobStatus {
   readonly lastRun: JobRunStatus | undefined;
   /** The member that runs the job; undefined if there is none. */
   readonly leader: ElectionCandidate | undefined;
+  /** The scheduled time of the last run that was missed or interrupted, if there was one. */
+  readonly lastMissedAt?: Date;
+  /** Present while the job is paused. */
+  readonly pause?: JobPause;
 }
 
 export interface JobRunStatus {
@@ -37,10 +42,11 @@ export interface JobRunStatus {
   readonly state: 'running' | 'succeeded' | 'failed' | 'unknown';
   /** The message of the error with which the task failed. */
   readonly error: string | undefined;
+  /** Present from the first retry on: 2, 3, and so on. */
+  readonly attempt?: number;
+  /** Present while the failed run waits for a retry. */
+  readonly retryAt?: Date;
 }
-
-/** The name of a job with this suffix is the key of its record. */
-export const recordSuffix = '.last-run';
 
 /**
  * Returns the next time, the last run and the leader of the {@link PeriodicJob} with this name. Of a job that does not exist,
@@ -62,11 +68,10 @@ export async function statusOf(
   call: CallOptions,
 ): Promise<JobStatus> {
   const { name } = keys;
-  const success = [op.range(name + recordSuffix).map(({ kvs }) => kvs), ...standingReads(keys)];
-  const { results } = await client.txn({ success }, call);
-  const [[kv] = [], ...standing] = results;
+  const standing = await standingOf(client, keys, call, [name + recordSuffix, name + pauseSuffix]);
+  const [kv, pause] = standing.also;
   const record = jobRecordIn(kv);
-  const { leader } = shownStanding(standingIn(keys, standing));
+  const { leader } = shownStanding(standing);
   const nextAt = new Date(
     nextIn({ ...record, everyMs: record.everyMs ?? known.everyMs }) ?? Number.NaN,
   );
@@ -75,6 +80,8 @@ export async function statusOf(
     nextAt: Number.isNaN(nextAt.getTime()) ? undefined : nextAt,
     lastRun: runStatusOf(record, leader),
     leader,
+    ...(record.lastMissedAt === undefined ? {} : { lastMissedAt: new Date(record.lastMissedAt) }),
+    ...(pause === undefined ? {} : { pause: pauseIn(pause, standing) }),
   };
 }
 
@@ -84,16 +91,12 @@ function nextIn({
   schedule,
   scheduledAt,
   everyMs,
+  skipped = 0,
 }: JobRecord): number | undefined {
   if (schedule === undefined || scheduledAt === undefined) {
-    return number === 0 || everyMs === undefined ? undefined : startedAt + everyMs;
+    return number === 0 || everyMs === undefined ? undefined : startedAt + (skipped + 1) * everyMs;
   }
-  try {
-    return CronSchedule.from(schedule).next(scheduledAt);
-  } catch {
-    // The leader may know expressions or time zones that this process does not.
-    return undefined;
-  }
+  return CronSchedule.from(schedule)?.next(scheduledAt);
 }
 
 function runStatusOf(
@@ -102,7 +105,7 @@ function runStatusOf(
 ): JobRunStatus | undefined {
   const lastRun = lastRunOf(record);
   if (lastRun === undefined) return undefined;
-  const { scheduledAt, startedAt, isRequested = false, endedAt, error } = lastRun;
+  const { scheduledAt, startedAt, isRequested = false, endedAt, error, attempt, retryAt } = lastRun;
   const isRunning = record.runningUnder !== undefined && record.runningUnder === leader?.token;
   const result = error === undefined ? 'succeeded' : 'failed';
   return {
@@ -113,5 +116,7 @@ function runStatusOf(
     endedAt: endedAt === undefined ? undefined : new Date(endedAt),
     state: isRunning ? 'running' : endedAt === undefined ? 'unknown' : result,
     error,
+    ...(attempt === undefined ? {} : { attempt }),
+    ...(retryAt === undefined ? {} : { retryAt: new Date(retryAt) }),
   };
 }

@@ -1,6 +1,13 @@
 import type { Clock } from '@lockstep/client';
-import { type MissedRuns, skipAfterMs } from './cron-plan.ts';
-import type { JobPlan, Start, Step } from './job-plan.ts';
+import {
+  type JobPlan,
+  type MissedRuns,
+  missedMax,
+  type Obstacle,
+  type Start,
+  type Step,
+  type Wait,
+} from './job-plan.ts';
 import type { JobRecord } from './job-record.ts';
 
 export interface PeriodOptions {
@@ -8,14 +15,12 @@ export interface PeriodOptions {
   readonly missed: MissedRuns;
 }
 
-/** Starts a run once per period. */
+/** Starts a run once per period. Only with `skip` is a run left out; otherwise it is late. */
 export class PeriodPlan implements JobPlan {
   readonly #clock: Clock;
   readonly #options: PeriodOptions;
   /** The last start by both clocks. The wall clock identifies it in the record. */
   #last: { readonly startedAt: number; readonly ms: number } | undefined;
-  /** When the next run is due, by the monotonic clock. */
-  #dueMs: number | undefined;
 
   constructor(clock: Clock, options: PeriodOptions) {
     this.#clock = clock;
@@ -23,23 +28,44 @@ export class PeriodPlan implements JobPlan {
   }
 
   next(record: JobRecord): Step {
-    const { everyMs } = this.#options;
-    const { number, startedAt, lastStartedAt, lastRun } = record;
-    const isOwn = record.everyMs === everyMs && record.schedule === undefined;
-    if (number > 0 && !isOwn) {
-      const own = { number, startedAt, lastStartedAt, everyMs, lastRun };
-      return { kind: 'write', record: own };
+    const { everyMs, missed } = this.#options;
+    const { number, startedAt, skipped = 0, lastRun } = record;
+    if (number > 0 && (record.everyMs !== everyMs || record.schedule !== undefined)) {
+      const own = { everyMs, schedule: undefined, scheduledAt: undefined, skipped: undefined };
+      return { kind: 'write', record: { ...record, ...own } };
     }
-    const ms = number === 0 ? 0 : this.#untilDue(startedAt);
+    const ms = number === 0 ? 0 : this.#untilDue(record);
     if (ms > 0) return { kind: 'wait', ms };
+    const due = startedAt + (skipped + 1) * everyMs;
+    const count = 1 + Math.floor(-ms / everyMs);
+    if (missed === 'skip' && number > 0 && (count > 1 || due < (lastRun?.endedAt ?? 0))) {
+      const times = Array.from(
+        { length: Math.min(count, missedMax) },
+        (_, at) => due + at * everyMs,
+      );
+      return { kind: 'write', record: { ...record, skipped: skipped + count, missed: times } };
+    }
     const now = this.#clock.wall();
     this.#last = { startedAt: now, ms: this.#clock.now() };
-    this.#dueMs = undefined;
     return {
       kind: 'start',
-      record: { number, startedAt: now, everyMs, lastRun },
+      record: {
+        ...record,
+        startedAt: now,
+        everyMs,
+        schedule: undefined,
+        scheduledAt: undefined,
+        skipped: undefined,
+      },
       scheduledAt: now,
       startedAt: now,
+    };
+  }
+
+  behind(obstacle: Obstacle, record: JobRecord): Wait {
+    return {
+      kind: 'wait',
+      ms: obstacle === 'pause' ? Infinity : Math.max(0, this.#untilDue(record)),
     };
   }
 
@@ -49,24 +75,14 @@ export class PeriodPlan implements JobPlan {
   }
 
   /** Returns at most one period, even if the wall clock of the last leader was ahead. */
-  #untilDue(startedAt: number): number {
+  #untilDue({ startedAt, skipped = 0 }: JobRecord): number {
+    const { everyMs } = this.#options;
     const nowMs = this.#clock.now();
     if (this.#last?.startedAt !== startedAt) {
       // Another leader has recorded the start, or the own start was not recorded.
-      const ms = nowMs - Math.max(0, this.#clock.wall() - startedAt);
+      const ms = nowMs - Math.max(skipped * everyMs, this.#clock.wall() - startedAt);
       this.#last = { startedAt, ms };
-      this.#dueMs = undefined;
     }
-    if (this.#dueMs === undefined || nowMs > this.#dueMs + skipAfterMs) {
-      this.#dueMs = this.#dueAfter(this.#last.ms, nowMs);
-    }
-    return this.#dueMs - nowMs;
-  }
-
-  #dueAfter(lastMs: number, nowMs: number): number {
-    const { everyMs, missed } = this.#options;
-    const passed = nowMs - lastMs;
-    const isSkipped = missed === 'skip' && passed > everyMs + skipAfterMs;
-    return isSkipped ? nowMs + everyMs - (passed % everyMs) : lastMs + everyMs;
+    return this.#last.ms + (skipped + 1) * everyMs - nowMs;
   }
 }

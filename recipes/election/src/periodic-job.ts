@@ -2,17 +2,21 @@ import {
   type CallOptions,
   type Client,
   checkedClient,
-  checkOptionNames,
+  checkedOptions,
   invalid,
+  type OptionRules,
+  optionRule as rule,
 } from '@lockstep/client';
 import { Run, warn } from '@lockstep/locks/queueing';
-import { CronPlan, type MissedRuns } from './cron-plan.ts';
+import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
-import { candidateOptionNames, Election, type ElectionOptions } from './election.ts';
-import type { JobPlan } from './job-plan.ts';
-import type { CronTask, JobTask } from './job-run.ts';
+import { candidateRules, Election, type ElectionOptions, runRules } from './election.ts';
+import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
+import type { JobPlan, MissedRuns } from './job-plan.ts';
+import { recordSuffix } from './job-record.ts';
+import type { ScheduledTask } from './job-run.ts';
 import { type Job, JobRuns } from './job-runs.ts';
-import { type JobStatus, recordSuffix, statusOf } from './job-status.ts';
+import { type JobStatus, statusOf } from './job-status.ts';
 import { ElectionKeys } from './keys.ts';
 import { PeriodPlan } from './period-plan.ts';
 import { type RunNowOptions, runJobNow } from './run-now.ts';
@@ -20,32 +24,46 @@ import type { StartedRun } from './run-requests.ts';
 import type { RunOptions } from './running.ts';
 import type { Term } from './term.ts';
 
-export interface PeriodicJobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
+interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
+  readonly task: ScheduledTask;
+  /**
+   * The maximum duration of a run in milliseconds. `stop` then aborts with a DeadlineError, and the run has failed. If the task
+   * does not end within another TTL, it loses the leadership, and the job continues without it. Default: no limit.
+   */
+  readonly maxMs?: number | undefined;
+  /** How often a failed run is tried again. No other run starts meanwhile. Default 0. */
+  readonly retries?: number | undefined;
+  /** The time between a failure and its retry in milliseconds. Default 5,000. */
+  readonly retryDelayMs?: number | undefined;
+}
+
+export interface PeriodicJobOptions extends JobOptions {
   /** The period from one start to the next, in milliseconds. */
   readonly everyMs: number;
   /**
-   * What to do if a run could not start in time, because there was no leader or the last run took long: start it at once
-   * (`latest`, the default), or wait until the next one is due (`skip`).
+   * What to do if several runs are due, or one became due during the last run: start one at once (`latest`, the default), or
+   * report them and wait until the next one is due (`skip`).
    */
   readonly missed?: Exclude<MissedRuns, 'each'> | undefined;
-  readonly task: JobTask;
 }
 
-export interface CronJobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
+export interface CronJobOptions extends JobOptions {
   readonly everyMs?: undefined;
   /** A cron expression, such as `0 3 * * *`. */
   readonly cron: string;
   /** The time zone of the expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined;
-  /** The time in milliseconds after which a run is missed instead of started late. Default: 10 minutes. */
+  /**
+   * The time in milliseconds after which a run is missed instead of started late. Default: 10 minutes; with `missed: 'each'`, no
+   * limit.
+   */
   readonly startWithinMs?: number | undefined;
   /**
-   * What to do with runs that could not start at their time, because an earlier run took long, there was no leader, or the
-   * computer was suspended: start only the latest of them (`latest`, the default), all of them one after the other (`each`),
-   * or none (`skip`).
+   * What to do if several runs are due, because an earlier run took long, there was no leader, or the computer was suspended:
+   * start only the latest of them (`latest`, the default), all of them one after the other (`each`), or none (`skip`). `skip`
+   * also leaves out a run that became due during the one before. Runs that do not start are reported.
    */
   readonly missed?: MissedRuns | undefined;
-  readonly task: CronTask;
 }
 
 type OnError = (error: unknown) => void;
@@ -58,26 +76,39 @@ interface ActiveRun {
   readonly running: Promise<void>;
 }
 
-const periodOptionNames = {
-  ...candidateOptionNames,
+const jobRules: OptionRules<JobOptions> = {
+  ...candidateRules,
+  task: rule.required(rule.function),
+  maxMs: rule.ms,
+  retries: rule.wholeFrom(0),
+  retryDelayMs: rule.delayMs,
+};
+const periodMissed = rule.oneOf('latest', 'skip');
+const periodRules: OptionRules<PeriodicJobOptions> = {
+  ...jobRules,
+  everyMs: rule.required(rule.finiteMs),
+  missed: {
+    ...periodMissed,
+    must: `${periodMissed.must}; for 'each', use cron instead of everyMs`,
+  },
+};
+const cronRules: OptionRules<CronJobOptions> = {
+  ...jobRules,
   everyMs: true,
-  missed: true,
-  task: true,
-} as const;
-const cronOptionNames = {
-  ...periodOptionNames,
-  cron: true,
-  timeZone: true,
-  startWithinMs: true,
-} as const;
+  cron: rule.required(rule.text),
+  timeZone: rule.text,
+  startWithinMs: rule.orText(rule.ms),
+  missed: rule.oneOf('latest', 'each', 'skip'),
+};
 const startWithinMsDefault = 600_000;
+const retryDelayMsDefault = 5_000;
 
 /**
  * Runs a task on the leader, either at the times of a cron expression or periodically.
  *
  * With `cron`, each run is identified by its scheduled time, and started once. Of several runs that are due, only the latest
- * starts, see the option `missed`. If no leader could start a run in time, or its leader failed, the run is not repeated, and
- * `onError` is called with a MissedRunError.
+ * starts, see the option `missed`. For each run that does not start, or whose leader failed, `onError` is called with a
+ * MissedRunError.
  *
  * With `everyMs`, the task runs at most once per period. The start is recorded in the store before the task runs, so
  * that a new leader continues the schedule. An interrupted run is reported in the same way, and not repeated: the next run is
@@ -97,35 +128,39 @@ export class PeriodicJob {
   #active: ActiveRun | undefined;
 
   /** @throws InvalidError if the name or an option is invalid. */
-  constructor(client: Client, name: string, options: PeriodicJobOptions | CronJobOptions) {
+  constructor(client: Client, name: string, given: PeriodicJobOptions | CronJobOptions) {
     checkedClient('new PeriodicJob()', client);
+    const options = checkedOptions(
+      'new PeriodicJob()',
+      given,
+      isCronJob(given) ? cronRules : periodRules,
+    );
+    const {
+      task,
+      maxMs,
+      retries = 0,
+      retryDelayMs = retryDelayMsDefault,
+      missed = 'latest',
+    } = options;
     this.name = name;
     this.#everyMs = options.everyMs;
-    const key = name + recordSuffix;
-    const optionNames = isCronJob(options) ? cronOptionNames : periodOptionNames;
-    checkOptionNames('new PeriodicJob()', options, optionNames);
-    if (isCronJob(options)) {
-      const { everyMs, cron, timeZone = 'UTC', task, ...rest } = options;
-      const { startWithinMs = startWithinMsDefault, missed = 'latest', ...candidate } = rest;
-      if (everyMs !== undefined) throw invalid('cron and everyMs cannot be used together');
-      checkMs('startWithinMs', startWithinMs);
-      checkMissed(missed, ['latest', 'each', 'skip']);
-      checkTask(task);
-      const schedule = new CronSchedule(cron, timeZone);
-      this.#election = new Election(client, name, candidate, 'job');
-      this.#job = { client, name, key, task };
-      const times = { schedule, startWithinMs, missed };
-      this.#plan = (onError) =>
-        new CronPlan(client.clock, times, (ms) => onError(clockError(this.#job, ms)));
-    } else {
-      const { everyMs, missed = 'latest', task, ...candidate } = options;
-      checkMs('everyMs', everyMs);
-      checkMissed(missed, ['latest', 'skip']);
-      checkTask(task);
-      this.#election = new Election(client, name, candidate, 'job');
-      this.#job = { client, name, key, task };
+    this.#job = { client, name, task, maxMs, retries, retryDelayMs };
+    const candidate = Object.entries(options).filter(([option]) => option in candidateRules);
+    this.#election = new Election(client, name, Object.fromEntries(candidate), 'job');
+    if (!isCronJob(options)) {
+      const { everyMs } = options;
       this.#plan = () => new PeriodPlan(client.clock, { everyMs, missed });
+      return;
     }
+    if (options.everyMs !== undefined) throw invalid('cron and everyMs cannot be used together');
+    const {
+      cron,
+      timeZone = 'UTC',
+      startWithinMs = missed === 'each' ? Infinity : startWithinMsDefault,
+    } = options;
+    const times = { schedule: new CronSchedule(cron, timeZone), startWithinMs, missed };
+    this.#plan = (onError) =>
+      new CronPlan(client.clock, times, (ms) => onError(clockError(name, ms)));
   }
 
   /** The election among the members, for `leader()`, `observe()` and `candidates()`. */
@@ -151,6 +186,16 @@ export class PeriodicJob {
     return runJobNow(client, name, options);
   }
 
+  /** Pauses the job on all replicas. See {@link pauseJob}, which other programs call with the name of the job. */
+  pause(call: CallOptions = {}): Promise<JobPause> {
+    return pauseJob(this.#job.client, this.name, call);
+  }
+
+  /** Ends the pause. See {@link resumeJob}. */
+  resume(call: CallOptions = {}): Promise<boolean> {
+    return resumeJob(this.#job.client, this.name, call);
+  }
+
   /**
    * Participates in the election, and runs the task while leading, until {@link stop} is called or the signal aborts. Resolves
    * when a running task has finished.
@@ -158,12 +203,14 @@ export class PeriodicJob {
    * they are emitted as process warnings with the name of the job.
    * @throws InvalidError if `run` is already active; ClosedError if the client is closed.
    */
-  async run(options: Omit<RunOptions, 'restart'> = {}): Promise<void> {
+  async run(given: Omit<RunOptions, 'restart'> = {}): Promise<void> {
+    const options = checkedOptions('job.run()', given, runRules);
     const { client, name } = this.#job;
     if (this.#active !== undefined) {
       throw invalid(`run is already active for the job ${JSON.stringify(name)}`);
     }
-    const { signal, onError = (error: unknown) => warn(withName(name, error)) } = options;
+    const { signal } = options;
+    const onError = reporter(name, options.onError);
     const end = new AbortController();
     const context = new Run(client, []);
     const lead = (term: Term, stop: AbortSignal): Promise<void> =>
@@ -171,11 +218,13 @@ export class PeriodicJob {
         new JobRuns(this.#job, this.#plan(onError), term, stop, onError).lead(),
       );
     const ends = signal === undefined ? [end.signal] : [end.signal, signal];
-    const running = this.#election.run(lead, {
-      ...options,
-      signal: AbortSignal.any(ends),
-      onError,
-    });
+    const either = AbortSignal.any(ends);
+    const campaign = async (): Promise<void> => {
+      // A leader resigns when it abandons a run.
+      do await this.#election.run(lead, { ...options, signal: either, onError });
+      while (!either.aborted && !client.closing.aborted);
+    };
+    const running = campaign();
     this.#active = { end, context, running };
     try {
       await running;
@@ -197,6 +246,19 @@ export class PeriodicJob {
   }
 }
 
+/** Returns a function that reports an error, and never throws: a fault in a hook must not stop the job. */
+function reporter(name: string, onError: OnError | undefined): OnError {
+  const warnOf = (error: unknown): void => warn(withName(name, error));
+  if (onError === undefined) return warnOf;
+  return (error) => {
+    const report = async (): Promise<void> => onError(error);
+    report().catch((fault: unknown) => {
+      if (fault !== error) warnOf(error);
+      warnOf(fault);
+    });
+  };
+}
+
 /** Adds the name of the job to an error that does not contain it. */
 function withName(name: string, error: unknown): unknown {
   const shown = JSON.stringify(name);
@@ -208,31 +270,16 @@ function withName(name: string, error: unknown): unknown {
 }
 
 /** Returns the report of a last run that was scheduled for a time after that of this host. */
-function clockError({ name, key }: Job, aheadMs: number): Error {
+function clockError(name: string, aheadMs: number): Error {
   const seconds = Math.round(aheadMs / 1_000);
   return new Error(
     `the last run of ${JSON.stringify(name)} was scheduled for ${seconds} s after the time of this host, so the clock of one ` +
-      `host is wrong; runs until then are skipped; to continue now, delete the key ${JSON.stringify(key)}`,
+      `host is wrong; runs until then are skipped; to continue now, delete the key ${JSON.stringify(name + recordSuffix)}`,
   );
-}
-
-function checkMs(option: string, ms: number): void {
-  if (ms > 0 && ms < Number.POSITIVE_INFINITY) return;
-  throw invalid(`${option} is ${ms}; it must be greater than 0 and finite`);
-}
-
-function checkMissed(missed: MissedRuns, allowed: readonly MissedRuns[]): void {
-  if (allowed.includes(missed)) return;
-  const names = allowed.map((each) => `'${each}'`).join(', ');
-  const hint = missed === 'each' ? "; for 'each', use cron instead of everyMs" : '';
-  throw invalid(`missed is ${JSON.stringify(missed)}; it must be one of ${names}${hint}`);
-}
-
-function checkTask(task: unknown): void {
-  if (typeof task !== 'function') throw invalid('the option task must be a function');
 }
 
 /** Beside `everyMs`, an undefined `cron` counts as omitted. */
 function isCronJob(options: PeriodicJobOptions | CronJobOptions): options is CronJobOptions {
-  return 'cron' in options && (options.cron !== undefined || options.everyMs === undefined);
+  const { cron, everyMs } = (options ?? {}) as Partial<CronJobOptions>;
+  return cron !== undefined || (everyMs === undefined && Object.hasOwn(options ?? {}, 'cron'));
 }

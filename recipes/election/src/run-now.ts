@@ -1,11 +1,12 @@
 import {
   AmbiguousError,
   type Client,
-  checkOptionNames,
+  checkedOptions,
   compare,
   DeadlineError,
-  invalid,
+  type OptionRules,
   op,
+  optionRule as rule,
   Session,
 } from '@lockstep/client';
 import { WaitDeadline } from '@lockstep/locks/queueing';
@@ -21,11 +22,14 @@ export interface RunNowOptions {
 }
 
 const timeoutMsDefault = 10_000;
-const optionNames = { timeoutMs: true, signal: true } as const;
+const optionRules: OptionRules<RunNowOptions> = {
+  timeoutMs: rule.orText(rule.ms),
+  signal: rule.signal,
+};
 
 /**
  * Asks the leader of the {@link PeriodicJob} with this name for one run, at once or when the run in progress has finished. The
- * schedule does not change. Resolves when the run has started; {@link inspectJob} returns how it ended.
+ * schedule does not change. A failed run that waits for its retry is retried at once instead. Resolves when the run has started; {@link inspectJob} returns how it ended.
  * @throws DeadlineError if the run could not start in time, because there is no leader, another run is in progress, or the leader
  * has an earlier version: the request is then withdrawn. The signal's reason. AmbiguousError if it is unknown whether the run has
  * started. InvalidError, or any error of a write.
@@ -35,9 +39,7 @@ export async function runJobNow(
   name: string,
   options: RunNowOptions = {},
 ): Promise<StartedRun> {
-  checkOptionNames('runNow()', options, optionNames);
-  const { timeoutMs = timeoutMsDefault, signal } = options;
-  if (!(timeoutMs > 0)) throw invalid(`timeoutMs is ${timeoutMs}; it must be greater than 0`);
+  const { timeoutMs = timeoutMsDefault, signal } = checkedOptions('runNow()', options, optionRules);
   const { name: checked } = new ElectionKeys(name, 'job');
   signal?.throwIfAborted();
   // The store deletes the request when this process ends.

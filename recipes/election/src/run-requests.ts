@@ -7,7 +7,8 @@ import {
   op,
   pause,
 } from '@lockstep/client';
-import { objectIn } from '@lockstep/locks/queueing';
+import { objectIn, onAbort } from '@lockstep/locks/queueing';
+import { pauseSuffix } from './job-pause.ts';
 
 /** A run that was started on request. */
 export interface StartedRun {
@@ -30,18 +31,20 @@ export function answerIn(kv: KeyValue): StartedRun | undefined {
   return { number, startedAt: new Date(startedAt) };
 }
 
-/** The requests that the leader of a job has not answered yet. */
+/** The requests that the leader of a job has not answered yet. Also wakes the leader when the job is paused or resumed. */
 export class RunRequests {
   readonly #client: Client;
   readonly #prefix: string;
+  readonly #pauseKey: string;
   readonly #pending = new Map<string, KeyValue>();
   readonly #over = new AbortController();
   readonly #following: Promise<void>;
-  #wake: () => void = () => {};
+  #news = new AbortController();
 
   constructor(client: Client, name: string, onError: (error: unknown) => void) {
     this.#client = client;
     this.#prefix = requestsPrefixOf(name);
+    this.#pauseKey = name + pauseSuffix;
     this.#following = this.#follow().catch((error: unknown) => {
       if (this.#over.signal.aborted || client.closing.aborted) return;
       const why = error instanceof Error ? error.message : String(error);
@@ -54,11 +57,13 @@ export class RunRequests {
     return this.#pending.values().next().value;
   }
 
-  /** Resolves after `ms` milliseconds, when the signal aborts, or when a request arrives. */
+  /** Resolves after `ms` milliseconds, when the signal aborts, or when there is news since the last wait. */
   async wait(ms: number, signal: AbortSignal): Promise<void> {
-    const arrival = new AbortController();
-    this.#wake = () => arrival.abort();
-    await pause(this.#client.clock, ms, AbortSignal.any([signal, arrival.signal]));
+    const news = this.#news;
+    const stopListening = onAbort(signal, () => news.abort());
+    await pause(this.#client.clock, ms, news.signal);
+    stopListening();
+    if (news.signal.aborted) this.#news = new AbortController();
   }
 
   /** Removes a request that was withdrawn. */
@@ -74,7 +79,7 @@ export class RunRequests {
 
   async #follow(): Promise<void> {
     const watch = this.#client.watch({
-      prefix: this.#prefix,
+      ranges: [{ prefix: this.#prefix }, this.#pauseKey],
       initial: true,
       onCompaction: 'relist',
       signal: this.#over.signal,
@@ -82,11 +87,12 @@ export class RunRequests {
     for await (const item of watch.items()) {
       if (item.type !== 'events') continue;
       for (const { type, kv } of item.events) {
-        const isPending = type === 'put' && answerIn(kv) === undefined;
+        if (kv.key === this.#pauseKey) this.#news.abort();
+        const isPending = type === 'put' && kv.key !== this.#pauseKey && answerIn(kv) === undefined;
         if (isPending) this.#pending.set(kv.key, kv);
         else this.#pending.delete(kv.key);
       }
-      if (this.#pending.size > 0) this.#wake();
+      if (this.#pending.size > 0) this.#news.abort();
     }
   }
 }

@@ -133,7 +133,7 @@ function serve<Value>(
   signal: AbortSignal | undefined,
 ): Promise<Served> {
   const { session } = term;
-  const run = new Run(session.client, []);
+  const run = new Run(session.client, [], term.keys);
   const served = serveTerm(term, (stop) => run.perform(async () => task(term, stop)), signal);
   session.waitUntil(served, () => run.isCaller());
   return served;

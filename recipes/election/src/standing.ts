@@ -1,4 +1,5 @@
-import { type CallOptions, type Client, type KeyValue, type Operation, op } from '@lockstep/client';
+import type { CallOptions, Client, KeyValue } from '@lockstep/client';
+import { readQueues } from '@lockstep/locks/queueing';
 import {
   type Candidate,
   type CandidateRecord,
@@ -15,34 +16,27 @@ export interface Standing {
   readonly successor: string | undefined;
 }
 
+/** @param also other keys to read at the same revision. */
 export async function standingOf(
   client: Client,
   keys: ElectionKeys,
   call: CallOptions = {},
-): Promise<Standing> {
-  const { results } = await client.txn({ success: standingReads(keys) }, call);
-  return standingIn(keys, results);
-}
-
-/** Returns the operations whose results {@link standingIn} reads. */
-export function standingReads(keys: ElectionKeys): Operation<readonly KeyValue[]>[] {
-  const byAge = { sortTarget: 'create', sortOrder: 'ascend' } as const;
-  return [
-    op.range({ prefix: keys.candidates }, byAge).map(({ kvs }) => kvs),
-    op.range({ prefix: keys.records }).map(({ kvs }) => kvs),
-    op.range(keys.successor).map(({ kvs }) => kvs),
-  ];
-}
-
-export function standingIn(
-  keys: ElectionKeys,
-  results: readonly (readonly KeyValue[])[],
-): Standing {
-  const [line = [], records = [], [successor] = []] = results;
-  const known = new Map(records.map((kv) => [keys.recordOf(kv), recordIn(kv)] as const));
+  also: readonly string[] = [],
+): Promise<Standing & { readonly also: readonly (KeyValue | undefined)[] }> {
+  const request = { ...call, also: [keys.successor, ...also] };
+  const {
+    kvs,
+    also: [successor, ...others],
+  } = await readQueues(client, [keys.candidates, keys.records], request);
+  const records = new Map(kvs.map((kv) => [keys.recordOf(kv), kv]));
+  const recordFor = (id: string): CandidateRecord | undefined => {
+    const kv = records.get(id);
+    return kv && recordIn(kv);
+  };
   return {
-    candidates: line.flatMap((kv) => candidateIn(keys, kv, (id) => known.get(id)) ?? []),
+    candidates: kvs.flatMap((kv) => candidateIn(keys, kv, recordFor) ?? []),
     successor: typeof successor?.wireValue === 'string' ? successor.wireValue : undefined,
+    also: others,
   };
 }
 

@@ -1,19 +1,21 @@
-import { type Bytes, compare, op, type Session } from '@lockstep/client';
+import { type Bytes, compare, op } from '@lockstep/client';
 import { Lock, LockLostError } from '@lockstep/locks';
 import type { QueueEntry } from '@lockstep/locks/queueing';
 import { TransferError } from './errors.ts';
 import type { ElectionKeys } from './keys.ts';
 import { type Standing, standingOf } from './standing.ts';
+import type { Tenancy } from './tenancy.ts';
 
 export interface Office<Value> {
-  readonly session: Session;
+  readonly tenancy: Tenancy;
   readonly entry: QueueEntry;
   readonly keys: ElectionKeys;
   encode(value: Value): Bytes;
 }
 
 /**
- * The term of a leader. It is a lock, with `token`, `lost`, `assertHeld()` and `txn()`. The end of the term closes its session.
+ * The term of a leader. It is a lock, with `token`, `lost`, `assertHeld()` and `txn()`. The end of the term closes its session,
+ * unless other jobs share it.
  */
 export class Term<Value = string> extends Lock {
   readonly #office: Office<Value>;
@@ -22,12 +24,12 @@ export class Term<Value = string> extends Lock {
 
   /** @internal Use `election.campaign` or `election.run`. */
   constructor(office: Office<Value>) {
-    const { session, entry } = office;
-    super({ session, places: [entry], guards: [entry.condition] });
+    const { tenancy, entry } = office;
+    super({ session: tenancy.session, places: [entry], guards: [entry.condition] });
     this.#office = office;
     const isOver = (): void => {
-      // After `resign` and `transferTo`, these methods close the session.
-      if (this.#by === undefined) session.close().catch(() => {});
+      // After `resign` and `transferTo`, these methods end the tenancy.
+      if (this.#by === undefined) tenancy.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();
     else this.lost.addEventListener('abort', isOver, { once: true });
@@ -43,8 +45,8 @@ export class Term<Value = string> extends Lock {
    * @throws LockLostError if the term has ended; DecodeError if the codec cannot encode the value.
    */
   async proclaim(value: Value): Promise<void> {
-    const { session, encode } = this.#office;
-    const { leaseId: lease } = session;
+    const { encode } = this.#office;
+    const { leaseId: lease } = this.session;
     await this.txn()
       .do(op.put(this.key, encode(value), { lease }))
       .commit();
@@ -64,7 +66,7 @@ export class Term<Value = string> extends Lock {
     try {
       return await super.release();
     } finally {
-      await this.#office.session.close();
+      await this.#office.tenancy.end();
     }
   }
 
@@ -82,9 +84,9 @@ export class Term<Value = string> extends Lock {
    * @throws LockLostError if the term had already ended; any error of a write, after which the term has ended.
    */
   async transferTo(identity: string): Promise<void> {
-    const { session, entry, keys } = this.#office;
+    const { tenancy, entry, keys } = this.#office;
     this.assertHeld();
-    const standing = await standingOf(session.client, keys);
+    const standing = await standingOf(this.session.client, keys);
     const { id, kv } = successorIn(standing, entry.id, identity);
     this.assertHeld();
     // The successor may lead before the response arrives, so end this term first.
@@ -105,7 +107,7 @@ export class Term<Value = string> extends Lock {
       if (error instanceof LockLostError) this.#by = undefined;
       throw error;
     } finally {
-      await session.close();
+      await tenancy.end(entry);
     }
   }
 }

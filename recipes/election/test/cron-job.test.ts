@@ -125,7 +125,7 @@ for (const [missed, started] of [
   ['each', minutes(199, 201)],
   ['skip', []],
 ] as const) {
-  test(`after an outage, a cron job with missed: ${missed} starts ${started.length} of 3 recent runs, and reports older ones`, async (t) => {
+  test(`after an outage, a cron job with missed: ${missed} starts ${started.length} of 3 recent runs, and reports all others`, async (t) => {
     const cluster = await startCluster(t, 1);
     const log = newLog();
     const options = {
@@ -140,11 +140,13 @@ for (const [missed, started] of [
     await cluster.advance(10_000);
     startReplica(t, cluster, log, options);
     await cluster.advance(10_000);
-    assert.deepEqual(missedTimes(log, false), minutes(2, 198));
+    assert.deepEqual(missedTimes(log, false), minutes(2, 201 - started.length));
     assert.deepEqual(scheduledTimes(log), [...minutes(1, 1), ...started]);
     assert.match(
       String(log.errors[0]),
-      /197 runs of "nightly" scheduled from 2030-01-01T00:02:00\.000Z to .* were missed/,
+      new RegExp(
+        `${200 - started.length} runs of "nightly" scheduled from 2030-01-01T00:02:00.000Z to .* were missed`,
+      ),
     );
     await cluster.advance(minuteMs);
     assert.equal(scheduledTimes(log).at(-1), minutes(202, 202)[0]);
@@ -160,7 +162,7 @@ test('after a slow run, a cron job starts one run for all that were due', async 
   startReplica(t, cluster, log, { task });
   await cluster.advance(10 * minuteMs + 1_000);
   assert.deepEqual(scheduledTimes(log), [...minutes(1, 2), ...minutes(7, 10)]);
-  assert.deepEqual(log.errors, []);
+  assert.deepEqual(missedTimes(log, false), minutes(3, 6));
 });
 
 test('a job that was switched off for months reports its missed runs once', async (t) => {
@@ -250,7 +252,7 @@ test('a cron job continues the count of a periodic job, and starts anew when its
     log.runs.map(({ run }) => run.number),
     [8, 9],
   );
-  assert.deepEqual(log.errors, []);
+  assert.deepEqual(missedTimes(log, false), minutes(2, 31), 'the times of the old expression');
   const record = JSON.parse((await client.get('nightly.last-run'))?.value ?? '');
   assert.equal(record.number, 9);
   assert.equal(new Date(record.startedAt).getTime(), log.runs[1]?.run.startedAt.getTime());
@@ -286,7 +288,10 @@ test('a cron job refuses invalid options', async (t) => {
     [{ cron: '2030-01-01T00:00:00' }, /must not be a date/],
     [{ cron: '0 3 * * *', timeZone: 'Europe/Atlantis' }, /timeZone is "Europe\/Atlantis"/],
     [{ cron: '0 3 * * *', startWithinMs: 0 }, /startWithinMs is 0/],
-    [{ cron: '0 3 * * *', missed: 'all' as 'each' }, /missed is "all"; it must be one of 'latest'/],
+    [
+      { cron: '0 3 * * *', missed: 'all' as 'each' },
+      /missed is "all"; it must be 'latest', 'each' or 'skip'/,
+    ],
     [{ cron: '0 3 * * *', everyMs: 1 as unknown as undefined }, /cannot be used together/],
   ] as const) {
     assert.throws(

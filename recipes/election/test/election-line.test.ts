@@ -313,10 +313,11 @@ const badOptions: readonly (readonly [string, object, RegExp])[] = [
   ['\ud800', {}, /is not valid Unicode/],
   ['a.candidates', {}, /ends with "\.candidates"/],
   ['a', { priority: 1.5 }, /priority is 1.5; it must be a whole number/],
-  ['a', { priority: '3' }, /priority is 3; it must be a whole number/],
+  ['a', { priority: '3' }, /priority is "3"; it must be a whole number/],
   ['a', { identity: 7 }, /identity is 7; it must be a string/],
-  ['a', { metadata: { pid: 7 } }, /metadata must be an object of strings/],
-  ['a', { metadata: null }, /metadata must be an object of strings/],
+  ['a', { metadata: { pid: 7 } }, /metadata is .*; it must be an object of strings/],
+  ['a', { ttl: 0 }, /ttl is 0/],
+  ['a', { handoverDelayMs: -1 }, /handoverDelayMs is -1/],
   ['a', { replaceOwn: true }, /replaceOwn requires an identity/],
 ];
 
@@ -333,12 +334,10 @@ test('campaign refuses invalid options and concurrent calls, and leaves no candi
   const cluster = await startCluster(t, 1);
   const client = cluster.client();
   const bad: readonly (readonly [object, RegExp])[] = [
-    [{ ttl: 0 }, /ttl is 0/],
     [
       { ttl: 5, marginMs: 5_000 },
       /marginMs is 5000; it must be 0 or more and less than the 5000 ms/,
     ],
-    [{ handoverDelayMs: -1 }, /handoverDelayMs is -1/],
     [{ codec: codecs.json() }, /codec requires the option value/],
     [{ value: 5 }, /it is of type number, not a string; set a codec/],
     [{ codec: codecs.json(), value: 5n }, /cannot encode/],
@@ -347,7 +346,7 @@ test('campaign refuses invalid options and concurrent calls, and leaves no candi
     await assert.rejects(new Election(client, 'boss', options).campaign(), fault);
   }
   const election = new Election(client, 'boss');
-  await assert.rejects(election.campaign({ timeoutMs: 0 }), /must be greater than 0/);
+  await assert.rejects(election.campaign({ timeoutMs: 0 }), /timeoutMs is 0; .* above 0/);
   const term = await election.campaign();
   await assert.rejects(election.campaign(), /already leads the election .*; resign first/);
   await term.resign();

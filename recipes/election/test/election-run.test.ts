@@ -287,8 +287,8 @@ test('run refuses invalid options and concurrent calls, and resolves when its cl
     /it must be 'always' or 'never'/,
   );
   await assert.rejects(
-    new Election(client, 'boss', { ttl: 0 }).run(() => {}),
-    /ttl is 0/,
+    new Election(client, 'boss', { marginMs: 60_000 }).run(() => {}),
+    /marginMs is 60000/,
   );
   let called = false;
   const signal = AbortSignal.abort();
@@ -397,7 +397,7 @@ test('an unknown option causes a warning', async (t) => {
   assert.deepEqual(warnings, [
     'election.campaign() has no option "timeout"; did you mean timeoutMs?',
     'election.run() has no option "restarts"; did you mean restart?',
-    'new PeriodicJob() has no option "timeZone"; it has ttl, marginMs, handoverDelayMs, keepAlive, identity, metadata, priority, replaceOwn, everyMs, missed, task',
+    'new PeriodicJob() has no option "timeZone"; it has ttl, marginMs, handoverDelayMs, keepAlive, identity, metadata, replaceOwn, priority, task, maxMs, retries, retryDelayMs, everyMs, missed',
     'new Election() has no option "identify"; did you mean identity?',
   ]);
 });
@@ -420,8 +420,9 @@ test('a campaign goes on while the closing client waits for running work, unless
   await other.resign();
   assert.deepEqual([(await term).lost.aborted, isOver], [false, false]);
   await cluster.advance(5_000);
-  await Promise.all([work, closed]);
-  assert.equal((await term).lost.aborted, true);
+  await work;
+  assert.equal(await (await term).resign(), true, 'the client waits for the end of the term');
+  await closed;
 });
 
 test('a session in the place of the client is refused, and a text in the place of options causes one warning', async (t) => {

@@ -293,7 +293,7 @@ test('PeriodicJob refuses invalid options', async (t) => {
   const none = 'echo' as unknown as JobTask;
   assert.throws(
     () => new PeriodicJob(client, 'n', { everyMs: 1, task: none }),
-    /task must be a function/,
+    /task is "echo"; it must be a function/,
   );
   assert.throws(() => new PeriodicJob(client, '', { everyMs: 1, task }), /is empty/);
 });

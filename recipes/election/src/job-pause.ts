@@ -1,0 +1,89 @@
+import {
+  type CallOptions,
+  type Client,
+  compare,
+  invalid,
+  type KeyValue,
+  op,
+  processName,
+} from '@lockstep/client';
+import { objectIn } from '@lockstep/locks/queueing';
+import type { ElectionCandidate } from './candidate.ts';
+import { recordSuffix } from './job-record.ts';
+import { ElectionKeys } from './keys.ts';
+import { type Standing, shownStanding, standingOf } from './standing.ts';
+
+export interface JobPause {
+  /** The host and the id of the process that has paused the job. */
+  readonly by: string;
+  /** By the wall clock of that process. Undefined if another program has written the key. */
+  readonly at: Date | undefined;
+  /** The candidates of version 1.0 or earlier, which run the job all the same when they lead. */
+  readonly ignoredBy: readonly ElectionCandidate[];
+}
+
+/** The name of a job with this suffix is a key that exists while the job is paused. */
+export const pauseSuffix = '.job-pause';
+
+/**
+ * Lets no scheduled run or retry of the job start on any replica, until {@link resumeJob}. A run in progress continues, and
+ * `runNow` still works. Keeps an earlier pause.
+ * @throws InvalidError if there is no such job; any error of a write.
+ */
+export async function pauseJob(
+  client: Client,
+  name: string,
+  call: CallOptions = {},
+): Promise<JobPause> {
+  const standing = await existing(client, name, call);
+  const key = name + pauseSuffix;
+  const value = JSON.stringify({ pausedBy: processName(), pausedAt: client.clock.wall() });
+  const { results } = await client.txn(
+    {
+      success: [
+        op.txn({ compare: [compare.missing(key)], success: [op.put(key, value)] }),
+        op.get(key),
+      ],
+    },
+    call,
+  );
+  return pauseIn(results[1]?.kv, standing);
+}
+
+/**
+ * Ends the pause of a job. The times of the pause are missed, and are not made up for.
+ * @returns false if the job was not paused.
+ * @throws InvalidError if there is no such job; any error of a write.
+ */
+export async function resumeJob(
+  client: Client,
+  name: string,
+  call: CallOptions = {},
+): Promise<boolean> {
+  await existing(client, name, call);
+  return (await client.delete(name + pauseSuffix, call)).deleted > 0;
+}
+
+async function existing(
+  client: Client,
+  name: string,
+  call: CallOptions,
+): ReturnType<typeof standingOf> {
+  const standing = await standingOf(client, new ElectionKeys(name, 'job'), call, [
+    name + recordSuffix,
+    name + pauseSuffix,
+  ]);
+  if (standing.candidates.length > 0 || standing.also.some(Boolean)) return standing;
+  throw invalid(`there is no job ${JSON.stringify(name)}`);
+}
+
+export function pauseIn(kv: KeyValue | undefined, standing: Standing): JobPause {
+  const { pausedBy, pausedAt } = kv === undefined ? {} : objectIn(kv);
+  const { leader, waiting } = shownStanding(standing);
+  const candidates = leader === undefined ? waiting : [leader, ...waiting];
+  return {
+    by: typeof pausedBy === 'string' ? pausedBy : '',
+    at: typeof pausedAt === 'number' ? new Date(pausedAt) : undefined,
+    ignoredBy: candidates.filter(({ process }) => process === undefined),
+  };
+}
