@@ -22,6 +22,8 @@ export interface FakeNode {
   ready: 'True' | 'False' | 'Unknown';
   bootId: string;
   annotations: Readonly<Record<string, string>>;
+  /** The keys of its taints. */
+  taints?: readonly string[];
 }
 
 interface Answer {
@@ -181,12 +183,15 @@ export class FakeKubernetes {
   }
 
   #nodeObject(): object {
-    const { name, annotations, unschedulable, ready, bootId } = this.node;
+    const { name, annotations, unschedulable, ready, bootId, taints } = this.node;
     return {
       kind: 'Node',
       apiVersion: 'v1',
       metadata: { name, annotations },
-      spec: unschedulable ? { unschedulable } : {},
+      spec: {
+        unschedulable: unschedulable || undefined,
+        taints: taints?.map((key) => ({ key, effect: 'NoSchedule' })),
+      },
       status: {
         conditions: [
           { type: 'MemoryPressure', status: 'False' },

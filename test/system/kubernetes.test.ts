@@ -22,6 +22,7 @@ const noKubectl =
 const folder = new URL('../../recipes/reboot-coordinator/kubernetes/', import.meta.url);
 const drain = fileURLToPath(new URL('kubernetes-drain.sh', folder));
 const undrain = fileURLToPath(new URL('kubernetes-undrain.sh', folder));
+const check = fileURLToPath(new URL('kubernetes-check.sh', folder));
 
 const bootId = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
 
@@ -130,6 +131,30 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
     await run('kubectl', ['annotate', 'node', 'worker-1', 'lockstep/drained-'], { env });
     for (const path of [undrain, drain, undrain]) await command(path);
     assert.equal(kubernetes.node.unschedulable, true);
+  });
+
+  test('count a node as down that has a taint for a state, or is drained without the agent', async (t) => {
+    const { kubernetes, variables, command } = await startNode(t);
+    const { node } = kubernetes;
+    node.taints = ['node-role.kubernetes.io/control-plane', 'nvidia.com/gpu'];
+    await command(check);
+    for (const taint of [
+      'node.kubernetes.io/network-unavailable',
+      'node.cilium.io/agent-not-ready',
+    ]) {
+      node.taints = ['dedicated', taint];
+      await assert.rejects(command(check), {
+        code: 1,
+        stderr: new RegExp(`has the taint ${taint}`),
+      });
+    }
+    Object.assign(node, {
+      unschedulable: true,
+      annotations: { 'lockstep/drained': 'true' },
+      taints: ['node.kubernetes.io/unschedulable'],
+    });
+    await assert.rejects(command(check), { code: 1, stderr: /is still drained/ });
+    await run(check, [], { env: { ...process.env, ...variables, LOCKSTEP_DRAINED: '1' } });
   });
 
   test('fail if somebody uncordons the node during the drain', async (t) => {

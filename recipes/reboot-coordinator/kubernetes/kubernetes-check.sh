@@ -1,6 +1,6 @@
 #!/bin/sh
-# Succeeds while this Kubernetes node is Ready, and nobody but kubernetes-drain.sh has cordoned it: a --check of the reboot
-# agent, so that a node that takes no pods uses up a slot. Exits with 126 if it cannot tell.
+# Succeeds while this Kubernetes node takes pods, or would if the agent had not drained it: a --check of the reboot agent, so
+# that other nodes use up a slot. Exits with 126 if it cannot tell.
 set -u
 
 export KUBECONFIG="${KUBECONFIG:-/etc/kubernetes/kubelet.conf}"
@@ -22,11 +22,24 @@ has_config() (
 
 has_config || end 126 "cannot read the kubeconfig $KUBECONFIG: set KUBECONFIG to the file of the kubelet"
 output=$(kubectl --request-timeout=8s get node "$node" --ignore-not-found --output \
-  'jsonpath=ready={.status.conditions[?(@.type=="Ready")].status} drained={.metadata.annotations.lockstep/drained} unschedulable={.spec.unschedulable}' 2>&1) ||
+  'jsonpath=ready={.status.conditions[?(@.type=="Ready")].status} drained={.metadata.annotations.lockstep/drained} unschedulable={.spec.unschedulable} {.spec.taints[*].key}' 2>&1) ||
   end 126 "$output"
+case ${LOCKSTEP_DRAINED:-}:$output in
+  1:*'drained=true unschedulable=true'*) ;;
+  *'drained=true unschedulable=true'*) end 1 "the node $node is still drained: run kubernetes-undrain.sh" ;;
+  *' unschedulable=true'*) end 1 "the node $node was cordoned by somebody else" ;;
+esac
 case $output in
-  *'drained= unschedulable=true'*) end 1 "the node $node was cordoned by somebody else" ;;
   *'ready=True '*) ;;
   *ready=*) end 1 "the node $node is not Ready" ;;
   *) end 1 "there is no node $node" ;;
 esac
+
+# Kubernetes, network plugins and autoscalers set these taints for a state. Other taints reserve a node for certain pods.
+for taint in ${output##* unschedulable=}; do
+  case $taint in
+    node.kubernetes.io/unschedulable) ;;
+    node.kubernetes.io/* | */*not-ready | */uninitialized | ToBeDeletedByClusterAutoscaler | karpenter.sh/disrupted)
+      end 1 "the node $node has the taint $taint" ;;
+  esac
+done

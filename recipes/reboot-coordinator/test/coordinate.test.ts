@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { ClosedError } from '@lockstep/client';
+import { type ClosedError, DeniedError, Maintenance } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { versionOf } from '../../../test/released/version.ts';
 import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
 import { clientOf } from '../../../test/support/versions.ts';
+import { historySentence } from '../src/description/history.ts';
 import { coordinate } from '../src/index.ts';
 
 const hourMs = 3_600_000;
@@ -124,4 +125,57 @@ test('of many agents only a few stand, and a server takes over from them', async
   assert.equal((await fleet.run(election.leader()))?.identity, 'server');
   over.abort();
   await fleet.run(Promise.all(running));
+});
+
+test('a coordinator whose user is refused gives way, although its lease is renewed', async (t) => {
+  const fleet = await startFleet(t);
+  const { cluster } = fleet;
+  const over = new AbortController();
+  t.after(() => over.abort());
+  const [refused, healthy] = [cluster.client(), cluster.client()];
+  for (const [identity, client] of Object.entries({ refused, healthy })) {
+    coordinate(client, { signal: over.signal, identity, onTrouble: () => {} }).catch(() => {});
+    await fleet.pass(5_000);
+  }
+  const leader = async () =>
+    (await fleet.run(new Election(healthy, 'reboot.coordinator').leader()))?.identity;
+  assert.equal(await leader(), 'refused');
+  // As behind a gateway to an etcd, which renews the leases of all users.
+  refused.get = () => Promise.reject(new DeniedError('permission_denied', 'permission denied'));
+  await fleet.pass(30_000);
+  assert.equal(await leader(), 'healthy');
+});
+
+test('a fleet whose records come from another store is paused until an operator resumes it', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  const [machine] = fleet.addGroup('web', 2);
+  await fleet.pass(10_000);
+  fleet.killCoordinator(0);
+  const client = fleet.cluster.client();
+  const mark = JSON.parse((await fleet.run(client.get('reboot/store')))?.value ?? '');
+  await fleet.run(client.put('reboot/store', JSON.stringify({ ...mark, clusterId: '1' })));
+  Object.assign(machine?.habits ?? {}, { installed: 'v2' });
+  await fleet.pass(70_000);
+  fleet.addCoordinator();
+  await fleet.pass(120_000);
+  const rows = (await fleet.history()).filter(
+    ({ kind }) => kind === 'granted' || kind === 'stands still',
+  );
+  assert.deepEqual(
+    rows.map(historySentence).map((text) => text.slice(0, 46)),
+    ['the fleet stands still: the store was restored'],
+  );
+  await fleet.run(fleet.operator.resume('fleet'));
+  fleet.killCoordinator(1);
+  fleet.addCoordinator();
+  await fleet.inState('web-1', 'done');
+});
+
+test('the status of a fleet says that the store is full', async (t) => {
+  const fleet = await startFleet(t);
+  const maintenance = new Maintenance(fleet.cluster.client());
+  const { header } = await fleet.run(maintenance.alarms());
+  await fleet.run(maintenance.arm(header.memberId, 'nospace'));
+  assert.match((await fleet.status()).warnings.join(), /the store is full/);
 });

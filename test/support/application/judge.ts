@@ -30,6 +30,8 @@ export class Judge implements Witness {
   readonly #rebootedAt = new Map<Service | Tier, number>();
   readonly #stillSince = new Map<Tier, number>();
   readonly #blindSince = new Map<Service, number>();
+  /** A message about a broken detector also holds after the host was away. */
+  readonly #brokeAt = new Map<Service | Tier, number>();
 
   constructor(fleet: TestFleet) {
     this.#fleet = fleet;
@@ -84,6 +86,8 @@ export class Judge implements Witness {
         this.violate('a group stood still, and nobody was told', tier.setup.name);
       }
       for (const service of tier.services) {
+        if (!blind.has(service)) this.#brokeAt.delete(service);
+        else if (!this.#brokeAt.has(service)) this.#brokeAt.set(service, this.#fleet.cluster.now);
         const isBlind = blind.has(service) && service.machine.isConnected;
         if (await this.#isUntold(this.#blindSince, service, isBlind)) {
           this.violate('a detector was broken, and nobody was told', service.machine.id);
@@ -110,7 +114,10 @@ export class Judge implements Witness {
     const startMs = monitor.wallMs - cluster.now;
     const isAbout = (one: Service | Tier, { at, host, group }: HistoryEntry): boolean => {
       // A host that had asked before its detector broke reboots all the same.
-      const fromMs = Math.min(this.#rebootedAt.get(one) ?? 0, since - 2 * lookMs);
+      const fromMs = Math.min(
+        this.#rebootedAt.get(one) ?? 0,
+        (this.#brokeAt.get(one) ?? since) - 2 * lookMs,
+      );
       const isNamed = 'machine' in one ? host === one.machine.id : group === one.setup.name;
       return isNamed && at >= startMs + fromMs;
     };

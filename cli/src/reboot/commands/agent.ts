@@ -109,7 +109,8 @@ function withHostFiles(agent: Command): Command {
 const agentHelp = `
 Sources: debian, suse, needs-restarting, rpm-ostree, file:/PATH, and command:LINE, which exits with
 0 if a reboot is needed and with 1 if not. The default sources depend on the host.
-Checks: see "lockstep reboot groups set". The checks of the group must pass, too.
+Checks: see "lockstep reboot groups set". The checks of the group must pass, too. From the drain
+until the undrain or the reboot, checks get LOCKSTEP_DRAINED=1.
 
 Commands run in a shell, with these variables in their environment:
   LOCKSTEP_HOST, LOCKSTEP_GROUP, LOCKSTEP_GRANT  the host, its group and its slot

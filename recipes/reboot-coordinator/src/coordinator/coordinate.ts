@@ -1,4 +1,4 @@
-import { type CallOptions, type Client, DeniedError } from '@lockstep/client';
+import { type CallOptions, type Client, DeniedError, Maintenance } from '@lockstep/client';
 import { Election, type ElectionCandidate } from '@lockstep/election';
 import { FleetKeys } from '../policy/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
@@ -66,8 +66,8 @@ export interface Coordination {
   /** Why the coordinator cannot tell whether windows are open. */
   readonly clockFault?: string | undefined;
   /**
-   * Names the candidates with a wrong clock, `the clock of web-1 is 7200 s ahead of the store's`, and a coordinator that runs an
-   * earlier version.
+   * Names the candidates with a wrong clock, `the clock of web-1 is 7200 s ahead of the store's`, a coordinator that runs an
+   * earlier version, and a store that is full.
    */
   readonly warnings: readonly string[];
 }
@@ -92,12 +92,21 @@ export async function readCoordination(
     return {
       isRunning: leader !== undefined,
       clockFault: fault,
-      warnings: [...candidates.map(errorOf), isOld ? old : undefined].filter(
-        (text) => text !== undefined,
-      ),
+      warnings: [
+        ...candidates.map(errorOf),
+        isOld ? old : undefined,
+        await fullStore(client, call),
+      ].filter((text) => text !== undefined),
     };
   } catch (error) {
     if (error instanceof DeniedError) return { isRunning: true, warnings: [] };
     throw error;
   }
+}
+
+async function fullStore(client: Client, call: CallOptions): Promise<string | undefined> {
+  // Only a hint, which some users have no right to.
+  const { alarms = [] } = await new Maintenance(client).alarms(call).catch(() => ({ alarms: [] }));
+  if (!alarms.some(({ alarm }) => alarm === 'nospace')) return undefined;
+  return 'the store is full, so no agent can connect or report, and the states shown are old: see "lockstep alarm list"';
 }

@@ -1,11 +1,14 @@
 import {
   type CallOptions,
   type Client,
+  checkedValues,
   compare,
   invalid,
   LockstepError,
+  type OptionRules,
   op,
   pause,
+  optionRule as rule,
 } from '@lockstep/client';
 import { durationOption } from '../description/time.ts';
 import type { Circumstances } from '../policy/blocks.ts';
@@ -27,6 +30,7 @@ import { AlertRows } from './alert-rows.ts';
 import type { ConditionCheck } from './conditions.ts';
 import { Decisions } from './decisions.ts';
 import { removeHost } from './remove-host.ts';
+import { StoreMark } from './store-mark.ts';
 
 export interface CoordinatorOptions {
   /** The fleet's name in the store. Default `reboot`. */
@@ -42,6 +46,12 @@ export interface CoordinatorOptions {
   readonly onTrouble?: ((message: string, error?: unknown) => void) | undefined;
 }
 
+const optionRules: OptionRules<CoordinatorOptions> = {
+  fleet: rule.text,
+  historyMax: rule.wholeFrom(1),
+  checkConditions: rule.function,
+  onTrouble: rule.function,
+};
 const retryMs = 1_000;
 const checkMsMax = 60_000;
 const trimEvery = 100;
@@ -64,6 +74,7 @@ export class Coordinator {
   readonly #keys: FleetKeys;
   readonly #members: MemberHealth;
   readonly #alerts: AlertRows;
+  readonly #mark: StoreMark;
   readonly #decisions: Decisions;
   readonly #historyMax: number;
   readonly #onTrouble: (message: string, error?: unknown) => void;
@@ -75,11 +86,9 @@ export class Coordinator {
   #isRunning = false;
 
   /** @throws InvalidError when an option is invalid. */
-  constructor(client: Client, options: CoordinatorOptions = {}) {
+  constructor(client: Client, given: CoordinatorOptions = {}) {
+    const options = checkedValues('new Coordinator()', given, optionRules);
     const { fleet, historyMax = 10_000, onTrouble = () => {} } = options;
-    if (!Number.isSafeInteger(historyMax) || historyMax < 1) {
-      throw invalid(`historyMax is ${historyMax}; it must be a whole number above 0`);
-    }
     this.#client = client;
     this.#keys = new FleetKeys(fleet);
     this.#clock = new FleetClock(client);
@@ -87,6 +96,7 @@ export class Coordinator {
     this.#feed = new FleetFeed(client, this.#keys);
     this.#members = new MemberHealth(client);
     this.#alerts = new AlertRows(client);
+    this.#mark = new StoreMark(this.#store);
     this.#decisions = new Decisions(this.#store, options.checkConditions);
     this.#historyMax = historyMax;
     this.#onTrouble = onTrouble;
@@ -151,6 +161,8 @@ export class Coordinator {
     if (revision === 0 || revision < this.#writtenRevision) return checkMsMax;
     if (this.#clock.fault !== undefined) await this.#clock.sync({ signal }).catch(() => {});
     if (!this.#clock.isKnown) return retryMs;
+    const markedAt = await this.#mark.check({ signal });
+    if (markedAt !== undefined) return this.#goOnAt(markedAt);
     await this.#members.faultFor(fleet, signal);
     const checkMs = asksForMember(fleet) ? memberCheckMs : checkMsMax;
     const { now } = this.circumstances;

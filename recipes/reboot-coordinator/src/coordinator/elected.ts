@@ -1,5 +1,5 @@
 import { type Client, DeniedError, pause, UnauthenticatedError } from '@lockstep/client';
-import { Election } from '@lockstep/election';
+import { Election, type Term } from '@lockstep/election';
 import { troubleText } from '../store/errors.ts';
 
 export interface ElectedOptions {
@@ -14,6 +14,7 @@ export interface ElectedOptions {
 }
 
 const retryMs = 2_000;
+const rightsCheckMs = 20_000;
 /** Each attempt writes a lease, and all hosts of a fleet may lack the rights. */
 const retryMsMax = 60_000;
 
@@ -35,16 +36,45 @@ export async function whileElected(
     onTrouble?.(error instanceof Error ? troubleText(error) : String(error), error);
   for (let refusals = 0; ; refusals++) {
     try {
-      await election.run((term) => run(AbortSignal.any([term.lost, signal])), {
+      await election.run((term) => lead(term, signal, run), {
         signal,
         onError: onTrouble && onError,
       });
       return;
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof DeniedError || error instanceof UnauthenticatedError)) throw error;
+      if (!isRefusal(error)) throw error;
       onError(error);
       await pause(client.clock, Math.min(retryMsMax, retryMs * 2 ** refusals), signal);
     }
   }
+}
+
+/**
+ * Calls `run` until the term ends, or the store refuses the user. An etcd renews the lease of a user who may do nothing else any
+ * more, so the term would last, and keep all other candidates out.
+ * @throws that refusal.
+ */
+async function lead(
+  term: Term,
+  signal: AbortSignal,
+  run: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const { client } = term.session;
+  const over = new AbortController();
+  const until = AbortSignal.any([term.lost, signal, over.signal]);
+  const checkRights = async (): Promise<void> => {
+    while (!until.aborted) {
+      await pause(client.clock, rightsCheckMs, until);
+      await client.get(term.key, { signal: until }).catch((error: unknown) => {
+        if (isRefusal(error)) over.abort(error);
+      });
+    }
+  };
+  await Promise.all([run(until).finally(() => over.abort()), checkRights()]);
+  if (isRefusal(over.signal.reason)) throw over.signal.reason;
+}
+
+function isRefusal(error: unknown): boolean {
+  return error instanceof DeniedError || error instanceof UnauthenticatedError;
 }

@@ -47,6 +47,10 @@ export class FleetKeys {
   get guard(): string {
     return `${this.root}guard`;
   }
+  /** The history of the store in which the fleet was last coordinated. Coordinators of version 1.0 ignore this key. */
+  get store(): string {
+    return `${this.root}store`;
+  }
   get groups(): string {
     return `${this.root}groups/`;
   }

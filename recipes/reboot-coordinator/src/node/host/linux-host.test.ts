@@ -39,6 +39,17 @@ test('version returns "unknown" when the version command fails or prints nothing
   }
 });
 
+test('checks learn whether the host is drained', async (t) => {
+  const checks = ['command:test -z "$LOCKSTEP_DRAINED"'];
+  const { host } = hostOn(new FakeRoot(t), { checks, drainCommand: 'true', rebootCommand: 'true' });
+  const isGreen = async () => (await host.check([], signal)).isGreen;
+  assert.equal(await isGreen(), true);
+  await host.drain(facts, signal);
+  assert.equal(await isGreen(), false);
+  await host.undrain(facts, signal);
+  assert.equal(await isGreen(), true);
+});
+
 test('isGoingDown returns whether logind has scheduled a shutdown', async (t) => {
   const root = new FakeRoot(t);
   const { host } = hostOn(root);

@@ -119,6 +119,7 @@ export class LinuxHost implements Host {
   readonly #env: NodeJS.ProcessEnv;
   readonly #log: (line: string) => void;
   #bootId: string | undefined;
+  #isDrained = false;
 
   /** @throws {PolicyError} if a check, a command or a time is invalid. */
   constructor(options: LinuxHostOptions = {}) {
@@ -222,6 +223,7 @@ export class LinuxHost implements Host {
   }
 
   async #keepDrained(is: boolean): Promise<void> {
+    this.#isDrained = is;
     const { stateDirectory, dryRun } = this.#options;
     if (stateDirectory === undefined || dryRun) return;
     const path = join(stateDirectory, drainedName);
@@ -331,7 +333,8 @@ export class LinuxHost implements Host {
 
   #checkContext(signal: AbortSignal): CheckContext {
     const { keyCheck } = this.#options;
-    return { env: this.#env, timeoutMs: this.#times.checkTimeoutMs, signal, keyCheck };
+    const env = this.#isDrained ? { ...this.#env, LOCKSTEP_DRAINED: '1' } : this.#env;
+    return { env, timeoutMs: this.#times.checkTimeoutMs, signal, keyCheck };
   }
 
   #systemOptions(signal: AbortSignal) {

@@ -1,0 +1,66 @@
+import { type CallOptions, compare, historyOf, op } from '@lockstep/client';
+import type { Order } from '../policy/records.ts';
+import type { FleetStore } from '../store/fleet-store.ts';
+
+const reason =
+  'the store was restored or replaced, so later slots and pauses are lost: check which hosts are down, and repeat the orders';
+
+/**
+ * Pauses a fleet whose records come from another history of the store. A host may be down with a slot that they lack, and a
+ * version may have been paused since.
+ */
+export class StoreMark {
+  readonly #store: FleetStore;
+  /** The value of the key as this process last read or wrote it. */
+  #known: string | undefined;
+
+  constructor(store: FleetStore) {
+    this.#store = store;
+  }
+
+  /** @returns the revision that the next decision must include, if there is a new one. */
+  async check(call: CallOptions): Promise<number | undefined> {
+    const { client, keys, clock } = this.#store;
+    const { clusterId, historyId } = historyOf(client) ?? {};
+    const mark = JSON.stringify({ clusterId, historyId });
+    if (mark === this.#known) return undefined;
+    const kv = await client.get(keys.store, call);
+    const was = markIn(kv?.wireValue);
+    const differs = (one: unknown, other: unknown): boolean =>
+      one !== undefined && other !== undefined && one !== other;
+    const isReplaced = differs(was.clusterId, clusterId) || differs(was.historyId, historyId);
+    // A store names its history only some moments after its start.
+    if (!isReplaced && kv !== undefined && (kv.wireValue === mark || historyId === undefined)) {
+      this.#known = mark;
+      return kv.modRevision;
+    }
+    const order: Order = { by: 'coordinator', reason, at: clock.now() };
+    const pause = [
+      op.put(keys.fleetPause, JSON.stringify(order)),
+      this.#store.historyRow({
+        kind: 'stands still',
+        ...order,
+        reason: `${reason}; then lockstep reboot resume --all`,
+      }),
+    ];
+    const { succeeded, header } = await client.txn(
+      {
+        compare: [compare.modRevision(keys.store, '=', kv?.modRevision ?? 0)],
+        success: [op.put(keys.store, mark), ...(isReplaced ? pause : [])],
+      },
+      call,
+    );
+    if (!succeeded) return this.check(call);
+    this.#known = mark;
+    return header.revision;
+  }
+}
+
+/** A value that cannot be read counts as no mark. */
+function markIn(value: unknown): { readonly clusterId?: unknown; readonly historyId?: unknown } {
+  try {
+    return { ...JSON.parse(String(value)) };
+  } catch {
+    return {};
+  }
+}
