@@ -135,8 +135,6 @@ const equivalents: Readonly<Record<string, string>> = {
   exec: 'To run a command for each event: lockstep watch KEY -- COMMAND',
   render: 'To write keys to files: lockstep files PREFIX DIRECTORY',
   template: 'To write keys to files: lockstep files PREFIX DIRECTORY',
-  unlock:
-    'A lock is released when its command exits; to show the holder: lockstep inspect lock NAME',
   members: 'To list the members: lockstep member list',
   leases: 'To list the leases: lockstep lease list',
 };

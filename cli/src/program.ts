@@ -1,4 +1,5 @@
 /** Defines the commands and global options. The module that implements a command is loaded when the command runs. */
+
 import { type Argument, Command, Option } from 'commander';
 import { addRightsCommands } from './auth/commands.ts';
 import { addCertificateCommands } from './certificates/commands.ts';
@@ -12,6 +13,7 @@ import { addInspectCommands } from './locks/commands/inspect.ts';
 import { addJobsCommand } from './locks/commands/jobs.ts';
 import { addLockCommand } from './locks/commands/lock.ts';
 import { addSemaphoreCommands } from './locks/commands/semaphore.ts';
+import { addUnlockCommand } from './locks/commands/unlock.ts';
 import { addRebootCommands } from './reboot/commands/reboot.ts';
 import { addSchemaCommands } from './schemas/commands.ts';
 import { addMemberCommands } from './serve/commands.ts';
@@ -98,6 +100,7 @@ export function buildProgram(io: Io): Program {
   addLeaseCommands(cli);
   program.commandsGroup('Locks and elections:');
   addLockCommand(cli);
+  addUnlockCommand(cli);
   addSemaphoreCommands(cli);
   addElectCommand(cli);
   addInspectCommands(cli);

@@ -269,7 +269,15 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['', /^Usage: lockstep inspect [\s\S]*lock <name> +print the holder and waiters of a lock/],
     ['foo', /unknown command 'foo'\n {2}valid commands are lock, rwlock, semaphore, election/],
   ],
-  jobs: [['a b', 'jobs takes at most 1 argument; got 2']],
+  jobs: [
+    ['a b', /"a" is not run, pause or resume/],
+    ['run a b', 'jobs takes at most 2 arguments; got 3'],
+    ['pause a -w table', /does not support --output table/],
+  ],
+  unlock: [
+    ["''", 'the name "" is empty'],
+    ['a --holder first', /--holder/],
+  ],
   'inspect election': [
     ['', "missing required argument 'name'"],
     ['a b', 'election takes at most 1 argument; got 2'],
@@ -429,10 +437,6 @@ const unknownCommands: readonly BadUse[] = [
   ['pt a', /unknown command 'pt'\n\(Did you mean put\?\)/],
   ['ls', /unknown command 'ls'\n {2}To list all keys: lockstep get '' --prefix --keys-only/],
   ['mutex x', /unknown command 'mutex'\n {2}valid commands are serve, dev, put, get/],
-  [
-    'unlock x',
-    /unknown command 'unlock'\n\(Did you mean lock\?\)\n {2}A lock is released when its command/,
-  ],
   ['--endpoint x', /unknown option '--endpoint'\n\(Did you mean --endpoints\?\)/],
   ['get --timeout', "option '--timeout <duration>' argument missing"],
 ];

@@ -65,6 +65,27 @@ describe('jobs', () => {
     ]);
   });
 
+  test('jobs runs, pauses and resumes a job, and still takes these words as prefixes', async (t) => {
+    await start(t, 'runner', () => {});
+    assert.equal(await show('pause', 'runner'), 'runner: paused\n');
+    assert.match(await show('run'), /^runner\n {2}next run: paused by .* pid \d+ since /);
+    assert.equal(await show('run', 'runner'), 'runner: run 2 has started\n');
+    assert.equal(await show('resume', 'runner'), 'runner: resumed\n');
+    assert.deepEqual(JSON.parse(await show('resume', 'runner', '-w', 'json')), {
+      name: 'runner',
+      wasPaused: false,
+    });
+    for (const [verb, fault] of [
+      ['run', /no job "x"/],
+      ['pause', /no job "x"/],
+      ['stop', /"stop" is not run, pause or resume/],
+    ] as const) {
+      const { stderr, exitCode } = await member.at('jobs', verb, 'x');
+      assert.match(stderr, fault);
+      assert.equal(exitCode, 1);
+    }
+  });
+
   test('jobs tells users who cannot read all keys to add a prefix', async () => {
     await member.client.put('mail/send.last-run', JSON.stringify({ number: 1, startedAt: 0 }));
     const auth = new Auth(member.client);

@@ -242,7 +242,8 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     assert.deepEqual(rest, { name, limit: 3, declared: 3, inUse: 2 });
     const { key } = permit;
     const alice = { key, token, lease, identity: 'alice\nbuilder', metadata: {}, weight: 2 };
-    const [{ since, ...holder }] = holders;
+    const [{ since, process: where, ...holder }] = holders;
+    assert.ok(where.endsWith(` pid ${process.pid}`), where);
     assert.ok(Date.parse(since) > 0, since);
     assert.deepEqual([holder, waiting], [alice, [JSON.parse(JSON.stringify(waiter))]]);
     await at('semaphore', 'resize', name, '0');

@@ -1,8 +1,7 @@
 import type { LockHolder } from '@lockstep/locks';
-import { printable } from '../output/printable.ts';
 import { table } from '../output/table.ts';
 import type { Io } from '../shell/io.ts';
-import { holderName } from './holder-name.ts';
+import { holderCell, holderName } from './holder-name.ts';
 
 export interface HolderList<One extends LockHolder> {
   readonly holders: readonly One[];
@@ -34,7 +33,7 @@ export function holderTable<One extends LockHolder>(
   { name, of }: Column<One>,
 ): Promise<string> {
   const row = (place: string, one: One): string[] => [
-    ...[place, printable(Buffer.from(one.identity)), of(one)],
+    ...[place, holderCell(one), of(one)],
     ...[String(one.token), one.lease],
   ];
   return table(

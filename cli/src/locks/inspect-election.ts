@@ -11,7 +11,7 @@ import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
-import { holderName } from './holder-name.ts';
+import { holderCell, holderName } from './holder-name.ts';
 
 export async function inspectElection(context: Context, name: string): Promise<number> {
   checkedName(name);
@@ -31,7 +31,7 @@ const head = ['place', 'identity', 'value', 'priority', 'token', 'lease', 'since
 
 function rows({ leader, waiting }: ElectionState): string[][] {
   const row = (place: string, one: ElectionCandidate): string[] => [
-    ...[place, printable(Buffer.from(one.identity)), proposalOf(one), String(one.priority)],
+    ...[place, holderCell(one), proposalOf(one), String(one.priority)],
     ...[String(one.token), one.lease, sinceOf(one)],
   ];
   return [

@@ -12,7 +12,7 @@ import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
-import { holderName } from './holder-name.ts';
+import { holderCell, holderName } from './holder-name.ts';
 
 /** Undefined if there is no holder, or its lease has just expired. */
 type LeaseTimes = Pick<LeaseInfo, 'ttl' | 'grantedTtl'> | undefined;
@@ -43,7 +43,7 @@ const head = ['place', 'identity', 'token', 'lease', 'remaining'];
 function rows({ holder, waiting }: LockQueue, leaseTimes: LeaseTimes): string[][] {
   if (holder === undefined) return [['free', '', '', '', '']];
   const row = (place: string, one: LockHolder, remaining: string): string[] => [
-    ...[place, printable(Buffer.from(one.identity)), String(one.token)],
+    ...[place, holderCell(one), String(one.token)],
     ...[one.lease, remaining],
   ];
   return [

@@ -1,12 +1,12 @@
 import { DeniedError } from '@lockstep/client';
-import { type JobRunStatus, type JobStatus, listJobs } from '@lockstep/election';
+import { type JobPause, type JobRunStatus, type JobStatus, listJobs } from '@lockstep/election';
 import { json } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
 import { table } from '../output/table.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
+import { print, warn } from '../shell/io.ts';
 import { holderName } from './holder-name.ts';
 
 /** A run that is due for longer than this is shown as late. */
@@ -25,6 +25,7 @@ export async function jobs(context: Context, prefix = ''): Promise<number> {
   if (output === 'json') await print(io, json(found.map(reply)));
   else if (output === 'table') await print(io, await table(io, head, found.map(row)));
   else await print(io, found.length === 0 ? nothing(prefix) : found.map(sentences).join(''));
+  if (found.length === 0 && io.stderr.isTTY === true) warn(io, hintFor(prefix));
   return exitCodes.ok;
 }
 
@@ -34,8 +35,26 @@ function nothing(prefix: string): string {
     : `there is no job whose name begins with "${printableText(prefix)}"\n`;
 }
 
-function reply({ name, nextAt, lastRun, leader }: JobStatus): object {
-  return { name, nextAt: nextAt ?? null, lastRun: lastRun ?? null, leader: leader ?? null };
+function hintFor(prefix: string): string {
+  return ['run', 'pause', 'resume'].includes(prefix)
+    ? `to ${prefix} a job, add its name`
+    : 'only jobs of Node services are listed, not commands that cron starts under a lock';
+}
+
+/** Returns the warning for a pause that replicas ignore. */
+export function ignoredText({ ignoredBy }: JobPause): string | undefined {
+  if (ignoredBy.length === 0) return undefined;
+  return `replicas of version 1.0 ignore the pause, and run the job when they lead: ${ignoredBy.map(holderName).join(', ')}`;
+}
+
+function reply({ name, nextAt, lastRun, leader, ...others }: JobStatus): object {
+  return {
+    name,
+    nextAt: nextAt ?? null,
+    lastRun: lastRun ?? null,
+    leader: leader ?? null,
+    ...others,
+  };
 }
 
 const head = ['job', 'next run', 'last run', 'result', 'leader'];
@@ -52,22 +71,34 @@ function row(job: JobStatus): string[] {
 }
 
 function sentences(job: JobStatus): string {
-  const { name, lastRun, leader } = job;
+  const { name, lastRun, leader, lastMissedAt, pause } = job;
   const run =
     lastRun === undefined
       ? 'never'
       : `${lastRun.startedAt.toISOString()}, run ${lastRun.number}, ${resultOf(lastRun)}`;
   const by = leader === undefined ? 'none, so no run starts' : holderName(leader);
-  return `${printableText(name)}\n  next run: ${nextOf(job)}\n  last run: ${run}\n  leader: ${by}\n`;
+  const lines = [
+    `next run: ${nextOf(job)}`,
+    pause && ignoredText(pause),
+    `last run: ${run}`,
+    lastMissedAt && `last missed: ${lastMissedAt.toISOString()}`,
+    `leader: ${by}`,
+  ];
+  return `${[printableText(name), ...lines.filter(Boolean)].join('\n  ')}\n`;
 }
 
-function nextOf({ nextAt }: JobStatus): string {
+function nextOf({ nextAt, pause, lastRun }: JobStatus): string {
+  if (pause !== undefined) {
+    const since = pause.at === undefined ? '' : ` since ${pause.at.toISOString()}`;
+    return `paused${pause.by && ` by ${printableText(pause.by)}`}${since}`;
+  }
+  if (lastRun?.retryAt !== undefined) return `a retry at ${lastRun.retryAt.toISOString()}`;
   if (nextAt === undefined) return 'unknown';
   const isLate = nextAt.getTime() < Date.now() - lateAfterMs;
   return `${isLate ? 'late since ' : ''}${nextAt.toISOString()}`;
 }
 
-function resultOf({ state, error }: JobRunStatus): string {
-  if (state === 'unknown') return 'end unknown';
-  return error === undefined ? state : `${state}: ${printableText(error)}`;
+function resultOf({ state, error, attempt }: JobRunStatus): string {
+  const how = `${state === 'unknown' ? 'end unknown' : state}${attempt === undefined ? '' : ` in attempt ${attempt}`}`;
+  return error === undefined || state === 'unknown' ? how : `${how}: ${printableText(error)}`;
 }

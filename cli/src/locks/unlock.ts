@@ -1,0 +1,127 @@
+import { type Client, InvalidError } from '@lockstep/client';
+import {
+  checkedName,
+  type FreeOutcome,
+  freeLock,
+  inspectMutex,
+  inspectRwLock,
+  inspectSemaphore,
+  type LockHolder,
+  NoLimitError,
+} from '@lockstep/locks';
+import { json, refuseTable } from '../output/format.ts';
+import { printableText } from '../output/printable.ts';
+import { wholeNumber } from '../shell/arguments.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes } from '../shell/failure.ts';
+import { ourIdentity } from '../shell/identity.ts';
+import { type Io, print, warn } from '../shell/io.ts';
+import { isAffirmed } from '../shell/question.ts';
+import { holderName } from './holder-name.ts';
+
+export interface UnlockOptions {
+  readonly holder?: string;
+  readonly yes?: boolean;
+}
+
+/** `unlock NAME`: shows the holder of a lock, and takes the lock from this holder. */
+export async function unlock(
+  context: Context,
+  name: string,
+  options: UnlockOptions,
+): Promise<number> {
+  refuseTable(context, 'unlock');
+  checkedName(name);
+  const token =
+    options.holder === undefined ? undefined : wholeNumber(options.holder, '--holder', 1);
+  const { io, output } = context;
+  const title = `the lock "${printableText(name)}"`;
+  const say = (
+    line: string,
+    holder: LockHolder | undefined,
+    outcome: FreeOutcome | 'free',
+  ): Promise<void> =>
+    print(io, output === 'json' ? json({ name, holder: holder ?? null, outcome }) : `${line}\n`);
+  return withClient(context, async (client) => {
+    const holders = await holdersOf(client, name);
+    if (holders.length === 0) {
+      await say(`${title} is free`, undefined, 'free');
+      return exitCodes.ok;
+    }
+    const [holder, another] = holders.filter((one) => token === undefined || one.token === token);
+    if (holder === undefined || (another !== undefined && token === undefined)) {
+      const why =
+        holder === undefined
+          ? `has no holder with the token ${token}`
+          : 'has several holders; choose one with --holder';
+      warn(io, [`${title} ${why}:`, ...holders.map((one) => `  ${describe(one)}`)].join('\n'));
+      return exitCodes.refused;
+    }
+    if (!(await isConfirmed(io, title, holder, options.yes === true))) return exitCodes.refused;
+    const onTold = (waitMs: number): void =>
+      warn(
+        io,
+        `the holder was told to stop, and has ${waitMs / 1_000} s; if this command ends before, it may keep the lock`,
+      );
+    const outcome = await freeLock(client, holder, { by: ourIdentity(), onTold });
+    await say(`${holderName(holder)} ${outcomes[outcome]}`, holder, outcome);
+    return exitCodes.ok;
+  });
+}
+
+const outcomes: Readonly<Record<FreeOutcome, string>> = {
+  gone: 'had left already; nothing was changed',
+  stopped: 'has stopped, and holds the lock no more',
+  removed: 'holds the lock no more, but may still work: stop that process',
+};
+
+/** A mutex, a readers-writer lock and a semaphore can have the same name. */
+async function holdersOf(client: Client, name: string): Promise<readonly LockHolder[]> {
+  const [{ holder }, { holders }, permits] = await Promise.all([
+    inspectMutex(client, name),
+    inspectRwLock(client, name),
+    inspectSemaphore(client, name).then(
+      (state) => state.holders,
+      (error: unknown) => {
+        // The key of the limit may also be a setting of another program.
+        if (error instanceof NoLimitError || error instanceof InvalidError) return [];
+        throw error;
+      },
+    ),
+  ]);
+  return [...(holder === undefined ? [] : [holder]), ...holders, ...permits];
+}
+
+function describe(holder: LockHolder): string {
+  const { identity, process, token, since } = holder;
+  const where =
+    process === undefined || identity === '' || identity.endsWith(process)
+      ? ''
+      : ` (${printableText(process)})`;
+  const asked =
+    since === undefined || Number.isNaN(since.getTime()) ? '' : `, asked at ${since.toISOString()}`;
+  return `${holderName(holder)}${where}, token ${token}${asked}`;
+}
+
+async function isConfirmed(
+  io: Io,
+  title: string,
+  holder: LockHolder,
+  yes: boolean,
+): Promise<boolean> {
+  const risk =
+    holder.process === undefined
+      ? 'It is another program or version 1.0, which cannot be told first: it may still work when the next holder starts.'
+      : 'It is told to stop. If it has not stopped after its TTL, it may still work when the next holder starts.';
+  warn(io, `${title} is held by ${describe(holder)}\n  ${risk}`);
+  if (yes) return true;
+  if (io.stdin.isTTY === true && (await isAffirmed(io, 'Take the lock from this holder?')))
+    return true;
+  const how =
+    io.stdin.isTTY === true
+      ? ''
+      : `: to take the lock from this holder, add --holder ${holder.token} --yes`;
+  warn(io, `nothing was changed${how}`);
+  return false;
+}

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { describe, test } from 'node:test';
+import { Mutex, Semaphore } from '@lockstep/locks';
+import { CommandedMember } from '../../test/support/commanded-member.ts';
+
+describe('unlock', () => {
+  const member = new CommandedMember();
+
+  test('shows the holder with its process, and takes the lock only when it is confirmed', async () => {
+    const mutex = new Mutex(member.client, 'a');
+    const lock = await mutex.acquire();
+    const asked = await member.at('unlock', 'a');
+    assert.match(
+      asked.stderr,
+      new RegExp(
+        `held by \\S+ pid ${process.pid}, token ${lock.token}.*\\n.*may still work.*\\n.*--holder ${lock.token} --yes`,
+      ),
+    );
+    assert.deepEqual([asked.exitCode, lock.lost.aborted], [1, false]);
+    const released = once(lock.lost, 'abort').then(() => lock.release());
+    const { stdout, exitCode } = await member.at('unlock', 'a', '--yes');
+    await released;
+    assert.match(stdout.toString(), /has stopped/);
+    assert.equal(exitCode, 0);
+    assert.equal((await member.at('unlock', 'a')).stdout.toString(), 'the lock "a" is free\n');
+  });
+
+  test('takes a permit only from the holder with the token', async () => {
+    const permits = new Semaphore(member.client, 'b', { limit: 2 });
+    const [first, second] = [await permits.acquire(), await permits.acquire()];
+    for (const [words, fault] of [
+      [[], /several holders/],
+      [['--holder', '1'], /no holder with the token 1/],
+    ] as const) {
+      const { stderr, exitCode } = await member.at('unlock', 'b', '--yes', ...words);
+      assert.match(stderr, fault);
+      assert.equal(exitCode, 1);
+    }
+    const released = once(second.lost, 'abort').then(() => second.release());
+    const { stdout } = await member.at(
+      'unlock',
+      'b',
+      '--yes',
+      '--holder',
+      String(second.token),
+      '-w',
+      'json',
+    );
+    await released;
+    assert.equal(JSON.parse(stdout.toString()).outcome, 'stopped');
+    assert.equal(await first.release(), true);
+  });
+});
