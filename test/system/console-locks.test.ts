@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { type Client, Session } from '@lockstep/client';
-import { Election } from '@lockstep/election';
+import { Election, PeriodicJob } from '@lockstep/election';
 import { Mutex, resizeSemaphore, Semaphore } from '@lockstep/locks';
 import type { Locator, Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
@@ -51,6 +51,32 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     await waiting(lock).waitFor({ state: 'detached' });
     await (await second).release();
     await page.getByText('No client holds jobs/nightly or waits for it.').waitFor();
+  });
+
+  test('takes a lock from its holder after a question', async (t) => {
+    const held = await new Mutex(one, 'stuck').acquire();
+    held.lost.addEventListener('abort', () => held.release());
+    const lock = card(await suite.open(t, 'locks'), 'stuck');
+    await holders(lock).getByText(`pid ${process.pid}`).waitFor();
+    await lock.getByRole('button', { name: 'Release…' }).click();
+    await lock.getByText('It may still work when the next holder starts.').waitFor();
+    assert.equal(held.lost.aborted, false);
+    await lock.getByRole('button', { name: 'Release', exact: true }).click();
+    await lock.waitFor({ state: 'detached' });
+    assert.match(String(held.lost.reason), /a page of .* has freed it/);
+  });
+
+  test('shows the failed run of a job, and keeps its record out of the keys', async (t) => {
+    const task = () => Promise.reject(new Error('SMTP refused'));
+    const job = new PeriodicJob(client, 'mail', { everyMs: 3_600_000, task });
+    const running = job.run({ onError: () => {} });
+    t.after(() => Promise.all([job.stop(), running]));
+    const page = await suite.open(t, 'locks');
+    await card(page, 'mail').locator('.fault', { hasText: 'failed: SMTP refused' }).waitFor();
+    await client.put('mail.sender', 'shop');
+    const keys = await suite.open(t, '');
+    await keys.getByText('mail.sender').first().waitFor();
+    assert.equal(await keys.getByText('mail.last-run').count(), 0);
   });
 
   test('shows how many permits of a semaphore are in use, also after a resize', async (t) => {

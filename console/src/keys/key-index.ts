@@ -21,15 +21,22 @@ export interface IndexLimits {
 
 /** The records of the default fleet, and those beside them; see `FleetKeys`. */
 const ofReboots = /^reboot(?:\.(?:history|coordinator|notified|untold))?\//;
+const ofJob = /^\{"(?:number":\d+,"startedAt|pausedBy)":/;
 const ofSemaphore = /^\{"limit":\d+,"declared":/;
 
-/** Returns true for the keys of programs: of locks, leases and reboots, schemas, and the descriptions of documents. */
+/** Returns true for the keys of programs: of locks, jobs, leases and reboots, schemas, and the descriptions of documents. */
 export function isInternal({ wireKey, wireValue, lease }: KeyValue): boolean {
   if (lease !== noLease) return true;
   if (typeof wireKey !== 'string') return false;
   const isLimit =
     wireKey.endsWith('/limit') && typeof wireValue === 'string' && ofSemaphore.test(wireValue);
-  return isLimit || ofReboots.test(wireKey) || `/${wireKey}`.includes(`/${reservedStart}`);
+  const isOfJob =
+    /\.(?:last-run|job-pause)$/.test(wireKey) &&
+    typeof wireValue === 'string' &&
+    ofJob.test(wireValue);
+  return (
+    isLimit || isOfJob || ofReboots.test(wireKey) || `/${wireKey}`.includes(`/${reservedStart}`)
+  );
 }
 
 /** The first keys of a range in byte order, with their values as far as the limits allow. Later keys are only counted. */

@@ -97,8 +97,9 @@ export class LeaseBoard {
       const state = locks.get(queue.name) ?? lockStateOf(this.#client, queue);
       locks.set(queue.name, state);
       const { holders, waiting } = await state;
-      const identity = [...holders, ...waiting].find(({ lease }) => lease === id)?.identity;
-      return textPreview(`${queue.name} · ${clientText(identity ?? '', id)}`, 300);
+      const { identity, process = '' } =
+        [...holders, ...waiting].find(({ lease }) => lease === id) ?? {};
+      return textPreview(`${queue.name} · ${clientText(identity || process, id)}`, 300);
     };
     const named = await Promise.all(
       leases

@@ -5,6 +5,7 @@ import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { pause } from '../page/pause.ts';
 import { failureText } from '../page/wording.ts';
+import { Freeing } from './freeing.ts';
 import { LockQueues } from './lock-queues.ts';
 import { type LockState, lockStateOf } from './lock-state.ts';
 
@@ -41,6 +42,7 @@ export class LockBoard {
   readonly #changed: () => void;
   readonly #isVisible: () => boolean;
   readonly #closing = new AbortController();
+  readonly freeing: Freeing;
   #isFollowing = false;
   #chosen: string | undefined;
   #queues: LockQueues | undefined;
@@ -57,6 +59,7 @@ export class LockBoard {
     this.#user = user;
     this.#changed = changed;
     this.#isVisible = isVisible;
+    this.freeing = new Freeing(client, changed);
   }
 
   /** Sorted by name; undefined before all keys have been read. */
@@ -89,9 +92,9 @@ export class LockBoard {
     this.#closing.abort();
   }
 
-  /** Reads the remaining times of the holders' leases, and repeats failed reads of locks. Never rejects. */
+  /** Reads the remaining times of the holders' leases, the runs of jobs, and locks whose read has failed. Never rejects. */
   async refresh(): Promise<void> {
-    this.#markStale(({ fault }) => fault !== undefined);
+    this.#markStale(({ fault, kind }) => fault !== undefined || kind === 'job');
     if (this.#isDue) this.#read();
     await this.#readLeases();
   }

@@ -1,5 +1,10 @@
 import type { Client } from '@lockstep/client';
-import { type ElectionCandidate, inspectElection } from '@lockstep/election';
+import {
+  type ElectionCandidate,
+  inspectElection,
+  inspectJob,
+  type JobStatus,
+} from '@lockstep/election';
 import {
   inspectMutex,
   inspectRwLock,
@@ -20,6 +25,7 @@ export interface LockState {
   readonly holders: readonly LockClient[];
   /** In the order of the queue. */
   readonly waiting: readonly LockClient[];
+  readonly job?: JobStatus | undefined;
 }
 
 export function clientText(identity: string, lease: string): string {
@@ -40,7 +46,8 @@ export async function lockStateOf(client: Client, { name, kind }: QueueId): Prom
   if (kind === 'election' || kind === 'job') {
     const { leader, waiting } = await inspectElection(client, name);
     const holders = leader === undefined ? [] : [leader];
-    return { title: kind === 'job' ? 'periodic job' : 'election', holders, waiting };
+    if (kind === 'election') return { title: 'election', holders, waiting };
+    return { title: 'periodic job', holders, waiting, job: await inspectJob(client, name) };
   }
   const { holder, waiting } = await inspectMutex(client, name);
   const title = kind === undefined ? 'lock or election' : 'lock';
