@@ -47,7 +47,7 @@ export function freedBy(kv: KeyValue): string | undefined {
  */
 export async function freeLock(
   client: Client,
-  holder: Pick<LockHolder, 'key' | 'token' | 'lease'> & { readonly process?: string | undefined },
+  holder: LockHolder,
   options: FreeOptions = {},
 ): Promise<FreeOutcome> {
   const { by = processName(), signal, onTold } = checkedOptions('freeLock()', options, optionRules);

@@ -41,7 +41,7 @@ export interface LockHolder {
    * When the client requested the lock, by its own clock. For a permit that had to wait: when it was granted. Undefined for
    * clients of other programs and older versions.
    */
-  readonly since?: Date;
+  readonly since?: Date | undefined;
 }
 
 export interface LockQueue {
