@@ -317,7 +317,7 @@ export class JobMonitor {
   #freeMs(from: number, to: number): number {
     const busy = this.runs.map(({ beganAt, endedAt, process }) => ({
       from: beganAt,
-      to: endedAt ?? (process.isKilled ? beganAt : Number.POSITIVE_INFINITY),
+      to: endedAt ?? process.killedAt ?? Number.POSITIVE_INFINITY,
     }));
     return outsideMs([...this.#replicas.obstacles, ...busy], from, to);
   }

@@ -34,6 +34,8 @@ export class NodeProcess implements Clock {
   #late: Arrival[] = [];
   /** The number of its requests for keys, watches and the keys of leases. */
   calls = 0;
+  /** By the wall clock of the cluster. */
+  killedAt: number | undefined;
   /** The time for which the monotonic clock has stood still. */
   #sleptMs = 0;
   #suspended: { readonly at: number; readonly what: Suspension } | undefined;
@@ -116,6 +118,7 @@ export class NodeProcess implements Clock {
   /** Ends the process at once, like SIGKILL. Its connections are closed. */
   kill(): void {
     this.#state = 'killed';
+    this.killedAt ??= this.#clock.wall();
     this.#late = [];
     for (const transport of this.#connections.keys()) transport.close();
   }
