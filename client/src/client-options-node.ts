@@ -89,12 +89,18 @@ function orOmitted({ must, accepts }: OptionRule): OptionRule {
 }
 
 const [count, flag] = [orOmitted(rule.wholeFrom(0)), orOmitted(rule.flag)];
+const leaseId: OptionRule = {
+  must: 'the id of a lease, as a string',
+  // The member checks the rest.
+  accepts: (value) => value === null || ['string', 'number'].includes(typeof value),
+};
 const paramRules: OptionRules = {
   ...{ limit: count, revision: count, minModRevision: count, maxModRevision: count },
   ...{ minCreateRevision: count, maxCreateRevision: count },
   ...{ serializable: flag, keysOnly: flag, countOnly: flag, prevKv: flag, keys: flag },
   ...{ ignoreValue: flag, ignoreLease: flag, physical: flag, advance: flag },
   ...{ noPut: flag, noDelete: flag, queueOnly: flag },
+  lease: orOmitted(leaseId),
 };
 
 /** Checks the options that become parameters of a request. */
