@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { MemberProcess, planMembers } from '../support/real-cluster.ts';
@@ -30,21 +30,59 @@ console.log(JSON.stringify({ blocked, later, closed }));
 })();
 `;
 
-test('a session with a worker survives an event loop that is blocked for longer than its TTL, and a session without a worker reports its loss', async (t) => {
+/** Returns what a program prints, which gets the address of a member. */
+async function resultOf(t: TestContext, source: string): Promise<unknown> {
   const [plan] = await planMembers(1);
   const member = new MemberProcess(plan ?? assert.fail());
   t.after(() => member.kill());
   member.start();
   await member.ready();
-  const parameters = ['-e', program, member.address];
+  const parameters = ['-e', source, member.address];
   const cwd = fileURLToPath(new URL('..', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, parameters, {
     cwd,
     timeout: 30_000,
   });
-  assert.deepEqual(JSON.parse(stdout), {
+  return JSON.parse(stdout);
+}
+
+test('a session with a worker survives an event loop that is blocked for longer than its TTL, and a session without a worker reports its loss', async (t) => {
+  assert.deepEqual(await resultOf(t, program), {
     blocked: { thread: 'valid', loop: 'LeaseLostError', loopMs: 0 },
     later: { thread: 'valid', key: '1', losses: [] },
     closed: { key: 'gone', losses: ['ClosedError'] },
+  });
+});
+
+const freedProgram = `
+(async () => {
+const { Client, Session } = await import('@lockstep/client');
+const { Mutex } = await import('@lockstep/locks');
+const client = new Client({ endpoints: process.argv[1] });
+const session = await Session.open(client, { ttl: 3, keepAlive: 'worker' });
+const other = await new Mutex(session, 'other').acquire();
+const { spawn } = await import('node:child_process');
+const error = await new Mutex(session, 'a').run((lock) => {
+  const free = \`(async () => {
+    const { Client } = await import('@lockstep/client');
+    const { freeLock, inspectMutex } = await import('@lockstep/locks');
+    const client = new Client({ endpoints: process.argv[1] });
+    await freeLock(client, (await inspectMutex(client, 'a')).holder, { by: 'ann' }).finally(() => client.close());
+  })()\`;
+  spawn(process.execPath, ['-e', free, process.argv[1]]);
+  for (let turn = 0; turn < 200; turn++) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    lock.assertHeld();
+  }
+}).catch((error) => error.message);
+console.log(JSON.stringify({ error, other: other.endedBy ?? 'held' }));
+await client.close();
+})();
+`;
+
+test('a holder with a worker learns that its lock was freed, although its event loop is blocked', async (t) => {
+  assert.deepEqual(await resultOf(t, freedProgram), {
+    error: 'the lock is lost: ann has freed it, while the task ran under it',
+    other: 'held',
   });
 });

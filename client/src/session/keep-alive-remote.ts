@@ -1,11 +1,12 @@
 import type { Clock } from '../clock.ts';
-import type { KeepAlive, KeepAliveEvents } from './keep-alive.ts';
+import type { KeepAlive, KeepAliveEvents, OnRead } from './keep-alive.ts';
 import type { KeepAliveWorker } from './keep-alive-worker.ts';
 import { momentOf } from './lifetime.ts';
 
 export class RemoteKeepAlive implements KeepAlive {
   readonly #worker: KeepAliveWorker;
   readonly #clock: Clock;
+  readonly #followed = new Map<string, Set<OnRead>>();
   #events: KeepAliveEvents | undefined;
   #isPolling = false;
   lastFailure: unknown;
@@ -38,7 +39,21 @@ export class RemoteKeepAlive implements KeepAlive {
     if (age === undefined || this.#isPolling) return;
     this.#isPolling = true;
     this.#events?.renewed({ now: now - age.now, wall: wall - age.wall });
+    for (let read = this.#worker.nextRead(); read !== undefined; read = this.#worker.nextRead()) {
+      for (const onRead of this.#followed.get(read.key) ?? []) onRead(read.kv);
+    }
     this.#isPolling = false;
+  }
+
+  follow(key: string, onRead: OnRead): () => void {
+    const all = this.#followed.get(key) ?? new Set();
+    this.#followed.set(key, all.add(onRead));
+    this.#worker.follow(key, true);
+    return () => {
+      if (!all.delete(onRead) || all.size > 0) return;
+      this.#followed.delete(key);
+      this.#worker.follow(key, false);
+    };
   }
 
   stop(): void {

@@ -1,12 +1,14 @@
 /** The worker thread of `keepAlive: 'worker'`. Renews one lease until it is terminated. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Client } from '../client.ts';
 import { wireOf } from '../connection/wire.ts';
 import { DeadlineError, LeaseNotFoundError } from '../errors.ts';
+import type { KeyRead } from './keep-alive-worker.ts';
 import { slots, type WorkerData, type WorkerMessage } from './keep-alive-worker-node.ts';
 
-const { leaseId, ttlMs, endpoints, tls, auth, shared }: WorkerData = workerData;
+const { leaseId, ttlMs, endpoints, tls, auth, shared, keys }: WorkerData = workerData;
 const sent = new BigInt64Array(shared);
 const client = new Client({
   endpoints,
@@ -19,7 +21,25 @@ function post(message: WorkerMessage): void {
   parentPort?.postMessage(message);
 }
 
+const followed = new Set<string>();
+keys.on('message', ([key, isFollowed]: [string, boolean]) => {
+  if (isFollowed) followed.add(key);
+  else followed.delete(key);
+});
+keys.unref();
+
+async function readFollowed(): Promise<void> {
+  for (const key of followed) {
+    const kv = await client.get(key);
+    keys.postMessage({
+      key,
+      kv: kv && { createRevision: kv.createRevision, wireValue: kv.wireValue },
+    } satisfies KeyRead);
+  }
+}
+
 async function renew(): Promise<void> {
+  let _reading: Promise<void> | undefined;
   for (;;) {
     const monotonic = process.hrtime.bigint();
     const wall = BigInt(Date.now());
@@ -27,6 +47,14 @@ async function renew(): Promise<void> {
       await client.leases.keepAlive(leaseId);
       Atomics.store(sent, slots.wall, wall);
       Atomics.store(sent, slots.monotonic, monotonic);
+      // A read that fails is repeated at the next renewal.
+      if (Atomics.exchange(sent, slots.unheard, 1n) === 1n) {
+        _reading ??= readFollowed()
+          .catch(() => {})
+          .finally(() => {
+            _reading = undefined;
+          });
+      }
       post('renewed');
       await sleep(ttlMs / 3);
     } catch (error) {

@@ -1,16 +1,23 @@
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+import {
+  MessageChannel,
+  type MessagePort,
+  receiveMessageOnPort,
+  Worker,
+} from 'node:worker_threads';
 import { InvalidError } from '../errors.ts';
 import type { KeepAliveParams, KeepAliveWorker } from './keep-alive-worker.ts';
 
 /**
  * Indexes into the shared memory: when the last successful keep-alive was sent, in nanoseconds (monotonic) and
- * milliseconds (wall clock).
+ * milliseconds (wall clock); and 1 while the event loop has not received the last message of the thread.
  */
-export const slots = { monotonic: 0, wall: 1, count: 2 } as const;
+export const slots = { monotonic: 0, wall: 1, unheard: 2, count: 3 } as const;
 
 export interface WorkerData extends KeepAliveParams {
   readonly shared: SharedArrayBuffer;
+  /** The thread receives which keys to follow, and sends their reads. */
+  readonly keys: MessagePort;
 }
 
 export type WorkerMessage = 'started' | 'renewed' | 'gone';
@@ -22,7 +29,8 @@ export type WorkerMessage = 'started' | 'renewed' | 'gone';
 export async function start(params: KeepAliveParams): Promise<KeepAliveWorker> {
   const shared = new SharedArrayBuffer(slots.count * BigInt64Array.BYTES_PER_ELEMENT);
   const sent = new BigInt64Array(shared);
-  const worker = await startThread({ ...params, shared });
+  const { port1: keys, port2 } = new MessageChannel();
+  const worker = await startThread({ ...params, shared, keys: port2 });
   let stopped = false;
   return {
     age() {
@@ -36,6 +44,7 @@ export async function start(params: KeepAliveParams): Promise<KeepAliveWorker> {
     },
     listen(events) {
       worker.on('message', (message: WorkerMessage) => {
+        Atomics.store(sent, slots.unheard, 0n);
         if (message === 'renewed') events.renewed();
         else events.gone();
       });
@@ -50,6 +59,8 @@ export async function start(params: KeepAliveParams): Promise<KeepAliveWorker> {
         events.failed(new Error('the keep-alive thread has exited'));
       });
     },
+    follow: (key, isFollowed) => keys.postMessage([key, isFollowed]),
+    nextRead: () => receiveMessageOnPort(keys)?.message,
     stop() {
       stopped = true;
       // The thread only has a socket open, so errors can be ignored.
@@ -68,7 +79,7 @@ async function startThread(workerData: WorkerData): Promise<Worker> {
     // Flags of this process, such as --input-type, may not fit the thread's file. TypeScript needs its loader.
     const flags = extension === 'js' ? { execArgv: [] } : {};
     const file = new URL(`./keep-alive-thread.${extension}`, url);
-    const worker = new Worker(file, { workerData, ...flags });
+    const worker = new Worker(file, { workerData, transferList: [workerData.keys], ...flags });
     await once(worker, 'message');
     return worker;
   } catch (cause) {

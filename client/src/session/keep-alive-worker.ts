@@ -1,6 +1,7 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { ClientAuth } from '../connection/login.ts';
 import type { ClientTls } from '../connection/transport.ts';
+import type { OnRead } from './keep-alive.ts';
 
 export interface KeepAliveParams {
   readonly leaseId: LeaseId;
@@ -8,6 +9,11 @@ export interface KeepAliveParams {
   readonly endpoints: readonly string[];
   readonly tls?: ClientTls | undefined;
   readonly auth?: ClientAuth | undefined;
+}
+
+export interface KeyRead {
+  readonly key: string;
+  readonly kv: Parameters<OnRead>[0];
 }
 
 export interface KeepAliveWorker {
@@ -18,5 +24,9 @@ export interface KeepAliveWorker {
   age(): { readonly now: number; readonly wall: number } | undefined;
   /** `gone` is called if the lease has expired, `failed` if the thread has exited. */
   listen(events: { renewed(): void; gone(): void; failed(reason: unknown): void }): void;
+  /** Sets whether the thread reads this key at each renewal while the event loop is blocked. */
+  follow(key: string, isFollowed: boolean): void;
+  /** Returns the next of these reads, also while the event loop is blocked. */
+  nextRead(): KeyRead | undefined;
   stop(): void;
 }

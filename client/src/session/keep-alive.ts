@@ -1,6 +1,7 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Wire } from '../connection/wire.ts';
 import { DeadlineError } from '../errors.ts';
+import type { KeyValue } from '../key-value.ts';
 import { type Lifetime, type Moment, momentOf } from './lifetime.ts';
 
 export interface KeepAliveEvents {
@@ -8,11 +9,16 @@ export interface KeepAliveEvents {
   gone(): void;
 }
 
+/** Called with undefined if the key does not exist. */
+export type OnRead = (kv: Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined) => void;
+
 export interface KeepAlive {
   start(events: KeepAliveEvents): void;
   stop(): void;
   /** Reports keep-alives whose messages are still queued in this thread. */
   poll?(): void;
+  /** While this thread is blocked, so that no watch tells it anything, reads a key at each renewal for `poll`. Returns the end of that. */
+  follow?(key: string, onRead: OnRead): () => void;
   /** The error of the last keep-alive; undefined if it succeeded. */
   readonly lastFailure: unknown;
 }

@@ -6,7 +6,7 @@ import { type Task, type Wire, wireOf } from '../connection/wire.ts';
 import { AmbiguousError, ClosedError, invalid, LeaseLostError } from '../errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { checkTtl } from '../option-warnings.ts';
-import { type KeepAlive, KeepAliveLoop } from './keep-alive.ts';
+import { type KeepAlive, KeepAliveLoop, type OnRead } from './keep-alive.ts';
 import { RemoteKeepAlive } from './keep-alive-remote.ts';
 import { Lifetime, momentOf } from './lifetime.ts';
 
@@ -215,6 +215,11 @@ export class Session implements AsyncDisposable {
     return this.#lost.signal;
   }
 
+  /** How much later than after a loss other clients acquire its locks, in milliseconds. */
+  get handoverDelayMs(): number {
+    return this.#options.handoverDelayMs ?? 0;
+  }
+
   /** How the session ended; undefined while it lasts. Set before `lost` aborts. */
   get endedBy(): 'close' | 'loss' | undefined {
     return this.#endedBy;
@@ -318,6 +323,11 @@ export class Session implements AsyncDisposable {
     // Check at least every second: timers stop while the system is suspended, but the wall clock does not.
     const ms = Math.min(checkMsMax, Math.ceil(Math.max(1, this.#lifetime.remainingMs())));
     this.#cancelCheck = this.#clock.after(ms, () => this.#check());
+  }
+
+  /** @internal See `KeepAlive.follow`. Returns undefined if the lease is renewed in this thread. */
+  follow(key: string, onRead: OnRead): (() => void) | undefined {
+    return this.#keepAlive.follow?.(key, onRead);
   }
 
   /** @internal Ends the session when a request has shown that its lease does not exist, before the next renewal does. */

@@ -93,7 +93,7 @@ export class CronPlan implements JobPlan {
     }: { next: number; wallMs: number; obstacle: Obstacle | undefined; record: JobRecord },
   ): number {
     const { startWithinMs, missed } = this.#options;
-    if (obstacle === 'pause') return wallMs;
+    if (obstacle === 'pause') return Math.min(wallMs, record.resumedAt ?? wallMs);
     const tooLate = wallMs - startWithinMs - 1;
     if (missed === 'each') return tooLate;
     const latest = times.latest(wallMs, next);

@@ -37,7 +37,7 @@ export async function callTask(
   const what = `run ${run.number} of ${JSON.stringify(name)} did not end within ${maxMs} ms`;
   const late = new DeadlineError(what);
   try {
-    const end = await withLimit(call(), { session: term.session, maxMs, stop, late });
+    const end = await withLimit(call(), { lock: term, maxMs, stop, late });
     // A task that returns when it must stop may not have done its work.
     const isCutShort = end.how === 'succeeded' || isStopReason(end.error, stop.signal);
     return stop.signal.aborted && isCutShort ? { how: 'failed', error: late } : end;

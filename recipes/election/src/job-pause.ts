@@ -61,7 +61,23 @@ export async function resumeJob(
   call: CallOptions = {},
 ): Promise<boolean> {
   await existing(client, name, call);
-  return (await client.delete(name + pauseSuffix, call)).deleted > 0;
+  const [pauseKey, recordKey] = [name + pauseSuffix, name + recordSuffix];
+  for (;;) {
+    const { results } = await client.txn({ success: [op.get(pauseKey), op.get(recordKey)] }, call);
+    const [paused, record] = results.map((result) => result?.kv);
+    if (paused === undefined) return false;
+    // No leader may have seen the pause, and the next one may start much later.
+    const ended = record && { ...objectIn(record), isPaused: true, resumedAt: client.clock.wall() };
+    const { succeeded } = await client
+      .txn()
+      .if(
+        compare.modRevision(pauseKey, '=', paused.modRevision),
+        compare.modRevision(recordKey, '=', record?.modRevision ?? 0),
+      )
+      .do(op.delete(pauseKey), ...(ended ? [op.put(recordKey, JSON.stringify(ended))] : []))
+      .commit(call);
+    if (succeeded) return true;
+  }
 }
 
 async function existing(

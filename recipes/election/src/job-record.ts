@@ -26,8 +26,10 @@ export interface JobRecord {
   readonly missed?: readonly number[] | undefined;
   /** The scheduled time of the last run that was reported as missed or interrupted. */
   readonly lastMissedAt?: number | undefined;
-  /** True from when a leader has seen the pause of the job, until the times of the pause are recorded as missed. */
+  /** True from when a leader has seen the pause of the job, or it is resumed, until the times of the pause are recorded as missed. */
   readonly isPaused?: boolean | undefined;
+  /** The end of that pause, by the wall clock of the process that has resumed the job. */
+  readonly resumedAt?: number | undefined;
   readonly lastRun?: LastRun | undefined;
 }
 
@@ -70,6 +72,7 @@ export function jobRecordIn(kv: KeyValue | undefined): JobRecord {
     skipped: numberIn(fields.skipped),
     lastMissedAt: numberIn(fields.lastMissedAt),
     isPaused: fields.isPaused === true ? true : undefined,
+    resumedAt: numberIn(fields.resumedAt),
     runningUnder: numberIn(fields.runningUnder),
     missed: Array.isArray(missed) ? missed.filter((one) => numberIn(one) !== undefined) : undefined,
     lastRun: lastRunFrom(fields.lastRun),

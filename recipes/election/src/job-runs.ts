@@ -62,9 +62,8 @@ export class JobRuns {
   readonly #term: Term;
   readonly #stop: AbortSignal;
   readonly #onError: (error: unknown) => void;
-  /** The last call of the task in this term, and how it ended. */
-  #called: { readonly id: string; end: Pick<LastRun, 'endedAt' | 'error' | 'retryAt'> } | undefined;
-  #hasAbandoned = false;
+  /** How the call of the task has ended, since the last start in this term. Empty while it runs. */
+  #end: Pick<LastRun, 'endedAt' | 'error' | 'retryAt'> | undefined;
   /** When the times that a pause has cost are reported next, by the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
   /** Why the times in the record were missed, if this leader knows it. */
@@ -85,15 +84,12 @@ export class JobRuns {
     this.#onError = onError;
   }
 
-  /**
-   * Resolves when the term is lost or the job is stopped, and a running task has finished. Also resolves when a run was
-   * abandoned: the next one must not start under its term.
-   */
+  /** Resolves when the term is lost or the job is stopped, and a running task has finished or was abandoned. */
   async lead(): Promise<void> {
     const { client, name } = this.#job;
     const requests = new RunRequests(client, name, this.#onError);
     try {
-      while (!this.#stop.aborted && !this.#hasAbandoned) {
+      while (!this.#stop.aborted) {
         try {
           await this.#step(requests);
         } catch (error) {
@@ -147,7 +143,7 @@ export class JobRuns {
     isPaused: boolean,
     isRequested: boolean,
   ): Promise<number | undefined> {
-    const { record } = stored;
+    const record = isPaused ? { ...stored.record, resumedAt: undefined } : stored.record;
     const step = this.#plan.behind('pause', record);
     const { atMs, afterMs } = this.#pauseReport;
     const nowMs = this.#job.client.clock.now();
@@ -155,12 +151,15 @@ export class JobRuns {
       if (isPaused && record.isPaused && !isRequested && nowMs < atMs) return atMs - nowMs;
       this.#pauseReport = { atMs: nowMs + afterMs, afterMs: Math.min(2 * afterMs, reportMsMax) };
       this.#whyMissed = 'the job was paused';
-      await this.#write({ ...step.record, isPaused: isPaused || undefined }, stored);
+      await this.#write({ ...step.record, isPaused: true }, stored);
     } else if (isPaused && record.isPaused) {
       return Math.min(step.ms, reportMsMax);
     } else {
       this.#pauseReport = { atMs: 0, afterMs: reportMsMin };
-      await this.#write({ ...record, isPaused: isPaused || undefined }, stored);
+      await this.#write(
+        { ...record, isPaused: isPaused || undefined, resumedAt: undefined },
+        stored,
+      );
     }
     return undefined;
   }
@@ -169,6 +168,7 @@ export class JobRuns {
   async #start(step: Start | 'retry', stored: Stored, request?: KeyValue): Promise<void> {
     const { client, name } = this.#job;
     const before = stored.record;
+    this.#end = undefined;
     const started =
       step === 'retry'
         ? retried(before, client.clock.wall())
@@ -204,11 +204,10 @@ export class JobRuns {
       await this.#write({ ...record, runningUnder: undefined, lastMissedAt: scheduledAt }, stored);
       return;
     }
-    const id = `${record.number} ${attempt}`;
     let now = stored;
-    if (this.#called?.id !== id) {
+    if (this.#end === undefined) {
       this.#term.assertHeld();
-      this.#called = { id, end: {} };
+      this.#end = {};
       const { number, lastStartedAt } = record;
       const run = {
         number,
@@ -222,10 +221,10 @@ export class JobRuns {
         record,
       );
       if (end.how === 'interrupted') throw end.error; // The next leader finds no end of this run.
-      this.#called.end = this.#ended(end, attempt);
+      this.#end = this.#ended(end, attempt);
       if (hasWritten) now = await this.#read();
     }
-    const lastRun = { scheduledAt, startedAt, ...record.lastRun, ...this.#called.end };
+    const lastRun = { scheduledAt, startedAt, ...record.lastRun, ...this.#end };
     await this.#write({ ...now.record, runningUnder: undefined, lastRun }, now);
   }
 
@@ -233,7 +232,6 @@ export class JobRuns {
     const { client, retries, retryDelayMs } = this.#job;
     const endedAt = client.clock.wall();
     if (how === 'succeeded') return { endedAt };
-    this.#hasAbandoned = how === 'abandoned';
     this.#onError(error);
     const message = error instanceof Error ? error.message || error.name : String(error);
     const retryAt = attempt <= retries ? endedAt + retryDelayMs : undefined;
@@ -259,7 +257,7 @@ export class JobRuns {
       const runningMs = clock.now() - beganMs;
       afterMs = Math.min(Math.max(runningMs, reportMsMin), reportMsMax);
       const consequence = isLeader
-        ? 'no other run starts until it ends; the option maxMs limits a run'
+        ? `no other run starts until it ends${this.#job.maxMs === undefined ? '; the option maxMs limits a run' : ''}`
         : 'it has lost the leadership, so it may overlap with other runs';
       this.#onError(new OverdueRunError(this.#job.name, record.number, runningMs, consequence));
       hasWritten ||= isLeader;
@@ -314,7 +312,7 @@ export class JobRuns {
     } catch (error) {
       if (!(error instanceof DeniedError)) throw error;
       this.#mayReadPause = false;
-      const why = `the job ${JSON.stringify(name)} runs as scheduled, but cannot be paused: ${error.message}`;
+      const why = `the job ${JSON.stringify(name)} cannot be paused: ${error.message}`;
       this.#onError(new Error(why, { cause: error }));
       return false;
     }

@@ -220,7 +220,7 @@ export class PeriodicJob {
     const ends = signal === undefined ? [end.signal] : [end.signal, signal];
     const either = AbortSignal.any(ends);
     const campaign = async (): Promise<void> => {
-      // A leader resigns when it abandons a run.
+      // A task may end its term.
       do await this.#election.run(lead, { ...options, signal: either, onError });
       while (!either.aborted && !client.closing.aborted);
     };

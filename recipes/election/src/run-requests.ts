@@ -2,6 +2,7 @@ import {
   type Client,
   type Compare,
   compare,
+  DeniedError,
   type KeyValue,
   type Operation,
   op,
@@ -9,6 +10,7 @@ import {
 } from '@lockstep/client';
 import { objectIn, onAbort } from '@lockstep/locks/queueing';
 import { pauseSuffix } from './job-pause.ts';
+import { recordSuffix } from './job-record.ts';
 
 /** A run that was started on request. */
 export interface StartedRun {
@@ -31,11 +33,11 @@ export function answerIn(kv: KeyValue): StartedRun | undefined {
   return { number, startedAt: new Date(startedAt) };
 }
 
-/** The requests that the leader of a job has not answered yet. Also wakes the leader when the job is paused or resumed. */
+/** The requests that the leader of a job has not answered yet. Also wakes the leader when the job is paused or resumed, or its record is deleted. */
 export class RunRequests {
   readonly #client: Client;
   readonly #prefix: string;
-  readonly #pauseKey: string;
+  readonly #recordKey: string;
   readonly #pending = new Map<string, KeyValue>();
   readonly #over = new AbortController();
   readonly #following: Promise<void>;
@@ -44,11 +46,16 @@ export class RunRequests {
   constructor(client: Client, name: string, onError: (error: unknown) => void) {
     this.#client = client;
     this.#prefix = requestsPrefixOf(name);
-    this.#pauseKey = name + pauseSuffix;
-    this.#following = this.#follow().catch((error: unknown) => {
+    this.#recordKey = name + recordSuffix;
+    const following = this.#follow([name + pauseSuffix]).catch((error: unknown) => {
+      // A role that was made for version 1.0 may permit only the other keys.
+      if (!(error instanceof DeniedError)) throw error;
+      return this.#follow([]);
+    });
+    this.#following = following.catch((error: unknown) => {
       if (this.#over.signal.aborted || client.closing.aborted) return;
       const why = error instanceof Error ? error.message : String(error);
-      const what = `the job ${JSON.stringify(name)} runs as scheduled, but cannot be started by runNow`;
+      const what = `the job ${JSON.stringify(name)} cannot be started by runNow`;
       onError(new Error(`${what}: ${why}`, { cause: error }));
     });
   }
@@ -77,9 +84,9 @@ export class RunRequests {
     await this.#following;
   }
 
-  async #follow(): Promise<void> {
+  async #follow(moreKeys: readonly string[]): Promise<void> {
     const watch = this.#client.watch({
-      ranges: [{ prefix: this.#prefix }, this.#pauseKey],
+      ranges: [{ prefix: this.#prefix }, this.#recordKey, ...moreKeys],
       initial: true,
       onCompaction: 'relist',
       signal: this.#over.signal,
@@ -87,9 +94,10 @@ export class RunRequests {
     for await (const item of watch.items()) {
       if (item.type !== 'events') continue;
       for (const { type, kv } of item.events) {
-        if (kv.key === this.#pauseKey) this.#news.abort();
-        const isPending = type === 'put' && kv.key !== this.#pauseKey && answerIn(kv) === undefined;
-        if (isPending) this.#pending.set(kv.key, kv);
+        if (!kv.key.startsWith(this.#prefix)) {
+          // The leader writes the record itself.
+          if (kv.key !== this.#recordKey || type === 'delete') this.#news.abort();
+        } else if (type === 'put' && answerIn(kv) === undefined) this.#pending.set(kv.key, kv);
         else this.#pending.delete(kv.key);
       }
       if (this.#pending.size > 0) this.#news.abort();

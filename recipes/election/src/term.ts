@@ -28,8 +28,8 @@ export class Term<Value = string> extends Lock {
     super({ session: tenancy.session, places: [entry], guards: [entry.condition] });
     this.#office = office;
     const isOver = (): void => {
-      // After `resign` and `transferTo`, these methods end the tenancy.
-      if (this.#by === undefined) tenancy.end(entry).catch(() => {});
+      // Otherwise `resign` or `transferTo` ends the tenancy.
+      if (this.#by === undefined && !this.isGivenUp) tenancy.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();
     else this.lost.addEventListener('abort', isOver, { once: true });

@@ -284,3 +284,52 @@ test('an onError that throws neither stops the job nor hides the failed run', as
   assert.match(warnings.join(), /refused.*the hook is broken/);
   await Promise.all([job.stop(), running]);
 });
+
+for (const runs of [1, 2]) {
+  test(`each time runs after the record of ${runs} runs is deleted`, async (t) => {
+    const [cluster, service] = await serviceOf(t);
+    service.start();
+    await cluster.advance((runs + 0.5) * minuteMs);
+    await cluster.client().delete('job.last-run');
+    await cluster.advance((4 - runs) * minuteMs);
+    assert.deepEqual([service.runs, service.errors], [[1, 2, 3, 4], []]);
+  });
+}
+
+for (const isSeen of [true, false]) {
+  test(`a pause costs its own times alone, if a leader has seen ${isSeen ? 'its start' : 'nothing of it'}`, async (t) => {
+    const [cluster, service] = await serviceOf(t);
+    const job = service.start({ missed: 'each' });
+    await cluster.advance(1.5 * minuteMs);
+    if (!isSeen) await job.stop();
+    await job.pause();
+    await cluster.advance(1_000);
+    await job.stop();
+    await cluster.advance(2 * minuteMs);
+    await job.resume();
+    await cluster.advance(2 * minuteMs);
+    service.start({ missed: 'each' });
+    await cluster.advance(1_000);
+    assert.deepEqual(
+      [service.runs, service.missed],
+      [
+        [1, 4, 5],
+        [2, 3],
+      ],
+    );
+  });
+}
+
+test('after a run has lost the leadership by maxMs, the next one waits for handoverDelayMs', async (t) => {
+  const [cluster, service] = await serviceOf(t);
+  const times: number[] = [];
+  const task = (term: Term) => {
+    if (service.runs.length > 1) return times.push(cluster.now);
+    term.lost.addEventListener('abort', () => times.push(cluster.now));
+    return hang();
+  };
+  for (const _ of [1, 2]) service.start({ maxMs: 45_000, handoverDelayMs: 15_000, task });
+  await cluster.advance(2.5 * minuteMs);
+  const [lostAt = 0, nextAt = 0] = times;
+  assert.equal(Math.round((nextAt - lostAt) / 1_000), 15);
+});

@@ -33,7 +33,7 @@ const optionRules: OptionRules<FreeOptions> = {
 /** The field in the value of an entry that tells its holder to stop. */
 const freedField = 'freedBy';
 
-export function freedBy(kv: KeyValue): string | undefined {
+export function freedBy(kv: Pick<KeyValue, 'wireValue'>): string | undefined {
   const by = objectIn(kv)[freedField];
   return typeof by === 'string' ? by : undefined;
 }

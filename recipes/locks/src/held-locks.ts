@@ -26,6 +26,8 @@ export interface HeldLock {
 interface Holding {
   /** By the monotonic clock. */
   readonly since: number;
+  /** For each key, if a worker thread follows it. */
+  readonly unfollow: readonly ((() => void) | undefined)[];
   /** Called at the end: leaves the watch, and lets a closing client continue. */
   leave?: () => void;
   finish?: () => void;
@@ -86,7 +88,10 @@ export class HeldLocks {
 
   add(lock: HeldLock): void {
     const { client } = this.#session;
-    this.#held.set(lock, { since: client.clock.now() });
+    const unfollow = lock.keys.map((key) =>
+      this.#session.follow(key, (kv) => check(lock, key, kv)),
+    );
+    this.#held.set(lock, { since: client.clock.now(), unfollow });
     if (this.#session.lost.aborted) {
       this.#loseAll();
       return;
@@ -103,6 +108,7 @@ export class HeldLocks {
     const known = this.#held.get(lock);
     this.#held.delete(lock);
     this.#unwatched.delete(lock);
+    for (const unfollow of known?.unfollow ?? []) unfollow?.();
     known?.leave?.();
     known?.finish?.();
   }
@@ -166,14 +172,6 @@ export class HeldLocks {
     const { client } = this.#session;
     const keys = [...byKey.keys()];
     let from = Math.min(...[...byKey.values()].map(({ token }) => token)) + 1;
-    const check = (key: string, kv: KeyValue | undefined): void => {
-      const held = byKey.get(key);
-      const isGone = kv === undefined || kv.createRevision !== held?.token;
-      const by = isGone ? undefined : freedBy(kv);
-      if (!isGone && by === undefined) return;
-      const why = isGone ? `${key} was deleted` : `${by} has freed it`;
-      held?.lost(new LockLostError(`the lock is lost: ${why}`));
-    };
     let mayHaveMissed = false;
     while (!signal.aborted) {
       try {
@@ -184,11 +182,11 @@ export class HeldLocks {
           const { results, header } = await client.txn({ success }, call);
           from = header.revision + 1;
           mayHaveMissed = false;
-          for (const [at, key] of keys.entries()) check(key, results[at]?.kv);
+          for (const [at, key] of keys.entries()) check(byKey.get(key), key, results[at]?.kv);
         }
         const watching = { ranges: keys, startRevision: from, signal };
         for await (const { type, key, kv } of client.watch(watching)) {
-          check(key, type === 'put' ? kv : undefined);
+          check(byKey.get(key), key, type === 'put' ? kv : undefined);
         }
       } catch (error) {
         if (error instanceof WatchCompactedError) mayHaveMissed = true;
@@ -197,4 +195,17 @@ export class HeldLocks {
       }
     }
   }
+}
+
+/** Reports the loss of a lock whose key is gone, or tells its holder to stop. */
+function check(
+  held: HeldLock | undefined,
+  key: string,
+  kv: Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined,
+): void {
+  const isGone = kv === undefined || kv.createRevision !== held?.token;
+  const by = isGone ? undefined : freedBy(kv);
+  if (!isGone && by === undefined) return;
+  const why = isGone ? `${key} was deleted` : `${by} has freed it`;
+  held?.lost(new LockLostError(`the lock is lost: ${why}`));
 }

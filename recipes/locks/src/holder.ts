@@ -93,7 +93,9 @@ function descriptionIn(kv: KeyValue): Description {
 }
 
 /** Parses the value of a key. Returns an empty object if the value is not a JSON object. */
-export function objectIn({ wireValue }: KeyValue): Readonly<Record<string, unknown>> {
+export function objectIn({
+  wireValue,
+}: Pick<KeyValue, 'wireValue'>): Readonly<Record<string, unknown>> {
   if (typeof wireValue !== 'string') return {};
   try {
     const read: unknown = JSON.parse(wireValue);

@@ -46,6 +46,7 @@ export class Lock implements AsyncDisposable {
   #endedBy: LockEnd | undefined;
   #onLoss: ((reason: LockLostError) => void) | undefined;
   #releasing: Promise<boolean> | undefined;
+  #isGivenUp = false;
 
   /** @internal Use `acquire`. */
   constructor(ownership: Ownership) {
@@ -107,7 +108,9 @@ export class Lock implements AsyncDisposable {
 
   /** Returns how long the lock is still held without a renewal, in milliseconds; 0 if it is lost. */
   remainingMs(): number {
-    return this.#isLost ? 0 : this.#ownership.session.remainingMs();
+    // The session may report a loss first.
+    const ms = this.#ownership.session.remainingMs();
+    return this.#isLost ? 0 : ms;
   }
 
   /** @throws LockLostError if the lock is lost. */
@@ -182,6 +185,18 @@ export class Lock implements AsyncDisposable {
   /** This lock, or the read lock to which it was downgraded. */
   get current(): Lock {
     return this;
+  }
+
+  /** @internal Marks this lock as lost, but keeps its keys until {@link release}. */
+  giveUp(cause: Error): void {
+    if (this.#isLost) return;
+    this.#isGivenUp = true;
+    this.#lose(new LockLostError(`the lock is lost: ${cause.message}`, { cause }), 'loss');
+  }
+
+  /** @internal */
+  get isGivenUp(): boolean {
+    return this.#isGivenUp;
   }
 
   /** Marks this lock as lost without deleting its keys, which another `Lock` or leader takes over. */

@@ -1,9 +1,4 @@
-import {
-  DeadlineError,
-  type OptionRules,
-  optionRule as rule,
-  type Session,
-} from '@lockstep/client';
+import { DeadlineError, type OptionRules, optionRule as rule } from '@lockstep/client';
 import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import type { Lock } from './lock.ts';
@@ -13,7 +8,7 @@ import { onAbort } from './shared-listener.ts';
 export interface RunLimit {
   /**
    * The maximum duration of the task in milliseconds. `stop` then aborts with a DeadlineError. If the task does not end within
-   * another TTL of the session, `run` releases the lock and rejects without waiting for it. Default: no limit.
+   * another TTL of the session, it loses the lock, and `run` rejects after `handoverDelayMs` without waiting for it. Default: no limit.
    */
   readonly maxMs?: number | undefined;
 }
@@ -41,7 +36,7 @@ export async function runTask<Held extends Lock, Result>(
     const running = run.perform(async () => task(lock, stop.signal));
     if (maxMs === undefined) return running;
     const late = new DeadlineError(`the task under the lock did not end within ${maxMs} ms`);
-    return withLimit(running, { session, maxMs, stop, late });
+    return withLimit(running, { lock, maxMs, stop, late });
   };
   // Only the caller may await the task itself: otherwise `awaitingRuns` does not find the caller.
   let finish = (): void => {};
@@ -60,6 +55,8 @@ export async function runTask<Held extends Lock, Result>(
       },
       during: 'the task ran under it',
     });
+  } catch (error) {
+    throw lock.current.isGivenUp ? stop.signal.reason : error;
   } finally {
     stopListening();
   }
@@ -105,22 +102,26 @@ async function release<Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
 }
 
 interface Limit {
-  readonly session: Session;
+  readonly lock: Lock;
   readonly maxMs: number;
   readonly stop: AbortController;
   readonly late: DeadlineError;
 }
 
-/** Aborts `stop` with `late` after `maxMs`, and rejects with it after another TTL. */
+/** Aborts `stop` with `late` after `maxMs`, gives the lock up after another TTL, and rejects when the next holder may start. */
 export function withLimit<Result>(
   running: Promise<Result>,
-  { session, maxMs, stop, late }: Limit,
+  { lock, maxMs, stop, late }: Limit,
 ): Promise<Result> {
+  const { session } = lock;
   const { clock } = session.client;
   return new Promise((resolve, reject) => {
     let cancel = clock.after(maxMs, () => {
       stop.abort(late);
-      cancel = clock.after(session.ttlMs, () => reject(late));
+      cancel = clock.after(session.ttlMs, () => {
+        lock.current.giveUp(late);
+        cancel = clock.after(session.handoverDelayMs, () => reject(late));
+      });
     });
     running.then(resolve, reject).finally(() => cancel());
   });

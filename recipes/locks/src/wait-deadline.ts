@@ -56,7 +56,8 @@ export class WaitDeadline {
     if (timeoutMs === undefined || this.signal.aborted) return;
     const late = (): void => {
       const { state, reason } = client.connection;
-      const outage = state === 'connected' ? '' : `: no member answers${reason && ` (${reason})`}`;
+      const outage =
+        state === 'connected' ? '' : `: no member answers${reason ? ` (${reason})` : ''}`;
       this.end(new DeadlineError(`${what} could not be acquired within ${timeoutMs} ms${outage}`));
     };
     const { clock } = client;

@@ -136,6 +136,29 @@ test('run with maxMs stops the task, and then gives up the lock of a task that h
   );
 });
 
+test('a task that ignores maxMs loses its lock, and the next holder waits for handoverDelayMs', async () => {
+  await using cluster = await createTestCluster();
+  const session = await Session.open(cluster.client(), { handoverDelayMs: 15_000 });
+  const ends: unknown[] = [];
+  const began = cluster.now;
+  const note = (what: unknown) => ends.push([what, Math.round((cluster.now - began) / 1_000)]);
+  const hanging = new Mutex(session, 'a').run(
+    (lock) => new Promise(() => lock.lost.addEventListener('abort', () => note(lock.endedBy))),
+    { maxMs: 1_000 },
+  );
+  const refused = assert.rejects(hanging, DeadlineError);
+  await cluster.advance(100);
+  await cluster.advanceUntil(
+    new Mutex(cluster.client(), 'a').run(() => note('next')),
+    30_000,
+  );
+  await refused;
+  assert.deepEqual(ends, [
+    ['loss', 11],
+    ['next', 26],
+  ]);
+});
+
 test('locks that are acquired in opposite order end with an error that names both', async () => {
   await using cluster = await createTestCluster();
   const [one, two] = [await Session.open(cluster.client()), await Session.open(cluster.client())];
