@@ -9,8 +9,8 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/cron-plan.ts`,
-        find: "const due = missed === 'each' ? next : schedule.latest(wallMs, next);",
-        replace: 'const due = next;',
+        find: "if (missed === 'each') return tooLate;",
+        replace: 'if (missed !== undefined) return tooLate;',
       },
     ],
     effect: 'After a gap, all missed runs of a job start one after the other.',
@@ -22,8 +22,8 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/job-runs.ts`,
-        find: 'if (runningUnder !== this.#term.token) {',
-        replace: 'if (runningUnder === undefined) {',
+        find: 'if (record.runningUnder !== this.#term.token) {',
+        replace: 'if (record.runningUnder === undefined) {',
       },
     ],
     effect: 'The next leader repeats a run that was interrupted.',
@@ -35,7 +35,7 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/job-runs.ts`,
-        find: 'this.#reportOnce(record, record.missed ?? [], false);',
+        find: 'this.#reportOnce(missed, false, missed.length >= missedMax && scheduledAt !== missed.at(-1));',
         replace: '',
       },
     ],
@@ -48,9 +48,8 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/job-runs.ts`,
-        find: 'if (this.#called !== number) await this.#call(record);',
-        replace:
-          'if (this.#called !== number) await this.#call(record);\n    if (this.#stop.aborted) return;',
+        find: 'if (hasWritten) now = await this.#read();',
+        replace: 'if (this.#stop.aborted) return;\n      if (hasWritten) now = await this.#read();',
       },
     ],
     effect: 'A run that ended while its process was being stopped is reported as interrupted.',
@@ -62,8 +61,8 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/period-plan.ts`,
-        find: 'const ms = number === 0 ? 0 : this.#untilDue(startedAt);',
-        replace: 'const ms = this.#last === undefined ? 0 : this.#untilDue(startedAt);',
+        find: 'const ms = number === 0 ? 0 : this.#untilDue(record);',
+        replace: 'const ms = this.#last === undefined ? 0 : this.#untilDue(record);',
       },
     ],
     effect: 'Each new leader starts a periodic job at once.',

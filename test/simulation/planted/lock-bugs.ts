@@ -9,8 +9,8 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/deadlock.ts`,
-        find: 'const certain = keysOf(awaiting);',
-        replace: 'const certain = keysOf(started);',
+        find: 'const mutexes = keysOf(awaiting).filter(isMutexKey);',
+        replace: 'const mutexes = keysOf(runsOfCaller()).filter(isMutexKey);',
       },
     ],
     effect: 'Work that a holder does not await gets a DeadlockError.',
@@ -22,8 +22,8 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/deadlock.ts`,
-        find: 'isOwnWait(claim, entries[at], awaiting)',
-        replace: 'isOwnWait(claim, entries[at], started)',
+        find: 'awaiting.some((run) => run.isUnder(claim))',
+        replace: 'runsOfCaller().some((run) => run.isUnder(claim))',
       },
     ],
     effect: 'Work that a holder does not await gets a ReentryError.',
@@ -35,7 +35,7 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/deadlock.ts`,
-        find: 'if (found !== undefined) return deadline.end(found);',
+        find: 'if (found !== undefined && !this.#over.signal.aborted) this.#wait.deadline.end(found);',
         replace: '',
       },
     ],
