@@ -146,6 +146,21 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
+  scene(
+    'frees a stuck lock, and pauses a job',
+    ['docs/guide/locks.md: Free a stuck lock', 'docs/guide/scheduled-jobs.md: Pause a job'],
+    async (shell, locks, jobs) => {
+      await shell.serve();
+      await shell.start('lockstep lock nightly --identity web-1').said(/\//);
+      const [, token] = /token (\d+)/.exec(await shell.run('lockstep inspect lock nightly')) ?? [];
+      const freed = await shell.run(`${commandsOf(locks)[0]} --holder ${token} --yes`);
+      assert.match(freed, /has stopped, and holds the lock no more/);
+      await shell.run('lockstep put nightly.last-run {}');
+      const shown = codeOf(jobs)[0].replace(/^\$.*\n/gm, '');
+      assert.equal(await shell.run(commandsOf(jobs).join('\n')), shown);
+    },
+  );
+
   scene('holds a lock from the program in the README', [], async (shell) => {
     await shell.serve();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
