@@ -1,29 +1,18 @@
 // Bundles the console, which members serve, into server/dist/console. Written in plain JavaScript, because `npm ci`
 // runs it before anything is compiled.
-import { copyFile, mkdir } from 'node:fs/promises';
+import { copyFile, mkdir, rm } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
 const from = new URL('./src/', import.meta.url);
 const to = new URL('../server/dist/console/', import.meta.url);
 
-/** Keeps the readers and writers of files out of the first load. */
-const documentsOnDemand = {
-  name: 'documents on demand',
-  setup(bundler) {
-    bundler.onResolve({ filter: /^\.\/documents\.ts$/ }, () => ({
-      path: '/console-documents.js',
-      external: true,
-    }));
-  },
-};
-
+await rm(to, { recursive: true, force: true });
 await mkdir(to, { recursive: true });
 await build({
   entryPoints: [
     { in: fileURLToPath(new URL('main.ts', from)), out: 'console' },
     { in: fileURLToPath(new URL('console.css', from)), out: 'console' },
-    { in: fileURLToPath(new URL('transfer/documents.ts', from)), out: 'console-documents' },
   ],
   outdir: fileURLToPath(to),
   bundle: true,
@@ -31,7 +20,9 @@ await build({
   format: 'esm',
   target: 'es2022',
   platform: 'browser',
-  plugins: [documentsOnDemand],
+  // on-demand.ts becomes a file of its own, and so does the code that it shares with main.ts.
+  splitting: true,
+  chunkNames: 'console-[name]',
   // Use the client's sources, so that the client need not be built first.
   conditions: ['lockstep-source'],
   // Keep license comments, as the licenses require.

@@ -1,5 +1,6 @@
 import type { Client } from '@lockstep/client';
-import { freeLock, type LockHolder } from '@lockstep/locks';
+import type { LockHolder } from '@lockstep/locks';
+import { loadOnDemand } from '../page/load-on-demand.ts';
 import { failureText } from '../page/wording.ts';
 
 /** Takes a lock from a holder after a question, as `lockstep unlock` does. */
@@ -28,6 +29,7 @@ export class Freeing {
     this.told.add(holder.key);
     this.ask(undefined);
     try {
+      const { freeLock } = await loadOnDemand();
       await freeLock(this.#client, holder);
     } catch (error) {
       this.asked = holder.key;

@@ -1,19 +1,8 @@
 import type { Client } from '@lockstep/client';
-import {
-  type ElectionCandidate,
-  inspectElection,
-  inspectJob,
-  type JobStatus,
-} from '@lockstep/election';
-import {
-  inspectMutex,
-  inspectRwLock,
-  inspectSemaphore,
-  type LockHolder,
-  type PermitHolder,
-  type RwLockHolder,
-} from '@lockstep/locks';
+import type { ElectionCandidate, JobStatus } from '@lockstep/election';
+import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
 import type { QueueId } from '@lockstep/locks/queueing';
+import { loadOnDemand } from '../page/load-on-demand.ts';
 import { shortId } from '../page/wording.ts';
 
 /** A client that holds or waits. */
@@ -34,6 +23,8 @@ export function clientText(identity: string, lease: string): string {
 
 /** @throws any error of a read. */
 export async function lockStateOf(client: Client, { name, kind }: QueueId): Promise<LockState> {
+  const { inspectElection, inspectJob, inspectMutex, inspectRwLock, inspectSemaphore } =
+    await loadOnDemand();
   if (kind === 'semaphore') {
     const { inUse, limit, holders, waiting } = await inspectSemaphore(client, name);
     return { title: `semaphore, ${inUse} of ${limit} in use`, holders, waiting };

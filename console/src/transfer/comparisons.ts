@@ -10,8 +10,8 @@ import {
   StoredKeys,
 } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/names';
+import { loadOnDemand } from '../page/load-on-demand.ts';
 import { keyText } from '../page/wording.ts';
-import { loadDocuments } from './load-documents.ts';
 
 export type Job =
   | {
@@ -57,7 +57,7 @@ export async function comparisonOf(
   if (kind === 'delete') return deletion(from, leftOut);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
-    const file = await (await loadDocuments()).DocumentFile.read(bytesOfText(text), format, to);
+    const file = await (await loadOnDemand()).DocumentFile.read(bytesOfText(text), format, to);
     if (file.isEmpty) throw new Error('the file has no values');
     if (file.hasComments) note('Comments are not stored.');
     return file.comparison(client, deletes);

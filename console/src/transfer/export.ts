@@ -2,8 +2,9 @@ import type { Client } from '@lockstep/client';
 import { type NamedValue, namedValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/names';
 import { queueOfEntry } from '@lockstep/locks/queueing';
+import { loadOnDemand } from '../page/load-on-demand.ts';
 import { bytesText, failureText } from '../page/wording.ts';
-import { fileBytesMax, loadDocuments } from './load-documents.ts';
+import { fileBytesMax } from './limit.ts';
 
 export interface ExportedFile {
   readonly name: string;
@@ -53,7 +54,7 @@ export class Export {
   }
 
   async #render(): Promise<void> {
-    const [values, { renderedFile }] = await Promise.all([this.#values, loadDocuments()]);
+    const [values, { renderedFile }] = await Promise.all([this.#values, loadOnDemand()]);
     const { format, upcase } = this;
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
     const { files, problems } = renderedFile(name, values, { format, upcase, nested: true });

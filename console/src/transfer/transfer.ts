@@ -9,10 +9,11 @@ import {
   writeGuarded,
 } from '@lockstep/editing';
 import { formatOf } from '@lockstep/editing/names';
+import { loadOnDemand } from '../page/load-on-demand.ts';
 import { pause } from '../page/pause.ts';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
 import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
-import { fileBytesMax, loadDocuments } from './load-documents.ts';
+import { fileBytesMax } from './limit.ts';
 
 /** Of further differences, the values are not kept in memory. */
 const shownMax = 200;
@@ -90,7 +91,7 @@ export class Transfer {
           `it has more than ${bytesText(fileBytesMax)}; import it with "lockstep import FILE PREFIX"`,
         );
       }
-      const text = (await loadDocuments()).textOfFile(new Uint8Array(await file.arrayBuffer()));
+      const text = (await loadOnDemand()).textOfFile(new Uint8Array(await file.arrayBuffer()));
       this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
     } catch (error) {
       this.#stop.abort();

@@ -9,12 +9,11 @@ import { embeddedFile } from '../io/embedded-files.ts';
 /** The files created by console/build.js, and their URL paths. */
 const files = [
   { path: '/', name: 'console.html', contentType: 'text/html; charset=utf-8' },
-  { path: '/console.js', name: 'console.js', contentType: 'text/javascript; charset=utf-8' },
-  {
-    path: '/console-documents.js',
-    name: 'console-documents.js',
+  ...['console.js', 'console-chunk.js', 'console-on-demand.js'].map((name) => ({
+    path: `/${name}`,
+    name,
     contentType: 'text/javascript; charset=utf-8',
-  },
+  })),
   { path: '/console.css', name: 'console.css', contentType: 'text/css; charset=utf-8' },
   { path: '/console.svg', name: 'console.svg', contentType: 'image/svg+xml' },
 ];
