@@ -35,7 +35,7 @@ test('each of several locks has one holder when processes of all versions acquir
 test('the checks of locks find that work of version 0.1 gets false errors', async (t) => {
   const versions = [await versionOf('75970e6')];
   const isFound = /ReentryError: .*, but it does not hold this lock/;
-  await assert.rejects(contendInService(t, 1, { versions }), isFound);
+  await assert.rejects(contendInService(t, 3, { versions }), isFound);
 });
 
 test('the checks of locks find the costly waits of version 1.0, and the locks that its close gives away', async (t) => {

@@ -62,7 +62,6 @@ const rangeRequest: fc.Arbitrary<RangeRequest> = record({
   limit: number,
   revision: fc.oneof(fc.constant(0), number),
   keysOnly: flag,
-  queueOnly: flag,
   countOnly: flag,
   sortOrder: fc.constantFrom('none', 'ascend', 'descend'),
   sortTarget: fc.constantFrom('key', 'version', 'create', 'mod', 'value'),

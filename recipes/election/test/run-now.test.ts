@@ -132,7 +132,7 @@ test('a job whose user may not read requests runs as scheduled, and reports it o
   await cluster.advance(121_000);
   assert.deepEqual(numbers(starts), [1, 2, 3]);
   assert.equal(errors.length, 1);
-  assert.match(String(errors[0]), /"nightly" runs as scheduled, but cannot be started by runNow/);
+  assert.match(String(errors[0]), /"nightly" cannot be started by runNow/);
 });
 
 test('runNow refuses invalid options and names', async (t) => {
