@@ -4,6 +4,7 @@ import {
   type Client,
   checkedOptions,
   checkedValues,
+  DeadlineError,
   invalid,
   keepOpen,
   LeaseLostError,
@@ -92,7 +93,13 @@ export abstract class Lockable<
     const { timeoutMs, signal } = options;
     const beganAt = this.session.client.clock.now();
     const wait = (): Promise<Held> => this.#wait(claims, options, beganAt);
-    return await this.#measured(claims, signal, () => this.#persist(wait, timeoutMs !== undefined));
+    const hasTime = (): boolean =>
+      timeoutMs !== undefined &&
+      signal?.aborted !== true &&
+      this.session.client.clock.now() - beganAt < timeoutMs;
+    return await this.#measured(claims, signal, () =>
+      this.#persist(wait, timeoutMs === undefined ? undefined : hasTime),
+    );
   }
 
   async #wait(
@@ -146,7 +153,7 @@ export abstract class Lockable<
     const claims = this[claimsOf](options);
     const { signal } = options;
     const attempt = (): Promise<Held | undefined> => this.#try(claims, signal);
-    return await this.#measured(claims, signal, () => this.#persist(attempt, false));
+    return await this.#measured(claims, signal, () => this.#persist(attempt));
   }
 
   async #try(claims: readonly Claim[], given: AbortSignal | undefined): Promise<Held | undefined> {
@@ -230,14 +237,17 @@ export abstract class Lockable<
    * Repeats an attempt whose session was lost, unless the caller has opened the session: nothing was held. With a time limit,
    * also repeats it while no member answers, because the caller has said how long to wait.
    */
-  async #persist<Result>(attempt: () => Promise<Result>, hasLimit: boolean): Promise<Result> {
+  async #persist<Result>(attempt: () => Promise<Result>, hasTime?: () => boolean): Promise<Result> {
     for (;;) {
       try {
         return await attempt();
       } catch (error) {
-        // An AmbiguousError comes from the grant of a lease that may exist, and then expires.
-        const isOutage = error instanceof UnavailableError || error instanceof AmbiguousError;
-        const isOver = !(isOutage && hasLimit) && !(error instanceof LeaseLostError);
+        // An AmbiguousError comes from the grant of a lease that may exist, and then expires. An early DeadlineError is of a call.
+        const isOutage =
+          error instanceof UnavailableError ||
+          error instanceof AmbiguousError ||
+          (error instanceof DeadlineError && hasTime?.());
+        const isOver = !(isOutage && hasTime !== undefined) && !(error instanceof LeaseLostError);
         if (isOver || this.session.outlastsLoss !== true) throw error;
       }
     }

@@ -66,6 +66,20 @@ test('a lock that was made with a client waits for as long as its time limit dur
   assert.equal(cluster.now, since, 'the release waits for the store');
 });
 
+test('a wait with a time limit outlasts a lost majority, also before the client has a lease', async (t) => {
+  const cluster = await startCluster(t, 3);
+  for (const name of ['b', 'c']) cluster.kill(name);
+  await cluster.advance(5_000);
+  const waiting = new Mutex(
+    cluster.client({ endpoints: 'a.test:2379', learnEndpoints: false }),
+    'a',
+  ).acquire({ timeoutMs: 60_000 });
+  waiting.catch(() => {});
+  await cluster.advance(20_000);
+  cluster.restart('b');
+  (await cluster.advanceUntil(waiting)).assertHeld();
+});
+
 test('acquire throws a LeaseLostError if the lease has expired, and then uses a new session', async (t) => {
   const cluster = await startCluster(t, 1);
   const [one, two] = [await contender(cluster), await contender(cluster)];
