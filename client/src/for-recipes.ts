@@ -35,6 +35,13 @@ export function historyOf(client: Client): Readonly<StoreHistory> | undefined {
   return wireOf(client).store.history;
 }
 
+/** Calls `run` when the store was restored from a backup or has lost its data, until the returned function is called. */
+export function onStoreReplaced(client: Client, run: () => void): () => void {
+  const { whenReplaced } = wireOf(client);
+  whenReplaced.add(run);
+  return () => whenReplaced.delete(run);
+}
+
 /** Returns whether {@link Client.close} was called with `drainMs`. */
 export function hasDrainTime(client: Client): boolean {
   return wireOf(client).hasDrainTime === true;

@@ -81,6 +81,7 @@ export {
   lockChannel,
   type OptionRule,
   type OptionRules,
+  onStoreReplaced,
   optionRule,
   processName,
   TransientMap,

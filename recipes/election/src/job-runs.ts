@@ -30,6 +30,10 @@ export interface Job {
   readonly maxMs: number | undefined;
   readonly retries: number;
   readonly retryDelayMs: number;
+  /** With a cron expression. It applies to retries, too. */
+  readonly startWithinMs?: number;
+  /** When this process has noticed that the store was restored. The record then lacks the runs since the backup. */
+  restoredAt?: number;
   /** The last scheduled time of the last report, which this process does not repeat if the record could not be written. */
   reportedAt?: number;
 }
@@ -108,6 +112,7 @@ export class JobRuns {
     const { record } = stored;
     if (record.runningUnder !== undefined) return this.#finish(stored);
     if (record.missed !== undefined) return this.#report(stored);
+    if (await this.#passOverRestore(stored)) return;
     const { first: request } = requests;
     const waitMs =
       isPaused || record.isPaused
@@ -123,13 +128,38 @@ export class JobRuns {
     await requests.check(request);
   }
 
+  /** Records the times until a restore as missed. Returns whether there were any. */
+  async #passOverRestore(stored: Stored): Promise<boolean> {
+    const { restoredAt } = this.#job;
+    if (restoredAt === undefined) return false;
+    const step = this.#plan.behind('pause', { ...stored.record, resumedAt: restoredAt });
+    if (step.kind === 'wait') return false;
+    this.#whyMissed = 'the store was restored from a backup; they may have run before';
+    await this.#write({ ...step.record, resumedAt: stored.record.resumedAt }, stored);
+    return true;
+  }
+
   /** Returns the time until the next step if there is nothing to do now. */
   async #scheduledStep(stored: Stored): Promise<number | undefined> {
-    const { client, retryDelayMs } = this.#job;
-    const { retryAt } = stored.record.lastRun ?? {};
+    const { client, name, retryDelayMs, startWithinMs = Infinity } = this.#job;
+    const { number, lastRun } = stored.record;
+    const { retryAt } = lastRun ?? {};
     const retryInMs = (retryAt ?? 0) - client.clock.wall();
     // The clock of the last leader may have been ahead.
     if (retryInMs > 0 && retryInMs <= retryDelayMs) return retryInMs;
+    if (lastRun !== undefined && retryAt !== undefined && -retryInMs > startWithinMs) {
+      const written = await this.#write(
+        { ...stored.record, lastRun: { ...lastRun, retryAt: undefined } },
+        stored,
+      );
+      if (written !== undefined)
+        this.#onError(
+          new Error(
+            `run ${number} of ${JSON.stringify(name)} is not tried again: the retry is more than startWithinMs late`,
+          ),
+        );
+      return undefined;
+    }
     const step = retryAt === undefined ? this.#plan.next(stored.record) : 'retry';
     if (step === 'retry' || step.kind === 'start') await this.#start(step, stored);
     else if (step.kind === 'write') await this.#write(step.record, stored);

@@ -5,6 +5,7 @@ import {
   checkedOptions,
   invalid,
   type OptionRules,
+  onStoreReplaced,
   optionRule as rule,
 } from '@lockstep/client';
 import { Run, warn } from '@lockstep/locks/queueing';
@@ -158,6 +159,7 @@ export class PeriodicJob {
       timeZone = 'UTC',
       startWithinMs = missed === 'each' ? Infinity : startWithinMsDefault,
     } = options;
+    this.#job = { ...this.#job, startWithinMs };
     const times = { schedule: new CronSchedule(cron, timeZone), startWithinMs, missed };
     this.#plan = (onError) =>
       new CronPlan(client.clock, times, (ms) => onError(clockError(name, ms)));
@@ -224,7 +226,10 @@ export class PeriodicJob {
       do await this.#election.run(lead, { ...options, signal: either, onError });
       while (!either.aborted && !client.closing.aborted);
     };
-    const running = campaign();
+    const stopListening = onStoreReplaced(client, () => {
+      this.#job.restoredAt = client.clock.wall();
+    });
+    const running = campaign().finally(stopListening);
     this.#active = { end, context, running };
     try {
       await running;

@@ -1,4 +1,5 @@
 /** What operators need of jobs: limits, reports, retries and pauses. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Client, DeadlineError, pause } from '@lockstep/client';
@@ -14,6 +15,7 @@ import {
   type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
+import { wireOf } from '../../../client/src/connection/wire.ts';
 import { versionOf } from '../../../test/released/version.ts';
 import { startCluster } from '../../../test/support/contenders.ts';
 import { clientOf } from '../../../test/support/versions.ts';
@@ -332,4 +334,36 @@ test('after a run has lost the leadership by maxMs, the next one waits for hando
   await cluster.advance(2.5 * minuteMs);
   const [lostAt = 0, nextAt = 0] = times;
   assert.equal(Math.round((nextAt - lostAt) / 1_000), 15);
+});
+
+test('a retry that is more than startWithinMs late is reported, and does not start', async (t) => {
+  const [cluster, service] = await serviceOf(t);
+  const job = service.start({ cron: '1 * * * *', retries: 3, task: () => assert.fail('broken') });
+  await cluster.advance(minuteMs + 1_000);
+  await job.pause();
+  await cluster.advance(11 * minuteMs);
+  await job.resume();
+  await cluster.advance(minuteMs);
+  assert.deepEqual(service.runs, [1]);
+  assert.match(String(service.errors.at(-1)), /run 1 of "job" is not tried again/);
+});
+
+test('after a restore, the runs since the backup are reported, and do not start again', async (t) => {
+  const [cluster, service] = await serviceOf(t);
+  const client = cluster.client();
+  service.start({ missed: 'each' }, client);
+  await cluster.advance(1.5 * minuteMs);
+  const backup = await client.get('job.last-run');
+  await cluster.advance(2 * minuteMs);
+  await client.put('job.last-run', backup?.value ?? '');
+  for (const run of [...wireOf(client).whenReplaced]) run();
+  await cluster.advance(minuteMs);
+  assert.deepEqual(
+    [service.runs, service.missed],
+    [
+      [1, 2, 3, 4],
+      [2, 3],
+    ],
+  );
+  assert.match(String(service.errors.at(-1)), /restored from a backup/);
 });
