@@ -13,6 +13,7 @@ import {
   type Session,
   UnavailableError,
 } from '@lockstep/client';
+import { admit } from './admission.ts';
 import { type Claim, claimsOf } from './claim.ts';
 import { untilTurnOrDeadlock } from './deadlock.ts';
 import { closedErrorHere } from './errors.ts';
@@ -112,8 +113,10 @@ export abstract class Lockable<
     const ends = { signal: given, timeoutMs, beganAt, what, outlastsClosing: true };
     const explain = closedErrorHere(client);
     const deadline = new WaitDeadline({ client }, ends);
+    const { turn, leave: leaveLine } = admit(client, this.name, claims);
     let isHeld = false;
     try {
+      if (turn !== undefined) await Promise.race([turn, deadline.untilEnded()]);
       const { signal } = deadline;
       const session = await deadline.currentSession(this.session);
       const call = { signal, timeoutMs: noDeadline };
@@ -143,6 +146,7 @@ export abstract class Lockable<
     } catch (error) {
       throw explain(error);
     } finally {
+      leaveLine();
       deadline.stop(isHeld);
     }
   }

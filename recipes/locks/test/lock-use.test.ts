@@ -245,3 +245,24 @@ test('an unknown option causes one warning', async (t) => {
     'new Mutex() has no option "ttl"; it has identity, metadata, replaceOwn',
   ]);
 });
+
+test('of a burst of waits, 100 are in the queue, and all get the lock in their order', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  const held = await new Mutex(cluster.client(), 'a').acquire();
+  const order: number[] = [];
+  const waits = Array.from({ length: 300 }, (_, at) =>
+    new Mutex(client, 'a').run(() => order.push(at), at % 3 === 0 ? { timeoutMs: 1_000 } : {}),
+  );
+  const settled = Promise.allSettled(waits);
+  for (const ms of [500, 1_000]) {
+    await cluster.advance(ms);
+    assert.equal((await client.range({ prefix: 'a/' }, { countOnly: true })).count, 101);
+  }
+  await held.release();
+  await cluster.advanceUntil(settled);
+  assert.deepEqual(
+    order,
+    [...waits.keys()].filter((at) => at % 3 !== 0),
+  );
+});

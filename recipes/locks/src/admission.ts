@@ -1,0 +1,52 @@
+import { type Client, TransientMap } from '@lockstep/client';
+import type { Claim } from './claim.ts';
+import { runsOf } from './reentry.ts';
+
+/**
+ * So many waits of a client are in the queue of one lock. To enter a queue, and to leave it, members look at all its keys, so
+ * a burst of thousands would hold up all other clients.
+ */
+export const queuedWaitsMax = 100;
+
+interface Line {
+  queued: number;
+  /** Admits the waits that are held back, the oldest first. */
+  readonly held: Set<() => void>;
+}
+
+const ofClients = new WeakMap<Client, TransientMap<string, Line>>();
+
+/** The place of a wait among the waits of its client for the same lock. */
+export interface Admission {
+  /** Resolves when the wait may enter the queue. Undefined if it may now. */
+  readonly turn: Promise<void> | undefined;
+  /** Must be called once, when the wait has ended. */
+  leave(): void;
+}
+
+export function admit(client: Client, name: string, claims: readonly Claim[]): Admission {
+  const runs = runsOf(client);
+  // Only a wait in the queue is found to be part of a deadlock, so those under a lock do not stand behind the others.
+  const isOwn = runs.some((run) => claims.some((claim) => run.isUnder(claim)));
+  const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
+  const lines = ofClients.get(client) ?? new TransientMap<string, Line>();
+  ofClients.set(client, lines);
+  const line = lines.get(id) ?? { queued: 0, held: new Set() };
+  lines.set(id, line);
+  let enter = (): void => {};
+  let turn: Promise<void> | undefined;
+  if (line.queued < queuedWaitsMax) line.queued++;
+  else {
+    turn = new Promise((resolve) => {
+      enter = resolve;
+    });
+    line.held.add(enter);
+  }
+  const leave = (): void => {
+    if (line.held.delete(enter)) return;
+    const [next] = line.held;
+    if (next !== undefined && line.held.delete(next)) next();
+    else if (--line.queued === 0) lines.delete(id);
+  };
+  return { turn, leave };
+}
