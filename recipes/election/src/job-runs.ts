@@ -30,6 +30,10 @@ export interface Job {
   readonly maxMs: number | undefined;
   readonly retries: number;
   readonly retryDelayMs: number;
+  /** The last call of the task in this process, and how it has ended. A later term records that if an outage has ended its own. */
+  called?:
+    | { readonly token: number; end?: Pick<LastRun, 'endedAt' | 'error' | 'retryAt'> }
+    | undefined;
   /** With a cron expression. It applies to retries, too. */
   readonly startWithinMs?: number;
   /** When this process has noticed that the store was restored. The record then lacks the runs since the backup. */
@@ -66,8 +70,6 @@ export class JobRuns {
   readonly #term: Term;
   readonly #stop: AbortSignal;
   readonly #onError: (error: unknown) => void;
-  /** How the call of the task has ended, since the last start in this term. Empty while it runs. */
-  #end: Pick<LastRun, 'endedAt' | 'error' | 'retryAt'> | undefined;
   /** When the times that a pause has cost are reported next, by the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
   /** Why the times in the record were missed, if this leader knows it. */
@@ -198,7 +200,7 @@ export class JobRuns {
   async #start(step: Start | 'retry', stored: Stored, request?: KeyValue): Promise<void> {
     const { client, name } = this.#job;
     const before = stored.record;
-    this.#end = undefined;
+    this.#job.called = undefined;
     const started =
       step === 'retry'
         ? retried(before, client.clock.wall())
@@ -229,15 +231,18 @@ export class JobRuns {
       startedAt = record.startedAt,
       attempt = 1,
     } = lastRunOf(record) ?? {};
-    if (record.runningUnder !== this.#term.token) {
+    let { called } = this.#job;
+    if (called?.token !== record.runningUnder) called = undefined;
+    if (record.runningUnder !== this.#term.token && called?.end === undefined) {
       this.#reportOnce([scheduledAt], true, false);
       await this.#write({ ...record, runningUnder: undefined, lastMissedAt: scheduledAt }, stored);
       return;
     }
     let now = stored;
-    if (this.#end === undefined) {
+    if (called === undefined) {
       this.#term.assertHeld();
-      this.#end = {};
+      called = { token: this.#term.token };
+      this.#job.called = called;
       const { number, lastStartedAt } = record;
       const run = {
         number,
@@ -251,10 +256,10 @@ export class JobRuns {
         record,
       );
       if (end.how === 'interrupted') throw end.error; // The next leader finds no end of this run.
-      this.#end = this.#ended(end, attempt);
+      called.end = this.#ended(end, attempt);
       if (hasWritten) now = await this.#read();
     }
-    const lastRun = { scheduledAt, startedAt, ...record.lastRun, ...this.#end };
+    const lastRun = { scheduledAt, startedAt, ...record.lastRun, ...called.end };
     await this.#write({ ...now.record, runningUnder: undefined, lastRun }, now);
   }
 

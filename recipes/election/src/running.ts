@@ -49,6 +49,8 @@ const backoffMsMax = 10_000;
 const spreadMs = 500;
 /** A task that ends sooner has probably started something and returned. */
 const shortTermMs = 1_000;
+/** So many short terms in a row that are lost have no usual cause. */
+const shortLossesMax = 10;
 
 /** Campaigns and runs the task, repeatedly. A campaign only begins when the task of the last term has finished. */
 export async function runTerms<Value>(
@@ -62,6 +64,7 @@ export async function runTerms<Value>(
   const isStopped = (): boolean => signal?.aborted === true || closing.aborted;
   if (signal?.aborted !== true) closing.throwIfAborted();
   let failures = 0;
+  let shortLosses = 0;
   while (!isStopped()) {
     let term: Term<Value>;
     try {
@@ -89,6 +92,8 @@ export async function runTerms<Value>(
       throw new LockLostError(`${why}, while the task led`, cause);
     }
     if (failed) onError(outcome.error);
+    shortLosses = clock.now() - startedMs < shortTermMs ? shortLosses + 1 : 0;
+    if (shortLosses === shortLossesMax) onError(shortLossesError(reason));
     await pause(clock, spreadMs * clock.random(), signal);
   }
 }
@@ -105,6 +110,13 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
       await callbacks.onEnded(stop.reason);
     }
   };
+}
+
+function shortLossesError(cause: unknown): Error {
+  const what = `the leadership was lost ${shortLossesMax} times in a row within a second`;
+  return new Error(`${what}; with replaceOwn, each process needs an identity of its own`, {
+    cause,
+  });
 }
 
 let hasWarned = false;

@@ -445,3 +445,21 @@ test('a session in the place of the client is refused, and a text in the place o
     'election.campaign() ignores a string in the place of its options; pass an object with signal, timeoutMs, onQueued',
   ]);
 });
+
+test('two processes that replace each other under one identity are told', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const end = new AbortController();
+  const told: unknown[] = [];
+  const join = () =>
+    new Election(cluster.client(), 'boss', { identity: 'web', replaceOwn: true }).run(
+      (_, stop) => untilStopped(stop),
+      { signal: end.signal, onError: (error) => told.push(error) },
+    );
+  const running = [join()];
+  await cluster.advance(500);
+  running.push(join());
+  await cluster.advance(10_000);
+  end.abort();
+  await cluster.advanceUntil(Promise.all(running));
+  assert.match(told.join(), /each process needs an identity of its own/);
+});

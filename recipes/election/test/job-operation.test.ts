@@ -367,3 +367,17 @@ test('after a restore, the runs since the backup are reported, and do not start 
   );
   assert.match(String(service.errors.at(-1)), /restored from a backup/);
 });
+
+test('a failure that an outage kept from being stored is retried by the next term of the process', async (t) => {
+  const [cluster, service] = await serviceOf(t);
+  const task = (): void => {
+    if (service.runs.length > 1) return;
+    cluster.kill('a');
+    throw new Error('broken');
+  };
+  service.start({ cron: '1 * * * *', retries: 1, task });
+  await cluster.advance(minuteMs + 15_000);
+  cluster.restart('a');
+  await cluster.advance(minuteMs);
+  assert.deepEqual([service.runs, service.missed], [[1, 1], []]);
+});

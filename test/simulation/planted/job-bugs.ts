@@ -22,7 +22,7 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/job-runs.ts`,
-        find: 'if (record.runningUnder !== this.#term.token) {',
+        find: 'if (record.runningUnder !== this.#term.token && called?.end === undefined) {',
         replace: 'if (record.runningUnder === undefined) {',
       },
     ],
