@@ -120,6 +120,7 @@ const methods: {
     compare: optional('compares'),
     success: optional('operations'),
     failure: optional('operations'),
+    large: optional('flag'),
     ...once,
   },
   'kv.compact': {
@@ -239,7 +240,7 @@ export const methodTables: ReadonlyMap<string, FieldTable> = new Map(
 
 const { once: _once, ...nestedPut } = methods['kv.put'];
 const { once: _deleteOnce, ...nestedDelete } = methods['kv.deleteRange'];
-const { once: _txnOnce, ...nestedTxn } = methods['kv.txn'];
+const { once: _txnOnce, large: _large, ...nestedTxn } = methods['kv.txn'];
 const { minRevision: _, ...nestedRange } = methods['kv.range'];
 
 /** Nested objects, without the fields that are valid only for a whole call. */

@@ -17,6 +17,8 @@ export const limits = {
   txnOperationsMax: 128,
   /** All operations and compares of a transaction, with those of nested transactions. */
   txnAllOperationsMax: 2_048,
+  /** The writes of a transaction with `large`: 10,000 keys, and some that describe them. */
+  largeTxnWritesMax: 10_240,
   /** In seconds, as in etcd: about 285 years. */
   leaseTtlMax: 9_000_000_000,
   watchRangesMax: 64,

@@ -180,7 +180,8 @@ export interface TxnParams {
   readonly compare?: readonly Compare[] | undefined;
   readonly success?: readonly TxnOperation[] | undefined;
   readonly failure?: readonly TxnOperation[] | undefined;
-  /** Only valid in the outermost transaction. */
+  /** Only valid in the outermost transaction, as `once`. [W-65] */
+  readonly large?: boolean | undefined;
   readonly once?: Once | undefined;
 }
 

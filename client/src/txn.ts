@@ -179,6 +179,11 @@ export interface TxnRequest<Success extends Operations, Failure extends Operatio
   readonly compare?: readonly Compare[] | undefined;
   readonly success?: Success | undefined;
   readonly failure?: Failure | undefined;
+  /**
+   * Permits 10,240 puts and deletes of single keys in `success`, in a request of 4 MiB, and no other operations. Gateways and
+   * members of version 1.0 refuse it.
+   */
+  readonly large?: boolean | undefined;
 }
 
 /** The results of the operations, in the same order. */
@@ -205,6 +210,7 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
   if (conditions.length > 0) params.compare = conditions.map(({ wire }) => wire);
   if (success.length > 0) params.success = success.map(({ wire }) => wire);
   if (failure.length > 0) params.failure = failure.map(({ wire }) => wire);
+  if (request.large) params.large = true;
   return { params, changes: [...success, ...failure].some(({ changes }) => changes) };
 }
 

@@ -108,6 +108,7 @@ function checkSize(bytes: number, what: string): void {
 
 /** @throws TableError `too_many_operations`, `duplicate_key`, `request_too_large`, and the errors of its operations. */
 export function checkTxn(request: TxnRequest): void {
+  if (request.isLarge) return checkLargeTxn(request);
   checkLevel(request, limits.txnOperationsMax, '');
   const all = countOperations(request);
   if (all > limits.txnAllOperationsMax) {
@@ -118,6 +119,35 @@ export function checkTxn(request: TxnRequest): void {
   }
   checkKeys(request);
   checkSize(txnBytes(request), 'keys and values');
+}
+
+/** Each write takes a bounded time, and the size of a message bounds their bytes. */
+function checkLargeTxn(request: TxnRequest): void {
+  const { success, failure } = request;
+  checkLevel({ ...request, success: [] }, limits.txnOperationsMax, '');
+  if (success.length > limits.largeTxnWritesMax) {
+    throw new TableError(
+      'too_many_operations',
+      `a large transaction may have ${limits.largeTxnWritesMax} writes; got ${success.length}`,
+    );
+  }
+  const isPlain = (operation: TxnOperation): boolean =>
+    operation.type === 'put'
+      ? !operation.request.prevKv
+      : operation.type === 'deleteRange' &&
+        operation.request.rangeEnd === '' &&
+        !operation.request.prevKv;
+  if (failure.length > 0 || !success.every(isPlain)) {
+    throw new TableError(
+      'invalid_params',
+      'a large transaction has only puts and deletes of single keys, in success and without prevKv',
+    );
+  }
+  success.forEach((operation, at) => {
+    checkOperation(operation, 0, `success[${at}]`);
+    if (operation.type === 'put') checkWholePut(operation.request);
+  });
+  checkKeys(request);
 }
 
 /** @param budget remaining operations. The longest list of each nesting level is subtracted (as in etcd). */

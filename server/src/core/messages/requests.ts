@@ -161,6 +161,8 @@ export interface TxnRequest {
   readonly compares: readonly Compare[];
   readonly success: readonly TxnOperation[];
   readonly failure: readonly TxnOperation[];
+  /** Selects the limits that the service checks. The log does not have it, so members of every version apply such an entry. */
+  readonly isLarge?: true | undefined;
 }
 
 /** Returns true if the put keeps the present value or lease, so that the key must exist. */

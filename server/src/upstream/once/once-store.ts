@@ -87,6 +87,11 @@ export class OnceStore implements Pick<Store, 'run'> {
       return { stamp, ...replyOf(result, 'deleteRange') };
     },
     'kv.txn': async (request, { once, serializable }) => {
+      if (request.isLarge)
+        throw new TableError(
+          'unsupported',
+          'a gateway takes no large transactions, because an etcd does not',
+        );
       const txn = userTxn(request);
       if (once !== undefined && !isReadOnly(txn)) return this.#writeTxn(txn, once);
       return this.#store.run('kv.txn', txn, { serializable });

@@ -8,7 +8,9 @@ import type { Method } from './method.ts';
 
 export function txnMethod(service: Service): Method<'kv.txn'> {
   return (params, store, context) => {
-    const request = txnRequest(params);
+    const request = params.large
+      ? { ...txnRequest(params), isLarge: true as const }
+      : txnRequest(params);
     const options = { serializable: isSerializable(params), once: checkedOnce(params.once) };
     const answer = answerTo(service, 'txn', !isReadOnly(request));
     return buildWhenRoom(store.run('kv.txn', request, options), context, answer);
