@@ -55,6 +55,7 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
   ],
   import: [
     ['a', /missing required argument 'prefix'\n {2}usage: lockstep import \[options\]/],
+    ['- b', /--format/],
     ['a b c', 'import takes at most 2 arguments; got 3'],
     ['/nonexistent b/', 'cannot read /nonexistent: no such file or directory'],
   ],
@@ -86,10 +87,18 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['a -w table', '"history" does not support --output table; use simple or json'],
   ],
   revert: [
-    ['a', 'set either --rev or --at'],
-    ['a --rev 1 --at 2h', 'set either --rev or --at'],
+    ['a', 'set one of --rev, --at and --change'],
+    ['a --rev 1 --at 2h', 'set one of --rev, --at and --change'],
     ['a --at soon', /--at is "soon"; it must be a time such as 2h \(ago\)/],
     ['a --rev 0', '--rev is "0"; it must be a whole number, 1 or more'],
+    ['a --change 7-5', 'the end of --change is "5"; it must be a whole number, 7 or more'],
+    ['a --at 2026-11-31', /--at is "2026-11-31"/],
+  ],
+  export: [
+    ['', "missing required argument 'prefix'"],
+    ['a b.toml', 'the name of b.toml does not tell its format: set --format to json, yaml or env'],
+    ['a --upcase', '--upcase requires --format env'],
+    ['a / --format json', '/ is not a regular file; without a file, the document is printed'],
   ],
   files: [
     ['a', /missing required argument 'path'\n {2}usage: lockstep files \[options\]/],

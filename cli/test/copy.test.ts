@@ -39,7 +39,7 @@ test('copy shows how two prefixes differ, and writes the differences', async (t)
     - old
     + new
 1 key to change
-written at revision ${revision + 1}; to undo: lockstep revert production/ --rev ${revision}
+written at revision ${revision + 1}; to undo: lockstep revert production/ --change ${revision + 1}
 `,
   );
   const shown = await run('copy', 'staging/', 'production/', '--delete', '--dry-run');
@@ -61,7 +61,7 @@ test('rename moves the keys of a prefix in one transaction, and leaves those of 
   assert.equal(member.store.revision, revision + 1);
   assert.match(
     `${outcome.stdout}`,
-    /to undo: lockstep revert a\/ --rev \d+ && lockstep revert b\/ --rev \d+\n$/,
+    /to undo: lockstep revert b\/ --change \d+ && lockstep revert a\/ --change \d+\n$/,
   );
   await run('rename', 'a/x', 'a/x2', '--exact', '--yes');
   assert.deepEqual((await stored()).slice(0, 2), ['a/x2=1', 'a/y=2']);
@@ -71,10 +71,11 @@ test('a renamed key always exists, also if several transactions are needed', asy
   const { member, run, stored } = await start(t);
   const names = Array.from({ length: 200 }, (_, at) => `b/${at}`);
   member.putAll(names, 'v');
-  const watch = member.seenOf('kv.txn').length;
+  member.failNext('kv.txn', 'unsupported');
   assert.equal((await run('rename', 'b', 'a', '--yes', '--keys-only')).exitCode, 0);
   assert.equal((await stored()).filter((pair) => pair.startsWith('a/')).length, 200);
-  const steps = member.seenOf('kv.txn').slice(watch);
+  // The first two only ask how many operations the store takes.
+  const steps = member.seenOf('kv.txn').slice(2);
   const kinds = steps.flatMap(({ params: { success = [] } }) =>
     success.map((step) => Object.keys(step)[0]),
   );

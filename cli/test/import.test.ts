@@ -50,7 +50,7 @@ test('import shows the differences, and writes only them in one transaction', as
   member.put('config/old', '1');
   member.put('configuration', 'other');
   const { revision } = member.store;
-  const undo = `lockstep revert config/ --rev ${revision}`;
+  const undo = `lockstep revert config/ --change ${revision + 1}`;
   assertPrints(
     await run(['--yes']),
     `~ config/color
@@ -168,9 +168,10 @@ test('import writes nothing if a key was modified after the difference was shown
   assert.deepEqual(await stored(), ['config/a=new']);
 });
 
-test('import uses several transactions if one is too small, and says so', async (t) => {
+test('import uses several transactions if the store takes no large one, and says so', async (t) => {
   const { member, write, run } = await start(t);
   for (let count = 0; count < 129; count++) write(`k${count}`, '1');
+  member.failNext('kv.txn', 'unsupported');
   const { stdout } = await run(['--yes', '--output', 'json']);
   const [shown = '', written = ''] = `${stdout}`.split('\n');
   assert.deepEqual(JSON.parse(shown).changes[0], {
@@ -179,7 +180,10 @@ test('import uses several transactions if one is too small, and says so', async 
   const { revision } = member.store;
   assert.deepEqual(JSON.parse(written), { written: 129, revision, previousRevision: revision - 2 });
   for (let count = 0; count < 129; count++) write(`k${count}`, '2');
+  member.failNext('kv.txn', 'unsupported');
   assert.match(`${(await run(['--dry-run'])).stdout}`, /129 keys to change, in 2 transactions: /);
+  assert.match(`${(await run(['--yes'])).stdout}`, /129 keys to change\nwritten/);
+  assert.equal(member.store.revision, revision + 1);
 });
 
 test('import keeps the lease of a changed key', async (t) => {
@@ -256,7 +260,7 @@ test('import refuses a file that it cannot read whole, and says what to do', asy
   assertEnds(
     await at('a'),
     1,
-    /does not tell its format: set --format, or write .*lockstep put KEY/,
+    /does not tell its format: set --format to .*, or write .*lockstep put KEY/,
   );
   assertEnds(await at('a.json'), 1, /nothing was written: .*a\.json, line 2: this is not JSON/);
   write('empty.yaml', '# nothing');

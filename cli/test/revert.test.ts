@@ -35,7 +35,7 @@ test('revert resets the keys with a prefix to an earlier revision', async (t) =>
     - new
 1 key to add, 1 to change, 1 to delete
 `;
-  const written = `written at revision ${now + 1}; to undo: lockstep revert config/ --rev ${now}\n`;
+  const written = `written at revision ${now + 1}; to undo: lockstep revert config/ --change ${now + 1}\n`;
   assertPrints(await run(...words, '--dry-run'), shown);
   assertPrints(await run(...words, '--yes'), shown + written);
   assertPrints(
@@ -53,12 +53,12 @@ test('revert --exact selects one key', async (t) => {
   const { stdout } = await run('revert', 'color', '--exact', '--rev', `${revision}`, '--yes');
   assert.match(
     `${stdout}`,
-    /^~ color\n.*\n.*\n1 key to change\n.* revert color --exact --rev \d+\n$/,
+    /^~ color\n.*\n.*\n1 key to change\n.* revert color --exact --change \d+\n$/,
   );
   assertPrints(await run('get', 'colors'), 'colors\nnew\n');
 });
 
-test('revert keeps the lease of a changed key, and does not create keys that had a lease', async (t) => {
+test('revert leaves keys with a lease alone, and does not create keys that had a lease', async (t) => {
   const { member, run } = await start(t);
   await run('lease', 'grant', '60', '--id', '16');
   await run('put', 'a', 'old');
@@ -67,11 +67,14 @@ test('revert keeps the lease of a changed key, and does not create keys that had
   await run('put', 'a', 'new', '--lease', '16');
   await run('del', 'b');
   const { stderr } = await run('revert', '', '--rev', `${revision}`, '--yes');
-  assert.equal(stderr, 'lockstep: skipped b, which had the lease 16\n');
+  assert.equal(
+    stderr,
+    'lockstep: skipped a, which has the lease 16\nlockstep: skipped b, which had the lease 16\n',
+  );
   const pairs = await member.pairs({ key: '\0', rangeEnd: '\0' });
   assert.deepEqual(
     pairs.map(({ key, value, lease }) => [key, value, lease]),
-    [['a', 'old', '16']],
+    [['a', 'new', '16']],
   );
 });
 
@@ -111,10 +114,12 @@ revision ${first} created a${when}
     + blue
 `,
   );
-  assertPrints(
-    await run('history', '', '--prefix', '--limit', '2', '--keys-only'),
+  const latest = await run('history', '', '--prefix', '--limit', '2', '--keys-only');
+  assert.equal(
+    `${latest.stdout}`,
     `revision ${first + 3} deleted a${when}\nrevision ${first + 2} changed a${when}\n`,
   );
+  assert.equal(latest.stderr, 'lockstep: there are earlier changes: raise --limit\n');
   const { events } = JSON.parse(`${(await run('history', 'b', '--output', 'json')).stdout}`);
   assert.equal(events[0].kv.value, 'other');
   await run('compact', `${first + 2}`);
@@ -200,8 +205,8 @@ test('history and revert say what a store without an archive lacks', async (t) =
     stderr,
     /times and authors are missing: an etcd .*\n.* up to revision 3 may be gone/,
   );
+  for (let count = 0; count < 100; count++) member.failNext('kv.recall', 'unknown_method');
   const revert = (...words: string[]): Promise<Outcome> => {
-    member.failNext('kv.recall', 'unknown_method');
     return run('revert', 'a', '--dry-run', ...words);
   };
   assertPrints(await revert('--rev', '3'), '~ a\n    - 4\n    + 2\n1 key to change\n');

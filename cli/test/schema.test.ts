@@ -36,7 +36,7 @@ test('schema sets, prints, lists and deletes the schema of a prefix', async (t) 
   assertPrints(await run('put', 'app/port', '80a'), 'OK\n');
 });
 
-test('import checks all its transactions before it writes the first, also in a dry run', async (t) => {
+test('import checks the whole change before it writes, also in a dry run', async (t) => {
   const { member, file, run } = await start(t);
   await run('schema', 'set', 'app/', file('schema.json', numbers));
   const { revision } = member.store;
@@ -50,7 +50,7 @@ test('import checks all its transactions before it writes the first, also in a d
   assert.equal(member.store.revision, revision);
   const good = file('good.json', JSON.stringify(values));
   assert.equal((await run('import', good, 'app/', '--yes')).exitCode, 0);
-  assert.equal(member.store.revision, revision + 2);
+  assert.equal(member.store.revision, revision + 1);
 });
 
 test('a schema describes keys, whichever names and folder the imported file had', async (t) => {

@@ -76,7 +76,7 @@ test('wrong commands in pages and messages are found', async () => {
 
 /** These run until they are stopped, or need files, other members or agents. They have tests of their own. */
 const needsMore =
-  /^lockstep (serve|dev|watch|files|import|completion|get .*--watch|member (writes|recover|add|promote|replace|remove)|snapshot|reboot (serve|agent |confirm))|--cacert/;
+  /^lockstep (serve|dev|watch|files|import|export|completion|get .*--watch|member (writes|recover|add|promote|replace|remove)|snapshot|reboot (serve|agent |confirm))|--cacert/;
 
 /** Every name in a command is `x`: a key, a user, a role, a group and a host of the store. */
 async function startStore(t: TestContext, line: string): Promise<CommandOptions> {
@@ -103,7 +103,10 @@ test('every command that a message suggests runs', async (t) => {
   );
   const lines = new Set(
     messages.map(({ line }) =>
-      line.replace(/(?<=--rev )\S+|REVISION|LIMIT/g, '1').replace(placeholders, 'x'),
+      line
+        .replace(/(?<=--change )\S+/, '2')
+        .replace(/(?<=--rev )\S+|REVISION|LIMIT/g, '1')
+        .replace(placeholders, 'x'),
     ),
   );
   assert.ok(lines.size > 30, `${lines.size} commands`);

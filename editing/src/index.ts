@@ -1,19 +1,22 @@
 export { bytesOfText, compareBytes } from './bytes.ts';
-export { type CopyRequest, copyComparison, overlap } from './differences/copy.ts';
 export {
   type Change,
   type Comparison,
-  changeOf,
   type Difference,
-  differencesOf,
-  summary,
+  inKeyOrder,
+  isOfShape,
+  keyIn,
+  overlap,
+  type Plan,
+  type Range,
+  startOf,
   type Target,
   type TargetPair,
 } from './differences/difference.ts';
-export { transactionsOf, valueBytesMax, writeGuarded } from './differences/guarded-write.ts';
+export { GuardedWrite, mayWrite, newValues, valueBytesMax } from './differences/guarded-write.ts';
 export { listed } from './differences/listed.ts';
-export { ForgottenError, revertComparison } from './differences/past-keys.ts';
-export { StoredKeys, type StoredPair } from './differences/stored-keys.ts';
+export { planOf, summary } from './differences/plan.ts';
+export { StoredKeys } from './differences/stored-keys.ts';
 export {
   byAge,
   isValue,

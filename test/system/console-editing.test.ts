@@ -204,7 +204,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'keys/move/old/');
     await button(page, 'Rename').click();
     await page.getByLabel('New name').fill('move/new');
-    await page.getByText('move/new/alive is left out').waitFor();
+    await page.getByText('Left out move/new/alive').waitFor();
     await confirm(page, 'Rename');
     assert.deepEqual(await suite.values('move/'), { 'new/a': '1', 'old/alive': 'x' });
     await page
@@ -248,7 +248,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await page.getByLabel('Text of the file').fill('{\n"a": }');
     await page.getByText(/Line 2: this is not JSON/).waitFor();
     await page.getByLabel('Choose a file').setInputFiles(path);
-    await shows(page.locator('#summary'), ['4 keys to add']);
+    await shows(page.locator('#summary'), ['3 keys to add']);
     assert.deepEqual(await suite.values('page/'), {});
     await confirm(page, 'Import');
     assert.deepEqual(await suite.values('page/'), await suite.values('command/'));

@@ -1,15 +1,17 @@
 import type { Client } from '@lockstep/client';
 import {
   type Change,
-  changeOf,
+  type Comparison,
   type Difference,
-  differencesOf,
-  type Comparison as KeyComparison,
+  GuardedWrite,
+  keyIn,
+  mayWrite,
+  type Plan,
+  planOf,
+  type Range,
   summary,
-  type TargetPair,
-  transactionsOf,
-  writeGuarded,
 } from '@lockstep/editing';
+import { describedFolder } from '@lockstep/editing/names';
 import { coloursOf } from '../output/colours.ts';
 import { json, refuseTable } from '../output/format.ts';
 import { printable, printableText, textOf } from '../output/printable.ts';
@@ -28,11 +30,6 @@ export interface ApplyOptions {
   readonly keysOnly?: boolean;
 }
 
-export interface Comparison<Pair extends TargetPair> extends KeyComparison<Pair> {
-  /** The operands of `lockstep revert` for each selector. */
-  readonly revertOperands: readonly string[];
-}
-
 /** Called before anything is read. @throws UsageError */
 export function checkApplyOptions(context: Context, command: string, options: ApplyOptions): void {
   refuseTable(context, command);
@@ -48,42 +45,65 @@ export function checkApplyOptions(context: Context, command: string, options: Ap
  * Shows how a range of keys differs from its target, and writes the differences after a confirmation.
  * @returns the exit code.
  */
-export function apply<Pair extends TargetPair>(
+export function apply(
   context: Context,
   options: ApplyOptions,
-  compare: (client: Client) => Comparison<Pair> | Promise<Comparison<Pair>>,
+  compare: (client: Client, note: (sentence: string) => void) => Comparison | Promise<Comparison>,
 ): Promise<number> {
+  const noted = new Set<string>();
+  // A range may be read more than once.
+  const note = (sentence: string): void => {
+    if (!noted.has(sentence)) warn(context.io, sentence);
+    noted.add(sentence);
+  };
   return withClient(
     context,
     async (client) => {
-      const comparison = await compare(client);
-      const changes = await show(context, client, comparison, options);
-      if (changes.length === 0) return exitCodes.ok;
-      await checkSchemas(client, changes, comparison.target);
+      const plan = await show(context, client, await compare(client, note), options);
+      if (plan.changes.length === 0) return exitCodes.ok;
+      await checkSchemas(client, plan, {
+        isWritten: options.check !== true && options.dryRun !== true,
+        note,
+      });
       if (options.check === true) return exitCodes.different;
-      if (options.dryRun === true) return exitCodes.ok;
+      if (options.dryRun === true) {
+        // A pipeline may show the differences with a user who only reads.
+        if (
+          !(await mayWrite(
+            client,
+            plan.changes.map(({ key }) => key),
+          ))
+        )
+          note('this user may not write these changes');
+        return exitCodes.ok;
+      }
       if (!(await confirm(context.io, options.yes ?? false))) return exitCodes.refused;
-      await write(context, client, changes, comparison);
+      await write(context, client, plan);
       return exitCodes.ok;
     },
     { exactlyOnce: true },
   );
 }
 
-async function show<Pair extends TargetPair>(
+async function show(
   { io, output }: Context,
   client: Client,
-  comparison: Comparison<Pair>,
+  comparison: Comparison,
   { keysOnly = false }: ApplyOptions,
-): Promise<Change[]> {
-  const changes: Change[] = [];
-  for await (const difference of differencesOf(client, comparison)) {
-    changes.push(changeOf(difference));
-    if (output !== 'json') await print(io, differenceLines(io, difference, keysOnly));
-  }
+): Promise<Plan> {
+  const plan = await planOf(client, comparison, (difference) =>
+    output === 'json' ? undefined : print(io, differenceLines(io, difference, keysOnly)),
+  );
+  const { changes, retyped } = plan;
   if (output === 'json') await print(io, json({ changes: changes.map(shownChange) }));
-  else await print(io, changes.length === 0 ? 'no differences\n' : `${description(changes)}\n`);
-  return changes;
+  else {
+    const rows = retyped.map(({ key, how }) => `${coloursOf(io).yellow(`~ ${key}`)}: ${how}\n`);
+    await print(
+      io,
+      `${rows.join('')}${changes.length === 0 ? 'no differences' : description(plan)}\n`,
+    );
+  }
+  return plan;
 }
 
 function shownChange({ type, key, modRevision, bytes }: Change): object {
@@ -91,41 +111,38 @@ function shownChange({ type, key, modRevision, bytes }: Change): object {
   return { type, key: shownKey, modRevision, ...(type === 'delete' ? {} : { bytes }) };
 }
 
-function description(changes: readonly Change[]): string {
-  const { length } = transactionsOf(changes);
-  const several = `, in ${length} transactions: watchers will see the changes in parts`;
-  return summary(changes) + (length === 1 ? '' : several);
+function description(plan: Plan): string {
+  const { length } = plan.transactions;
+  const several = `, in ${length} transactions: the change is not atomic, and watchers will see it in parts`;
+  return summary(plan) + (length === 1 ? '' : several);
 }
 
-async function write(
-  { io, output }: Context,
-  client: Client,
-  changes: readonly Change[],
-  { target, revertOperands }: Pick<Comparison<TargetPair>, 'target' | 'revertOperands'>,
-): Promise<void> {
-  const revisions: number[] = [];
-  let written = 0;
+async function write({ io, output }: Context, client: Client, plan: Plan): Promise<void> {
+  const writing = new GuardedWrite(client, plan);
   try {
-    for (const transaction of transactionsOf(changes)) {
-      revisions.push(await writeGuarded(client, transaction, target));
-      written += transaction.length;
-    }
+    await writing.run();
   } catch (error) {
     const rest = 'run the command again to see what is left';
-    warn(io, `${written} of ${keyCount(changes.length)} were written; ${rest}`);
+    warn(io, `${writing.written} of ${keyCount(plan.changes.length)} were written; ${rest}`);
     throw error;
   }
-  const previousRevision = (revisions[0] ?? 1) - 1;
-  const revision = revisions.at(-1);
-  const undo = revertOperands
-    .map((operands) => `lockstep revert ${operands} --rev ${previousRevision}`)
+  const { written, revisions } = writing;
+  const [first = 1, revision = first] = [revisions[0], revisions.at(-1)];
+  const change = first === revision ? `${first}` : `${first}-${revision}`;
+  const undo = plan.comparison.selectors
+    .filter((one) => 'prefix' in one || describedFolder(one.key) === undefined)
+    .map((one) => `lockstep revert ${revertOperands(one)} --change ${change}`)
     .join(' && ');
   await print(
     io,
     output === 'json'
-      ? json({ written, revision, previousRevision })
+      ? json({ written, revision, previousRevision: first - 1 })
       : `written at revision ${revision}; to undo: ${undo}\n`,
   );
+}
+
+export function revertOperands(range: Range): string {
+  return 'key' in range ? `${shellWord(range.key)} --exact` : shellWord(range.prefix);
 }
 
 /** Quotes an operand for a shell, if it needs quotes. */
@@ -142,7 +159,7 @@ function differenceLines(io: Io, difference: Difference, keysOnly: boolean): str
   const { type, current, target } = difference;
   const colour = { add: green, change: yellow, delete: red }[type];
   const lease = current === undefined || current.lease === '0' ? '' : ` (lease ${current.lease})`;
-  const key = printable(current?.keyBytes ?? target?.key ?? new Uint8Array());
+  const key = printable(keyIn(difference));
   const rows = [colour(`${signs[type]} ${key}`) + lease];
   if (!keysOnly) rows.push(...valueRows(io, current?.valueBytes, target?.value));
   return `${rows.join('\n')}\n`;

@@ -2,12 +2,14 @@ import { documentFormats, shapeName } from '@lockstep/editing/names';
 import { type Command, Option } from 'commander';
 import { type Cli, withExamples } from '../shell/commands.ts';
 import type { CopyOptions } from './copy.ts';
+import type { ExportOptions } from './export.ts';
 import type { HistoryOptions } from './history.ts';
 import type { ImportOptions } from './import.ts';
 import type { RevertOptions } from './revert.ts';
 
 export function addDifferenceCommands(cli: Cli): void {
   addImport(cli);
+  addExport(cli);
   addHistory(cli);
   addRevert(cli);
   addCopy(cli);
@@ -30,6 +32,7 @@ function addImport({ program, context, run }: Cli): void {
       ).choices(documentFormats),
     )
     .option('--delete', 'delete keys that are not in the file or directory')
+    .option('--all-keys', 'permit --delete with an empty prefix')
     .option('--hidden', 'include hidden files and backups of editors')
     .option('--trim-newline', 'remove one line break at the end of each value');
   withApplyOptions(command)
@@ -48,22 +51,48 @@ lockstep import settings config/ --delete --yes
 # write the values of a file to keys, and the keys to a file
 echo '{"db": {"port": 5432, "replicas": ["a", "b"]}}' > app.json
 lockstep import app.json app/ --yes
-lockstep files app/ copy.json --format json --once`,
+lockstep export app/ copy.json
+# from a pipe
+cat app.json | lockstep import - app/ --format json --yes`,
   );
 }
 
 const importHelp = `
-A missing "/" at the end of PREFIX is added. Unchanged keys are not written.
+A missing "/" at the end of PREFIX is added. Unchanged keys are not written, and keys with a lease
+are not deleted. The PATH "-" stands for standard input.
 
 Of a JSON or YAML file, each value becomes a key, and a list is one value. A text is stored as it
 is, anything else as JSON. The key PREFIX${shapeName} holds the order of the names, and which
-values are text though they look like numbers, so that "lockstep files --format" writes the same
-document. Comments are not stored.
+values are text, so that "lockstep export" writes the same document. Comments are not stored.
 
 Of a directory, each file becomes a key with exactly its bytes, with the line break at the end.
 Names that begin with "." or end with "~" are skipped, as are links to directories. --delete keeps
 keys whose files would be skipped, or that cannot have a file, such as "a/b" beside the file "a".
 ${guardHelp()}`;
+
+function addExport({ program, context, run }: Cli): void {
+  const command = program
+    .command('export <prefix> [file]')
+    .summary('write keys as a JSON, YAML or .env file')
+    .description(
+      'Writes the keys of the folder PREFIX as one document, to FILE or to standard output. An import of this document changes ' +
+        'nothing. Keys with a lease are left out. Only its owner may read a new file.',
+    )
+    .addOption(
+      new Option(
+        '--format <format>',
+        'json, yaml or env (by the name of the file, or json)',
+      ).choices(documentFormats),
+    )
+    .option('--upcase', 'with --format env, write the key db/host as DB_HOST')
+    .action(async (prefix: string, file: string | undefined, options: ExportOptions) =>
+      run((await import('./export.ts')).exportFolder(context(), prefix, file, options)),
+    );
+  withExamples(
+    command,
+    'lockstep put app/db/port 5432\nlockstep export app/\nlockstep export app/ app.yaml',
+  );
+}
 
 function addHistory({ program, context, run }: Cli): void {
   const command = program
@@ -106,6 +135,10 @@ function addRevert({ program, context, run }: Cli): void {
       '--at <time>',
       'time to return to: 2h (ago), 17:00, "yesterday 17:00" or 2026-01-31T17:00',
     )
+    .option(
+      '--change <revision>',
+      'undo only the change with this revision, or revisions such as 7-9',
+    )
     .option('--exact', 'select only the key PREFIX')
     .option(
       '--partial',
@@ -130,7 +163,8 @@ lockstep revert config/ --at 2h --dry-run`,
 const revertHelp = `
 To find a revision, print the earlier changes: lockstep history PREFIX --prefix
 --at takes the times of the members' clocks, which "lockstep history" shows.
-A changed key keeps its current lease. A deleted key that had a lease is not created again.
+A missing "/" at the end of PREFIX is added if that folder has keys, or had them then. Keys with a
+lease stay as they are, and a deleted key that had a lease is not created again.
 ${guardHelp()}`;
 
 function addCopy({ program, context, run }: Cli): void {
@@ -182,7 +216,7 @@ lockstep rename feature/ switches/ --yes`,
 
 const copyHelp = `
 A missing "/" at the end of FROM and TO is added, except with --exact. Keys with a lease belong to a
-running process and stay as they are.
+running process and stay as they are. Values keep their types, and a new folder gets the schema.
 ${guardHelp()}`;
 
 function withApplyOptions(command: Command): Command {
@@ -195,6 +229,6 @@ function withApplyOptions(command: Command): Command {
 
 function guardHelp(): string {
   return `
-At most 128 keys and 1.5 MiB are written in one transaction; more need several. A transaction fails
-if one of its keys was modified after the differences were shown.`;
+Up to 10,000 keys are written in one transaction; behind a gateway 120. A transaction fails if a key
+that was compared, or that would be deleted, was modified after the differences were shown.`;
 }

@@ -1,10 +1,9 @@
-import { copyComparison, overlap, type StoredPair } from '@lockstep/editing';
-import { printable } from '../output/printable.ts';
+import { overlap } from '@lockstep/editing';
+import { copyComparison } from '@lockstep/editing/moves';
 import { folderPrefix } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { type ApplyOptions, apply, checkApplyOptions, shellWord } from './apply.ts';
+import { type ApplyOptions, apply, checkApplyOptions } from './apply.ts';
 
 export interface CopyOptions extends ApplyOptions {
   readonly exact?: boolean;
@@ -24,12 +23,6 @@ export async function copy(
   if (from === undefined || to === undefined || overlap(from, to, exact)) {
     throw new UsageError(`"${operands.from}" and "${operands.to}" select the same keys`);
   }
-  const leftOut = (key: Uint8Array): void =>
-    warn(context.io, `left out ${printable(key)}, because its source has a lease`);
-  const request = { from, to, exact, renames: name === 'rename', deletes, leftOut };
-  return apply<StoredPair>(context, options, (client) => {
-    const { compared, ...comparison } = copyComparison(client, request);
-    const revertOperands = compared.map((one) => shellWord(one) + (exact ? ' --exact' : ''));
-    return { ...comparison, revertOperands };
-  });
+  const request = { from, to, exact, renames: name === 'rename', deletes };
+  return apply(context, options, (client, note) => copyComparison(client, { ...request, note }));
 }

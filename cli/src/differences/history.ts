@@ -1,13 +1,14 @@
 import { type ChangesReply, KeyHistory, type WatchEvent } from '@lockstep/client';
+import { describedFolder } from '@lockstep/editing/names';
 import { coloursOf } from '../output/colours.ts';
 import { json, refuseTable } from '../output/format.ts';
-import { printable, printableText } from '../output/printable.ts';
+import { printable, printableText, textOf } from '../output/printable.ts';
 import { wholeNumber } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { type Io, print, warn } from '../shell/io.ts';
-import { shellWord } from './apply.ts';
+import { revertOperands, shellWord } from './apply.ts';
 import { valueRows } from './shown-values.ts';
 
 export interface HistoryOptions {
@@ -37,8 +38,7 @@ export async function history(
     for (const note of notesOn(reply, key, options)) warn(io, note);
     const [latest] = reply.events;
     if (latest !== undefined && io.stdout.isTTY === true) {
-      const operands = shellWord(key) + (options.prefix === true ? '' : ' --exact');
-      const undo = `lockstep revert ${operands} --rev ${latest.revision - 1}`;
+      const undo = `lockstep revert ${revertOperands(selector)} --change ${latest.revision}`;
       await print(io, `to undo the latest change: ${undo}\n`);
     }
     return exitCodes.ok;
@@ -58,8 +58,8 @@ function* notesOn(
   if (events.some(({ kv }) => kv.writtenAt === undefined)) {
     yield 'times and authors are missing: an etcd does not store them, and neither do members before version 1.0';
   }
-  if (more) return;
-  if (events.some(({ kv, prevKv }) => prevKv === undefined && kv.version !== 1)) {
+  if (more) yield 'there are earlier changes: raise --limit';
+  else if (events.some(({ kv, prevKv }) => prevKv === undefined && kv.version !== 1)) {
     yield 'earlier changes are gone';
   } else if (completeRevision > 0) {
     yield `changes up to revision ${completeRevision} may be gone`;
@@ -74,7 +74,12 @@ function changeLines(io: Io, event: WatchEvent, { keysOnly = false }: HistoryOpt
   const { writtenAt, author } = kv;
   const when = writtenAt === undefined ? '' : `, ${shownTime(writtenAt)}`;
   const who = author === undefined ? '' : ` by ${printableText(author)}`;
-  const values = keysOnly ? [] : valueRows(io, prevKv?.valueBytes, value);
+  const isShape = describedFolder(textOf(kv.keyBytes) ?? '') !== undefined;
+  const values = keysOnly
+    ? []
+    : isShape
+      ? ['    (the order and the types of the document)']
+      : valueRows(io, prevKv?.valueBytes, value);
   return `${[`${bold(`revision ${revision}`)} ${what} ${printable(kv.keyBytes)}${when}${who}`, ...values].join('\n')}\n`;
 }
 

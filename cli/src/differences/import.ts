@@ -1,18 +1,20 @@
-import { readFileSync, statSync } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
+import { noLease } from '@lockstep/client/protocol';
 import { listed } from '@lockstep/editing';
 import { DocumentError, type DocumentFormat, formatOf } from '@lockstep/editing/names';
-import { DocumentFile } from '@lockstep/editing/read';
+import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
 import { printable, printableText } from '../output/printable.ts';
 import { folderPrefix } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { warn } from '../shell/io.ts';
-import { type ApplyOptions, apply, checkApplyOptions, shellWord } from './apply.ts';
+import { type ApplyOptions, apply, checkApplyOptions } from './apply.ts';
 import { Directory } from './directory.ts';
 
 export interface ImportOptions extends ApplyOptions {
   readonly format?: DocumentFormat;
   readonly delete?: boolean;
+  readonly allKeys?: boolean;
   readonly hidden?: boolean;
   readonly trimNewline?: boolean;
 }
@@ -25,7 +27,15 @@ export async function importFiles(
   options: ImportOptions,
 ): Promise<number> {
   checkApplyOptions(context, 'import', options);
-  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  if (prefix === '' && options.delete === true && options.allKeys !== true) {
+    throw new UsageError(
+      'the prefix is empty, so --delete would delete all other keys of the store; if you mean that, add --all-keys',
+    );
+  }
+  const stats = path === '-' ? undefined : statSync(path, { throwIfNoEntry: false });
+  if (path !== '-' && stats === undefined)
+    throw new UsageError(`cannot read ${printableText(path)}: no such file or directory`);
+  const isFile = stats?.isDirectory() !== true;
   const below = folderPrefix(prefix);
   return isFile
     ? importDocument(context, path, below, options)
@@ -48,25 +58,40 @@ async function importDocument(
   const { format = formatOf(path), delete: deletes = false } = options;
   if (format === undefined) {
     throw new UsageError(
-      `the name of ${path} does not tell its format: set --format, or write the file to one key with "lockstep put KEY < FILE"`,
+      `the name of ${path} does not tell its format: set --format to json, yaml or env, or write the file to one key with "lockstep put KEY < FILE"`,
     );
   }
-  const document = await DocumentFile.read(readFileSync(path), format, prefix).catch(
-    (error: unknown) => {
-      if (!(error instanceof DocumentError)) throw error;
-      throw new UsageError(`nothing was written: ${path}, ${printableText(error.message)}`);
-    },
+  const name = path === '-' ? 'the input' : path;
+  const refuse = (error: unknown): never => {
+    if (!(error instanceof DocumentError)) throw error;
+    throw new UsageError(`nothing was written: ${name}, ${printableText(error.message)}`);
+  };
+  const bytes = await readAll(
+    path === '-' ? context.io.stdin : createReadStream(path),
+    fileBytesMax[format],
   );
-  if (deletes && document.isEmpty) throw deletesAll(path, 'values');
-  if (document.isEmpty) warn(context.io, `${path} has no values`);
-  if (format === 'env' && document.hasReferences) {
-    warn(context.io, 'references to other variables are stored as text, and not replaced');
+  const document = await DocumentFile.read(bytes, format, prefix).catch(refuse);
+  if (deletes && document.isEmpty) throw deletesAll(name, 'values');
+  if (document.isEmpty) warn(context.io, `${name} has no values`);
+  for (const note of document.notes) warn(context.io, printableText(note));
+  return apply(context, options, (client, note) =>
+    document.comparison(client, deletes, note).catch(refuse),
+  );
+}
+
+/** Stops soon after the limit, which the reader of the format then reports. */
+async function readAll(
+  input: AsyncIterable<Uint8Array | string>,
+  bytesMax: number,
+): Promise<Uint8Array> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of input) {
+    bytes += chunk.length;
+    chunks.push(Buffer.from(chunk));
+    if (bytes > bytesMax) break;
   }
-  if (document.hasComments) warn(context.io, 'comments are not stored');
-  return apply(context, options, (client) => ({
-    ...document.comparison(client, deletes),
-    revertOperands: [shellWord(prefix)],
-  }));
+  return Buffer.concat(chunks);
 }
 
 async function importDirectory(
@@ -86,15 +111,14 @@ async function importDirectory(
   if (deletes && directory.fileCount === 0) {
     throw deletesAll(path, 'files');
   }
-  return apply(context, options, () => ({
+  return apply(context, options, (_, note) => ({
     selectors: [{ prefix }],
-    revertOperands: [shellWord(prefix)],
     target: directory,
     includes: ({ type, current }) => {
       if (type !== 'delete') return true;
-      if (!deletes) return false;
+      if (!deletes || current.lease !== noLease) return false;
       const reason = directory.keepReason(current.keyBytes);
-      if (reason !== undefined) warn(context.io, `kept ${printable(current.keyBytes)}: ${reason}`);
+      if (reason !== undefined) note(`kept ${printable(current.keyBytes)}: ${reason}`);
       return reason === undefined;
     },
   }));

@@ -7,35 +7,72 @@ import {
   schemaKeyStart,
   shapeName,
 } from '@lockstep/client/protocol';
-import { type Change, type Target, transactionsOf } from '@lockstep/editing';
-import type { Pair } from '@lockstep/editing/schema';
-import { textOf } from '../output/printable.ts';
+import { type Change, newValues, type Plan, startOf } from '@lockstep/editing';
+import { printableText, textOf } from '../output/printable.ts';
+
+interface CheckOptions {
+  /** Whether the plan is about to be written, so that the members check it, too. */
+  readonly isWritten: boolean;
+  note(sentence: string): void;
+}
 
 /**
- * Checks all changes together against the schemas that the user may read. The members check each transaction, which is too
- * late for a dry run, and for a typing error in the second one.
+ * Checks each step of a plan against the schemas. The members do the same, which is too late for a dry run, and for a typing
+ * error in the second transaction.
  * @throws SchemaError
  */
 export async function checkSchemas(
   client: Client,
-  changes: readonly Change[],
-  target: Target,
+  plan: Plan,
+  { isWritten, note }: CheckOptions,
 ): Promise<void> {
-  if (changes.some(({ key }) => bytesFromArray(key).startsWith(schemaKeyStart))) return;
-  try {
-    for await (const schema of client.scan({ prefix: schemaKeyStart })) {
-      await checkSchema(client, schema, changes, target);
-    }
-  } catch (error) {
-    if (!(error instanceof DeniedError)) throw error;
+  const { schemas, areAll } = await readSchemas(client, plan);
+  if (!areAll && !isWritten)
+    note('not all schemas were checked, because this user may not read them');
+  // A schema that is written or deleted does not apply to the steps in between.
+  const moved = new Set(plan.changes.map(({ key }) => bytesFromArray(key)));
+  for (const schema of schemas) {
+    if (moved.has(bytesFromArray(schema.keyBytes))) continue;
+    await checkSchema(client, schema, plan).catch((error: unknown) => {
+      if (!(error instanceof DeniedError)) throw error;
+      if (!isWritten)
+        note(
+          `${printableText(schema.key)} was not checked, because this user may not read all of its keys`,
+        );
+    });
   }
+}
+
+/** A user may have the right only for the schemas of some folders. */
+async function readSchemas(
+  client: Client,
+  { comparison }: Plan,
+): Promise<{ schemas: KeyValue[]; areAll: boolean }> {
+  const starts = comparison.selectors.map(startOf);
+  const above = starts.flatMap((start) =>
+    [...start.slice(0, -1).matchAll(/\//g)].map(({ index }) => start.slice(0, index + 1)),
+  );
+  const ranges = [
+    ...starts.map((start) => ({ prefix: schemaKeyStart + start })),
+    ...above.map((folder) => ({ key: schemaKeyStart + folder })),
+  ];
+  const schemas = new Map<ByteString, KeyValue>();
+  let areAll = true;
+  for (const range of ranges) {
+    try {
+      for await (const kv of client.scan(range)) schemas.set(bytesFromArray(kv.keyBytes), kv);
+    } catch (error) {
+      if (!(error instanceof DeniedError)) throw error;
+      areAll = false;
+    }
+  }
+  return { schemas: [...schemas.values()], areAll };
 }
 
 async function checkSchema(
   client: Client,
   { keyBytes, valueBytes }: KeyValue,
-  changes: readonly Change[],
-  target: Target,
+  { transactions, comparison }: Plan,
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
@@ -44,24 +81,48 @@ async function checkSchema(
     .split('/')
     .slice(0, -1)
     .map((_, depth, names) => [...names.slice(0, depth), shapeName].join('/'));
-  const isRead = (key: string): boolean => key.startsWith(start) || shapes.includes(key);
-  const own = changes.filter(({ key }) => isRead(bytesFromArray(key)));
-  if (own.length === 0 || !start.endsWith('/')) return;
+  const isRead = ({ key }: Change): boolean =>
+    bytesFromArray(key).startsWith(start) || shapes.includes(bytesFromArray(key));
+  const steps = transactions
+    .map((changes) => changes.filter(isRead))
+    .filter(({ length }) => length > 0);
+  if (steps.length === 0 || !start.endsWith('/')) return;
   const values = new Map<ByteString, ByteString>();
-  for (const selector of [{ prefix }, ...shapes.map((key) => arrayFromBytes(key as ByteString))]) {
-    for await (const kv of client.scan(selector, { limit: 2 * limits.schemaKeysMax + 1 })) {
-      values.set(bytesFromArray(kv.keyBytes), bytesFromArray(kv.valueBytes));
-    }
+  for await (const kv of client.scan({ prefix }, { limit: 2 * limits.schemaKeysMax + 1 })) {
+    values.set(bytesFromArray(kv.keyBytes), bytesFromArray(kv.valueBytes));
   }
-  for (const { type, key } of own) if (type === 'delete') values.delete(bytesFromArray(key));
-  for (const puts of transactionsOf(own.filter(({ type }) => type !== 'delete'))) {
-    const read = await target.values(puts.map(({ key }) => key));
-    for (const [at, { key }] of puts.entries()) {
-      values.set(bytesFromArray(key), bytesFromArray(read[at] ?? new Uint8Array()));
-    }
+  for (const key of shapes as ByteString[]) {
+    const kv = await client.get(arrayFromBytes(key)).catch((error: unknown) => {
+      if (!(error instanceof DeniedError)) throw error;
+    });
+    if (kv !== undefined) values.set(key, bytesFromArray(kv.valueBytes));
   }
-  const pairs = [...values].map(([key, value]): Pair => ({ key, value }));
   const { Schema } = await import('@lockstep/editing/schema');
   const name = textOf(prefix) ?? '';
-  new Schema(valueBytes, name).check(name, pairs);
+  const schema = new Schema(valueBytes, name);
+  let between: Error | undefined;
+  for (const changes of steps) {
+    const read = await newValues(changes, comparison.target);
+    for (const [at, { key }] of changes.entries()) {
+      const value = read[at];
+      if (value === undefined) values.delete(bytesFromArray(key));
+      else values.set(bytesFromArray(key), bytesFromArray(value));
+    }
+    const isLast = changes === steps.at(-1);
+    try {
+      if (isLast || between === undefined)
+        schema.check(
+          name,
+          [...values].map(([key, value]) => ({ key, value })),
+        );
+    } catch (error) {
+      if (isLast) throw error;
+      between = error as Error;
+    }
+  }
+  if (between === undefined) return;
+  const cure = `delete the schema of ${printableText(name)} first, and set it again afterwards`;
+  throw new Error(
+    `the change takes several transactions, and after one of them ${between.message}\n  ${cure}`,
+  );
 }

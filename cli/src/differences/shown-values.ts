@@ -4,6 +4,7 @@ import type { Io } from '../shell/io.ts';
 
 const charactersMax = 100;
 const changedLinesMax = 10;
+const changedItemsMax = 20;
 
 export interface ChangedLines {
   /** The number of the first changed line, from 1. */
@@ -20,6 +21,11 @@ export function valueRows(
 ): string[] {
   const { green, red } = coloursOf(io);
   const hasBoth = before !== undefined && after !== undefined;
+  const items = hasBoth ? changedItems(before, after) : undefined;
+  if (items !== undefined)
+    return items.map((row) =>
+      (row.startsWith('-') ? red : row.startsWith('+') ? green : String)(`    ${row}`),
+    );
   const lines = hasBoth ? changedLines(before, after) : undefined;
   const removed = lines?.removed ?? (before === undefined ? [] : [shown(before)]);
   const added = lines?.added ?? (after === undefined ? [] : [shown(after)]);
@@ -55,6 +61,69 @@ export function changedLines(before: Uint8Array, after: Uint8Array): ChangedLine
   if (lines.length > changedLinesMax) return undefined;
   if (lines.some((line) => line.length > charactersMax)) return undefined;
   return { first: start + 1, removed: removed.map(printableText), added: added.map(printableText) };
+}
+
+/**
+ * Returns the items in which two long lists or objects differ, such as `- [3] "db-4"`. Returns undefined for other values, and if
+ * only their spelling differs.
+ */
+export function changedItems(before: Uint8Array, after: Uint8Array): string[] | undefined {
+  if (shortText(before) !== undefined && shortText(after) !== undefined) return undefined;
+  const [old, recent] = [before, after].map(parsed);
+  if (old === undefined || recent === undefined) return undefined;
+  const rows = [...itemRows(old, recent, '')];
+  const rest = rows.length - changedItemsMax;
+  return rows.length === 0
+    ? undefined
+    : [...rows.slice(0, changedItemsMax), ...(rest > 0 ? [`and ${rest} more`] : [])];
+}
+
+function parsed(value: Uint8Array): object | undefined {
+  try {
+    const read: unknown = JSON.parse(textOf(value) ?? '');
+    // Fails for a value that is nested too deeply to compare.
+    return isNested(read) && JSON.stringify(read) ? read : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isNested(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
+
+function* itemRows(old: unknown, recent: unknown, path: string): Generator<string> {
+  const row = (sign: string, at: string, value: unknown): string =>
+    `${sign} ${printableText(at)} ${shown(Buffer.from(JSON.stringify(value)))}`;
+  if (Array.isArray(old) && Array.isArray(recent)) {
+    const [was, is] = [old, recent].map((list) => list.map((item) => JSON.stringify(item))) as [
+      string[],
+      string[],
+    ];
+    const common = Math.min(was.length, is.length);
+    let [start, end] = [0, 0];
+    while (start < common && was[start] === is[start]) start++;
+    while (end < common - start && was.at(-1 - end) === is.at(-1 - end)) end++;
+    if (was.length === is.length) {
+      for (let at = start; at < was.length - end; at++)
+        yield* itemRows(old[at], recent[at], `${path}[${at}]`);
+      return;
+    }
+    const [inOld, inRecent] = [was, is].map(
+      (list) => new Set(list.slice(start, list.length - end)),
+    );
+    for (let at = start; at < was.length - end; at++)
+      if (!inRecent?.has(was[at] ?? '')) yield row('-', `${path}[${at}]`, old[at]);
+    for (let at = start; at < is.length - end; at++)
+      if (!inOld?.has(is[at] ?? '')) yield row('+', `${path}[${at}]`, recent[at]);
+  } else if (isNested(old) && isNested(recent) && !Array.isArray(old) && !Array.isArray(recent)) {
+    const [was, is] = [new Map(Object.entries(old)), new Map(Object.entries(recent))];
+    for (const name of new Set([...was.keys(), ...is.keys()]))
+      yield* itemRows(was.get(name), is.get(name), `${path}.${name}`);
+  } else if (old !== recent) {
+    if (old !== undefined) yield row('-', path, old);
+    if (recent !== undefined) yield row('+', path, recent);
+  }
 }
 
 function shortText(value: Uint8Array): string | undefined {

@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { type Client, LiveCache, LockstepError } from '@lockstep/client';
 import { type Layout, type NamedValue, namedValue } from '@lockstep/editing';
 import { type DocumentFormat, reservedStart, shapeName } from '@lockstep/editing/names';
+import type { Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
 import { type HookOptions, type HookPolicy, hookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
@@ -39,8 +40,13 @@ interface Job {
   readonly files: WrittenFiles;
   /** The path of the only file, with --format. */
   readonly file: string | undefined;
-  /** @param shape the description of the document whose values are the defaults. */
-  layout(values: readonly NamedValue[], shape: string | undefined): Layout;
+  layout(values: readonly NamedValue[], shapes: OtherShapes): Layout;
+}
+
+/** The descriptions of the folders above the prefix, and of the document whose values are the defaults. */
+interface OtherShapes {
+  readonly outer?: Shape | undefined;
+  readonly defaults?: Shape | undefined;
 }
 
 /** `files PREFIX PATH [-- CMD...]`: keeps files equal to the keys with a prefix. */
@@ -53,6 +59,8 @@ export async function files(
   const [given = '', path, extra] = operands;
   const prefix = folderPrefix(given);
   if (path === undefined || path === '') throw new UsageError('missing directory or file');
+  if (path === '-')
+    throw new UsageError('to print the keys as one document: lockstep export PREFIX');
   if (extra !== undefined) {
     throw new UsageError(`unexpected argument "${extra}": put "--" before a command`);
   }
@@ -81,12 +89,11 @@ export async function files(
     record,
     file: file === undefined ? undefined : join(directory, file),
     files: new WrittenFiles({ ...destination, hasCommand: command !== undefined }),
-    layout: (values, shape) => {
+    layout: (values, shapes) => {
       if (format === undefined || file === undefined || rendering === undefined) {
         return filePerKey(values);
       }
-      const { renderedFile, withShape } = rendering;
-      return renderedFile(file, withShape(values, shape), { format, upcase, nested });
+      return rendering.renderedFile(file, values, { format, upcase, nested, ...shapes });
     },
   };
   let stoppedBy: StopSignal | undefined;
@@ -147,13 +154,14 @@ async function follow(
   })().finally(stop);
   following.catch(() => {}); // Awaited below.
   const progress: Progress = { problems: [], revision: undefined };
-  const shape = new SharedShape(client, job, signal);
+  const shapes = new ShapeReader(client, job, signal);
   try {
+    await warnOfEmptyPrefix(context, client, job);
     let run: Run<undefined> | undefined = { key: '', item: undefined, bytes: 0, failures: 0 };
     for (; run !== undefined; run = await queue.take()) {
       const { exitCode, failures, canRetry } = await update(context, cache, job, {
         progress,
-        shape: await shape.read(),
+        shapes: await shapes.read(),
       });
       if (signal.aborted) return exitCodes.ok;
       if (job.once && !(canRetry && exitCode === exitCodes.commandFailed)) {
@@ -196,25 +204,50 @@ async function openCache(
   }
 }
 
-/** The description of the document whose values are the defaults. The one of the first prefix takes its place in the cache. */
-class SharedShape {
-  readonly #client: Client;
-  readonly #key: string | undefined;
-  readonly #signal: AbortSignal;
-  #last: string | undefined;
+/** With defaults, the files have content although one of the two prefixes is mistyped. */
+async function warnOfEmptyPrefix(
+  { io }: Context,
+  client: Client,
+  { prefix, defaults }: Job,
+): Promise<void> {
+  for (const one of defaults === undefined ? [] : [prefix, defaults]) {
+    const { count } = await client
+      .range({ prefix: one }, { countOnly: true, serializable: true })
+      .catch(() => ({ count: 1 }));
+    if (count === 0)
+      warn(
+        io,
+        `no key begins with "${one}", so ${one === prefix ? 'only the defaults are' : 'no default is'} written`,
+      );
+  }
+}
 
-  constructor(client: Client, { defaults, file }: Job, signal: AbortSignal) {
+/** Reads the shapes that the cache lacks. That of the prefix takes the place of the one of the defaults there. */
+class ShapeReader {
+  readonly #client: Client;
+  readonly #job: Job;
+  readonly #signal: AbortSignal;
+  #last: OtherShapes = {};
+
+  constructor(client: Client, job: Job, signal: AbortSignal) {
     this.#client = client;
+    this.#job = job;
     this.#signal = signal;
-    this.#key = defaults === undefined || file === undefined ? undefined : defaults + shapeName;
   }
 
-  async read(): Promise<string | undefined> {
-    if (this.#key === undefined) return undefined;
-    const options = { serializable: true, signal: this.#signal };
+  async read(): Promise<OtherShapes> {
+    const { file, prefix, defaults } = this.#job;
     // Without a member, the files are written from the cache.
-    const read = this.#client.get(this.#key, options).then((kv) => kv?.value);
-    this.#last = await read.catch(() => this.#last);
+    if (file === undefined || !this.#client.isConnected) return this.#last;
+    const { outerShape, shapeOf } = await import('@lockstep/editing/write');
+    const get = (key: string) =>
+      this.#client.get(key, { serializable: true, signal: this.#signal });
+    const readAll = async (): Promise<OtherShapes> => ({
+      outer: await outerShape(async (key) => (await get(key))?.valueBytes, prefix),
+      defaults:
+        defaults === undefined ? undefined : shapeOf((await get(defaults + shapeName))?.value),
+    });
+    this.#last = await readAll().catch(() => this.#last);
     return this.#last;
   }
 }
@@ -253,7 +286,7 @@ async function update(
   context: Context,
   cache: LiveCache,
   job: Job,
-  { progress, shape }: { readonly progress: Progress; readonly shape: string | undefined },
+  { progress, shapes }: { readonly progress: Progress; readonly shapes: OtherShapes },
 ): Promise<Outcome> {
   const { io, output } = context;
   const { prefix, record, command, policy } = job;
@@ -262,7 +295,7 @@ async function update(
     ? { files: undefined, problems: [`no key begins with "${prefix}"; the files stay as they are`] }
     : job.layout(
         [...cache.entries()].map((kv) => namedValue(kv, prefix)),
-        shape,
+        shapes,
       );
   for (const problem of problems) if (!progress.problems.includes(problem)) warn(io, problem);
   progress.problems = problems;

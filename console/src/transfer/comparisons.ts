@@ -1,15 +1,19 @@
 /** What each kind of work on many keys compares. The command `lockstep` compares the same. */
-import type { Client } from '@lockstep/client';
+
+import type { Client, KeyValue } from '@lockstep/client';
 import { bytesFromArray, noLease } from '@lockstep/client/protocol';
 import {
   bytesOfText,
   type Change,
   type Comparison,
-  copyComparison,
+  type Difference,
+  inKeyOrder,
+  keyIn,
   overlap,
   StoredKeys,
 } from '@lockstep/editing';
-import type { DocumentFormat } from '@lockstep/editing/names';
+import { type DocumentFormat, describedFolder } from '@lockstep/editing/names';
+import { isInternal } from '../keys/key-index.ts';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { keyText } from '../page/wording.ts';
 
@@ -54,18 +58,37 @@ export async function comparisonOf(
   const to = targetOf(job, choices);
   const leftOut = (key: Uint8Array): void =>
     note(`${keyText(bytesFromArray(key))} is left out, because it belongs to a running program.`);
+  const noteOf = (sentence: string): void =>
+    note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
   if (kind === 'delete') return deletion(from, leftOut);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
     const file = await (await loadOnDemand()).DocumentFile.read(bytesOfText(text), format, to);
     if (file.isEmpty) throw new Error('the file has no values');
-    if (file.hasComments) note('Comments are not stored.');
-    return file.comparison(client, deletes);
+    for (const text of file.notes) noteOf(text);
+    const comparison = await file.comparison(client, deletes, noteOf);
+    // An export of the page lacks the keys of programs.
+    const isKept = ({ type, current }: Difference): boolean =>
+      type === 'delete' && isRecord(current);
+    return { ...comparison, includes: (one) => !isKept(one) && comparison.includes(one) };
   }
   if (to === from || (exact && to === '')) return undefined;
   if (overlap(from, to, exact))
     throw new Error('one of these folders is inside the other; choose another name');
-  return copyComparison(client, { from, to, exact, renames: kind === 'rename', deletes, leftOut });
+  const { copyComparison } = await loadOnDemand();
+  return copyComparison(client, {
+    from,
+    to,
+    exact,
+    renames: kind === 'rename',
+    deletes,
+    note: noteOf,
+  });
+}
+
+/** Returns true for a key of a program, which is no part of a document. */
+export function isRecord(kv: KeyValue): boolean {
+  return isInternal(kv) && describedFolder(String(kv.wireKey)) === undefined;
 }
 
 function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {
@@ -87,17 +110,19 @@ export function undoing(
   revision: number,
 ): Comparison {
   const keys = new Set(written.map(({ key }) => bytesFromArray(key)));
-  const parts = selectors.map((selector) => new StoredKeys(client, { selector, revision }));
+  const parts = inKeyOrder(selectors).map(
+    (selector) => new StoredKeys(client, { selector, revision }),
+  );
   return {
     selectors,
     target: {
       async *pairs() {
-        for (const part of parts) yield* part.pairs();
+        for (const part of parts)
+          for await (const pair of part.pairs()) if (keys.has(bytesFromArray(pair.key))) yield pair;
       },
       // Each part reads any key at the revision.
       values: async (wanted) => (await parts[0]?.values(wanted)) ?? [],
     },
-    includes: ({ current, target }) =>
-      keys.has(bytesFromArray(current?.keyBytes ?? target?.key ?? Uint8Array.of())),
+    includes: (one) => keys.has(bytesFromArray(keyIn(one))),
   };
 }

@@ -1,6 +1,6 @@
 import { bytesFromArray, bytesFromText, emptyBytes } from '@lockstep/client/protocol';
-import { type Difference, listed, summary, transactionsOf } from '@lockstep/editing';
-import { type DocumentFormat, describedFolder } from '@lockstep/editing/names';
+import { type Difference, isOfShape, keyIn, listed, summary } from '@lockstep/editing';
+import type { DocumentFormat } from '@lockstep/editing/names';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
@@ -129,38 +129,35 @@ function fileFields(transfer: Transfer): TemplateResult {
       autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: typedIn(event) })}></textarea>`;
 }
 
-function summaryOf({ changes }: Plan): string {
-  if (changes.length === 0) return 'No differences';
-  const { length } = transactionsOf(changes);
+function summaryOf(plan: Plan): string {
+  if (plan.changes.length === 0) return 'No differences';
+  const { length } = plan.transactions;
   return (
-    summary(changes) +
+    summary(plan) +
     (length === 1 ? '' : `, in ${countText(length)} steps that programs see one by one`)
   );
 }
 
-function planList({ shown, changes, notes }: Plan): TemplateResult {
-  const rest = changes.length - shown.length;
+function planList({ shown, changes, retyped, notes }: Plan): TemplateResult {
+  const rest = changes.filter((change) => !isOfShape(change)).length - shown.length;
   return html`
     ${notes.length === 0 ? nothing : html`<p class="notice">${listed(notes, ' ')}</p>`}
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
-    <ul>${shown.map(planItem)}</ul>
+    <ul>
+      ${shown.map(planItem)}
+      ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${key}</span><p class="quiet">${how}</p></li>`)}
+    </ul>
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}</p>`}`;
 }
 
-function planItem({ type, current, target }: Difference): TemplateResult {
-  const name = keyText(bytesFromArray(current?.keyBytes ?? target?.key ?? Uint8Array.of()));
+function planItem(difference: Difference): TemplateResult {
+  const { type, current, target } = difference;
+  const name = keyText(bytesFromArray(keyIn(difference)));
   return html`
     <li>
       <span class="tag ${{ add: 'good', change: 'warn', delete: 'bad' }[type]}">${type}</span>
       <span class="name" title=${name}>${withEnd(name)}</span>
-      ${
-        describedFolder(name) === undefined
-          ? differenceBox(
-              current && bytesFromArray(current.valueBytes),
-              target && bytesFromArray(target.value),
-            )
-          : html`<p class="quiet">Keeps the order and the types of the file, for an export.</p>`
-      }
+      ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value))}
     </li>`;
 }
 

@@ -1,9 +1,9 @@
-import type { Client } from '@lockstep/client';
-import { type NamedValue, namedValue } from '@lockstep/editing';
+import type { Client, KeyValue } from '@lockstep/client';
 import type { DocumentFormat } from '@lockstep/editing/names';
-import { queueOfEntry } from '@lockstep/locks/queueing';
+import type { ExportedFolder } from '@lockstep/editing/write';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { bytesText, failureText } from '../page/wording.ts';
+import { isRecord } from './comparisons.ts';
 import { fileBytesMax } from './limit.ts';
 
 export interface ExportedFile {
@@ -13,7 +13,7 @@ export interface ExportedFile {
   readonly problems: readonly string[];
 }
 
-/** The keys of a folder as a file, as `lockstep files --format` writes it with `--nested`. */
+/** The keys of a folder as a file, as `lockstep export` writes it. */
 export class Export {
   readonly folder: string;
   format: DocumentFormat = 'json';
@@ -21,7 +21,7 @@ export class Export {
   upcase = true;
   readonly #changed: () => void;
   readonly #stop = new AbortController();
-  readonly #values: Promise<NamedValue[]>;
+  readonly #values: Promise<ExportedFolder>;
   #file: ExportedFile | undefined;
   #fault: string | undefined;
 
@@ -54,10 +54,10 @@ export class Export {
   }
 
   async #render(): Promise<void> {
-    const [values, { renderedFile }] = await Promise.all([this.#values, loadOnDemand()]);
+    const [{ values, outer }, { renderedFile }] = await Promise.all([this.#values, loadOnDemand()]);
     const { format, upcase } = this;
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
-    const { files, problems } = renderedFile(name, values, { format, upcase, nested: true });
+    const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
     this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems };
   }
 }
@@ -66,19 +66,14 @@ async function valuesIn(
   client: Client,
   prefix: string,
   signal: AbortSignal,
-): Promise<NamedValue[]> {
-  const values: NamedValue[] = [];
+): Promise<ExportedFolder> {
   let bytes = 0;
-  for await (const kv of client.scan({ prefix }, { signal })) {
-    if (queueOfEntry(kv) !== undefined) continue;
-    const named = namedValue(kv, prefix);
-    values.push(named);
-    bytes += named.key.length + named.value.length;
-    if (bytes > fileBytesMax) {
-      throw new Error(
-        `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep files PREFIX FILE --format json --once"`,
-      );
-    }
-  }
-  return values;
+  const takes = (kv: KeyValue): boolean => {
+    bytes += kv.keyBytes.length + kv.valueBytes.length;
+    if (bytes <= fileBytesMax) return !isRecord(kv);
+    throw new Error(
+      `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep export PREFIX FILE"`,
+    );
+  };
+  return (await loadOnDemand()).readFolder(client, { prefix, signal, takes });
 }

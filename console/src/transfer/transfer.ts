@@ -1,12 +1,11 @@
 import type { Client } from '@lockstep/client';
 import {
-  type Change,
   type Comparison,
-  changeOf,
   type Difference,
-  differencesOf,
-  transactionsOf,
-  writeGuarded,
+  GuardedWrite,
+  isOfShape,
+  type Plan as KeyPlan,
+  planOf,
 } from '@lockstep/editing';
 import { formatOf } from '@lockstep/editing/names';
 import { loadOnDemand } from '../page/load-on-demand.ts';
@@ -19,9 +18,7 @@ import { fileBytesMax } from './limit.ts';
 const shownMax = 200;
 const typingMs = 250;
 
-export interface Plan {
-  readonly comparison: Comparison;
-  readonly changes: readonly Change[];
+export interface Plan extends KeyPlan {
   readonly shown: readonly Difference[];
   readonly notes: readonly string[];
 }
@@ -122,16 +119,17 @@ export class Transfer {
     const { changes, comparison } = this.#plan;
     this.#state = 'writing';
     this.#changed();
-    let count = 0;
-    let first: number | undefined;
+    const writing = new GuardedWrite(this.#client, this.#plan);
     try {
-      for (const transaction of transactionsOf(changes)) {
-        const revision = await writeGuarded(this.#client, transaction, comparison.target);
-        first ??= revision;
-        count += transaction.length;
-      }
-      return { count, undo: undoing(this.#client, comparison, changes, (first ?? 1) - 1) };
+      await writing.run();
+      const count =
+        changes.filter((change) => !isOfShape(change)).length + this.#plan.retyped.length;
+      return {
+        count,
+        undo: undoing(this.#client, comparison, changes, (writing.revisions[0] ?? 1) - 1),
+      };
     } catch (error) {
+      const count = writing.written;
       const done =
         count === 0
           ? ''
@@ -154,18 +152,16 @@ export class Transfer {
 
   async #newPlan(signal: AbortSignal): Promise<Plan | undefined> {
     signal.throwIfAborted();
-    const notes: string[] = [];
+    const notes = new Set<string>();
     const comparison = await comparisonOf(this.#client, this.job, this.#choices, (note) =>
-      notes.push(note),
+      notes.add(note),
     );
     if (comparison === undefined) return undefined;
-    const changes: Change[] = [];
     const shown: Difference[] = [];
-    for await (const difference of differencesOf(this.#client, comparison)) {
+    const plan = await planOf(this.#client, comparison, (difference) => {
       signal.throwIfAborted();
-      changes.push(changeOf(difference));
       if (shown.length < shownMax) shown.push(difference);
-    }
-    return { comparison, changes, shown, notes };
+    });
+    return { ...plan, shown, notes: [...notes] };
   }
 }

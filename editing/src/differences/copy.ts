@@ -1,10 +1,25 @@
-import type { Client } from '@lockstep/client';
+import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
+import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import type { Comparison } from './difference.ts';
+import { describedFolder, shapeName } from '../documents/document.ts';
+import { changedKinds, joined, type Shape, shapeText } from '../documents/shape.ts';
+import { printable, printableText, textOf } from '../printable.ts';
+import { type Comparison, type Range, withValues } from './difference.ts';
+import { mayWrite } from './guarded-write.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
+import {
+  currentKey,
+  describedBy,
+  foldersAbove,
+  Kinds,
+  retypedBy,
+  type Shapes,
+  shapesAbove,
+  shapesAmong,
+} from './stored-shapes.ts';
 
 export interface CopyRequest {
-  /** Prefixes, or keys if `exact` is set. They must not {@link overlap}. */
+  /** Prefixes, or keys if `exact` is set. They must not overlap. */
   readonly from: string;
   readonly to: string;
   readonly exact: boolean;
@@ -12,43 +27,135 @@ export interface CopyRequest {
   readonly renames: boolean;
   /** Delete the keys of `to` that `from` does not have. */
   readonly deletes: boolean;
-  /** Called with each key that is not written, because its source has a lease. */
-  leftOut(key: Uint8Array): void;
+  /** Called with a sentence for each thing that is left out. */
+  note(sentence: string): void;
 }
 
-/** Returns whether the operands select common keys, so that the copy would be part of its source. */
-export function overlap(from: string, to: string, exact: boolean): boolean {
-  return exact ? from === to : from.startsWith(to) || to.startsWith(from);
-}
-
-/** Compares keys with what they are after a copy or a rename. `compared` has the operand of each selector. */
-export function copyComparison(
-  client: Client,
-  { from, to, exact, renames, deletes, leftOut }: CopyRequest,
-): Comparison<StoredPair> & { readonly compared: readonly string[] } {
-  const selectorOf = (key: string) => (exact ? { key } : { prefix: key });
-  const source = bytesOfText(from);
+/** Compares keys with what they are after a copy or a rename, in which values keep their types and a folder its schema. */
+export async function copyComparison(client: Client, request: CopyRequest): Promise<Comparison> {
+  const { from, to, exact, renames, deletes, note } = request;
+  const selectorOf = (key: string): Range => (exact ? { key } : { prefix: key });
+  const { count, header } = await client.range(selectorOf(to), { countOnly: true });
+  const { revision } = header;
+  const start = bytesOfText(from);
   const isSource = (key: Uint8Array): boolean =>
-    renames && compareBytes(source, exact ? key : key.subarray(0, source.length)) === 0;
-  const compared = renames ? [from, to].sort(inByteOrder) : [to];
-  return {
-    compared,
-    selectors: compared.map(selectorOf),
-    target: new StoredKeys(client, {
-      selector: selectorOf(from),
-      revision: 0,
-      moved: { from, to },
-    }),
+    renames && compareBytes(start, exact ? key : key.subarray(0, start.length)) === 0;
+  const source = new StoredKeys(client, {
+    selector: selectorOf(from),
+    revision,
+    moved: { from, to },
+  });
+  const comparison: Comparison<StoredPair> = {
+    selectors: (renames ? [from, to] : [to]).map(selectorOf),
+    revision,
+    retypedBy,
+    ignoresOrder: true,
+    target: source,
     includes: ({ type, current, target }) => {
-      if (type === 'delete') return isSource(current.keyBytes) ? current.lease === '0' : deletes;
-      if (target.lease === '0') return true;
+      if (type === 'delete')
+        return current.lease === noLease && (deletes || isSource(current.keyBytes));
       // The key of a process would stay for ever without its lease.
-      leftOut(target.key);
+      if (target.lease !== noLease)
+        note(`left out ${printable(target.key)}, because its source has a lease`);
+      else if (current === undefined || current.lease === noLease) return true;
+      else if (renames)
+        throw new Error(
+          `${printable(target.key)} belongs to a running process; choose another name`,
+        );
+      else note(`left out ${printable(target.key)}, because it has a lease`);
       return false;
     },
   };
+  const shapes = await shapesAfter(client, request, { source, revision, selector: selectorOf(to) });
+  const schemas = exact ? [] : await schemasAfter(client, request, count === 0);
+  return withValues(comparison, new Map([...shapes, ...schemas]));
 }
 
-function inByteOrder(one: string, other: string): number {
-  return compareBytes(bytesOfText(one), bytesOfText(other));
+/** Returns the shapes that the target needs, by their keys. */
+async function shapesAfter(
+  client: Client,
+  { from, to, exact, deletes }: CopyRequest,
+  {
+    source,
+    revision,
+    selector,
+  }: { readonly source: StoredKeys; readonly revision: number; readonly selector: Range },
+): Promise<Map<string, string>> {
+  const read = currentKey(client, revision);
+  const copied = new Set<string>();
+  async function* notingKeys(): AsyncGenerator<StoredPair> {
+    for await (const pair of source.pairs()) {
+      if (pair.lease === noLease) copied.add(textOf(pair.key) ?? '');
+      yield pair;
+    }
+  }
+  // These have the folders of the target.
+  const moved = await shapesAmong(notingKeys());
+  const above = await shapesAbove(read, exact ? `${from}.` : from);
+  const outer = exact ? undefined : describedBy(above, from);
+  const own = moved.get(to);
+  if (outer !== undefined) moved.set(to, own === undefined ? outer : joined(outer, own));
+  const present =
+    exact || deletes
+      ? new Map()
+      : await shapesAmong(new StoredKeys(client, { selector, revision }).pairs());
+  const shapes: Shapes = new Map([...(await shapesAbove(read, exact ? `${to}.` : to)), ...present]);
+  const texts = new Map<string, string>();
+  for (const [folder, shape] of exact ? [] : moved) {
+    // A shape also has the names of deleted keys, which may exist at the target.
+    const names = changedKinds(shape.names, (path, kind) =>
+      copied.has(folder + path) ? kind : undefined,
+    );
+    const next: Shape = joined(shapes.get(folder), { ...shape, names });
+    shapes.set(folder, next);
+    texts.set(folder + shapeName, shapeText(next));
+  }
+  if (shapes.size === 0 && above.size === 0) return texts;
+  const [before, after] = [new Kinds(exact ? above : moved), new Kinds(shapes)];
+  const home = exact ? (foldersAbove(`${to}.`).at(-1) ?? '') : to;
+  for await (const pair of source.pairs()) {
+    const [key, text] = [textOf(pair.key), textOf(pair.value)];
+    if (
+      key === undefined ||
+      text === undefined ||
+      !copied.has(key) ||
+      describedFolder(key) !== undefined
+    )
+      continue;
+    after.keep(key, text, exact ? before.of(from, '') : before.of(key, to), home);
+  }
+  return new Map([...texts, ...after.corrected()]);
+}
+
+/** Returns the schemas that move with a folder, by their keys. The keys that a target has already may need another one. */
+async function schemasAfter(
+  client: Client,
+  { from, to, renames, note }: CopyRequest,
+  isNew: boolean,
+): Promise<Map<string, string | undefined>> {
+  const schemasOf = async (folder: string): Promise<readonly KeyValue[]> =>
+    client.range({ prefix: schemaKeyStart + folder }).then(
+      ({ kvs }) => kvs,
+      (error: unknown) => {
+        if (!(error instanceof DeniedError)) throw error;
+        return [];
+      },
+    );
+  const schemas = await schemasOf(from);
+  const present = new Set((schemas.length === 0 ? [] : await schemasOf(to)).map(({ key }) => key));
+  const values = new Map<string, string | undefined>();
+  for (const { key, value } of schemas) {
+    const target = schemaKeyStart + to + key.slice(schemaKeyStart.length + from.length);
+    if (present.has(target)) continue;
+    const keys = renames ? [target, key] : [target];
+    const [folder, other] = [key, target].map((one) =>
+      printableText(one.slice(schemaKeyStart.length)),
+    );
+    if (!isNew)
+      note(`the schema of ${folder} is not set for ${other}, because the target has keys already`);
+    else if (!(await mayWrite(client, keys.map(bytesOfText))))
+      note(`the schema of ${folder} is not set for ${other}, because you may not write it`);
+    else for (const one of keys) values.set(one, one === target ? value : undefined);
+  }
+  return values;
 }

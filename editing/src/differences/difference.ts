@@ -1,5 +1,8 @@
-import type { Client, KeyValue, WatchSelector } from '@lockstep/client';
-import { compareBytes } from '../bytes.ts';
+import { type Client, type KeyValue, type Operation, op } from '@lockstep/client';
+import { type ByteString, bytesFromArray } from '@lockstep/client/protocol';
+import { bytesOfText, compareBytes } from '../bytes.ts';
+import { describedFolder } from '../documents/document.ts';
+import { textOf } from '../printable.ts';
 
 /** A key with the value that it should have. */
 export interface TargetPair {
@@ -29,93 +32,206 @@ export interface Change {
   readonly hasLease: boolean;
   /** The size of the new value. */
   readonly bytes: number;
+  /** The size of the write in a request, with its quotes and escapes. */
+  readonly wireBytes: number;
+}
+
+export type Range = { readonly key: string } | { readonly prefix: string };
+
+export function startOf(range: Range): string {
+  return 'key' in range ? range.key : range.prefix;
+}
+
+/** Returns whether two prefixes, or two keys, select common keys, so that a copy would be part of its source. */
+export function overlap(from: string, to: string, exact: boolean): boolean {
+  return exact ? from === to : from.startsWith(to) || to.startsWith(from);
 }
 
 export interface Comparison<Pair extends TargetPair = TargetPair> {
-  /** In the order of their keys, without overlaps. */
-  readonly selectors: readonly WatchSelector[];
+  /** Without overlaps. */
+  readonly selectors: readonly Range[];
   readonly target: Target<Pair>;
+  /** The revision of the keys from which the target was made. Default: the current one. */
+  readonly revision?: number | undefined;
+  /** True if another order of the names is no difference while all values and types are equal. */
+  readonly ignoresOrder?: boolean | undefined;
+  /** Says what the differences of shapes mean for people. */
+  readonly retypedBy?:
+    | ((client: Client, ofShapes: readonly Difference[], compared: Compared) => Promise<Retyped[]>)
+    | undefined;
   /** Selects the differences to show and write. */
   includes(difference: Difference<Pair>): boolean;
 }
 
-/** Yields the included differences between the store and the target, in byte order of the keys. */
+/** A key whose text stays, but is read differently. */
+export interface Retyped {
+  readonly key: string;
+  /** For example `text to number`. */
+  readonly how: string;
+}
+
+/** What a write must find unchanged. */
+export interface Compared {
+  revision: number;
+  /** The revisions of the keys that have their target value already. */
+  readonly kept: Map<ByteString, number>;
+}
+
+/** The differences that were shown, and that a write must still find. */
+export interface Plan extends Compared {
+  readonly comparison: Comparison;
+  /** With those of shapes, which people see only as {@link retyped}. */
+  readonly changes: readonly Change[];
+  readonly retyped: readonly Retyped[];
+  readonly transactions: readonly (readonly Change[])[];
+}
+
+export function inKeyOrder(selectors: readonly Range[]): Range[] {
+  return selectors.toSorted((one, other) =>
+    compareBytes(bytesOfText(startOf(one)), bytesOfText(startOf(other))),
+  );
+}
+
+/** Yields the included differences between one revision of the store and the target, in byte order of the keys. */
 export async function* differencesOf<Pair extends TargetPair>(
   client: Client,
-  { selectors, target, includes }: Comparison<Pair>,
+  { selectors, target, includes, revision = 0 }: Comparison<Pair>,
+  compared: Compared = { revision, kept: new Map() },
 ): AsyncGenerator<Difference<Pair>, void, undefined> {
-  for await (const difference of differences(scanAll(client, selectors), target.pairs())) {
-    if (includes(difference)) yield difference;
+  compared.revision = revision;
+  for await (const [current, wanted] of sideBySide(
+    scanAll(client, selectors, compared),
+    ({ keyBytes }) => keyBytes,
+    target.pairs(),
+  )) {
+    const difference = differenceOf(current, wanted);
+    if (difference === undefined)
+      current && compared.kept.set(bytesFromArray(current.keyBytes), current.modRevision);
+    else if (includes(difference)) yield difference;
   }
 }
 
-async function* scanAll(
+/** Reads ranges at one revision, and notes it if it was 0. */
+export async function* scanAll(
   client: Client,
-  selectors: readonly WatchSelector[],
+  selectors: readonly Range[],
+  at: { revision: number },
+  keysOnly = false,
 ): AsyncGenerator<KeyValue, void, undefined> {
-  for (const selector of selectors) yield* client.scan(selector);
-}
-
-/** Both inputs must be in byte order of their keys. */
-async function* differences<Pair extends TargetPair>(
-  current: AsyncIterable<KeyValue>,
-  target: AsyncIterable<Pair>,
-): AsyncGenerator<Difference<Pair>, void, undefined> {
-  const stored = current[Symbol.asyncIterator]();
-  const wanted = target[Symbol.asyncIterator]();
-  try {
-    let [left, right] = [await next(stored), await next(wanted)];
-    while (left !== undefined || right !== undefined) {
-      const order = orderOf(left, right);
-      if (order < 0 && left !== undefined) {
-        yield { type: 'delete', current: left, target: undefined };
-      } else if (order > 0 && right !== undefined) {
-        yield { type: 'add', current: undefined, target: right };
-      } else if (left !== undefined && right !== undefined && !isEqual(left, right)) {
-        yield { type: 'change', current: left, target: right };
-      }
-      if (order <= 0) left = await next(stored);
-      if (order >= 0) right = await next(wanted);
-    }
-  } finally {
-    await stored.return?.();
-    await wanted.return?.();
+  for (const selector of inKeyOrder(selectors)) {
+    const scan = client.scan(selector, { revision: at.revision, keysOnly });
+    yield* scan;
+    at.revision = scan.revision ?? at.revision;
   }
 }
 
-export function changeOf({ type, current, target }: Difference): Change {
+function differenceOf<Pair extends TargetPair>(
+  current: KeyValue | undefined,
+  target: Pair | undefined,
+): Difference<Pair> | undefined {
+  if (target === undefined) return current && { type: 'delete', current, target };
+  if (current === undefined) return { type: 'add', current, target };
+  return compareBytes(current.valueBytes, target.value) === 0
+    ? undefined
+    : { type: 'change', current, target };
+}
+
+/** Yields the items of each key from two inputs, which must be in byte order of their keys. */
+export async function* sideBySide<Left, Right extends TargetPair>(
+  lefts: AsyncIterable<Left> | Iterable<Left>,
+  keyOf: (left: Left) => Uint8Array,
+  rights: AsyncIterable<Right>,
+): AsyncGenerator<readonly [Left | undefined, Right | undefined], void, undefined> {
+  const others = rights[Symbol.asyncIterator]();
+  try {
+    let right = await next(others);
+    for await (const left of lefts) {
+      for (
+        ;
+        right !== undefined && compareBytes(right.key, keyOf(left)) < 0;
+        right = await next(others)
+      )
+        yield [undefined, right];
+      const isBoth = right !== undefined && compareBytes(right.key, keyOf(left)) === 0;
+      yield [left, isBoth ? right : undefined];
+      if (isBoth) right = await next(others);
+    }
+    for (; right !== undefined; right = await next(others)) yield [undefined, right];
+  } finally {
+    await others.return?.();
+  }
+}
+
+/** Returns a comparison in which some keys, also outside its ranges, have these values. Undefined deletes a key. */
+export function withValues<Pair extends TargetPair>(
+  comparison: Comparison<Pair>,
+  values: ReadonlyMap<string, string | undefined>,
+): Comparison {
+  const { selectors, target, includes } = comparison;
+  const isInside = (key: string): boolean =>
+    selectors.some((one) => ('key' in one ? one.key === key : key.startsWith(one.prefix)));
+  const isOwn = (key: Uint8Array): boolean => values.has(textOf(key) ?? '\0');
+  const ownValue = (key: Uint8Array): Uint8Array | undefined => {
+    const text = values.get(textOf(key) ?? '');
+    return text === undefined ? undefined : bytesOfText(text);
+  };
+  const keys = [...values.keys()].map(bytesOfText).sort(compareBytes);
   return {
-    type,
-    key: current?.keyBytes ?? target?.key ?? new Uint8Array(),
-    modRevision: current?.modRevision ?? 0,
-    hasLease: current !== undefined && current.lease !== '0',
-    bytes: target?.value.length ?? 0,
+    ...comparison,
+    selectors: [
+      ...selectors,
+      ...[...values.keys()].filter((key) => !isInside(key)).map((key) => ({ key })),
+    ],
+    target: {
+      async *pairs() {
+        for await (const [key, pair] of sideBySide(keys, (one) => one, target.pairs())) {
+          const value = key && ownValue(key);
+          if (key === undefined) yield pair as Pair;
+          else if (value !== undefined) yield { key, value };
+        }
+      },
+      async values(wanted) {
+        const others = wanted.filter((key) => !isOwn(key));
+        const read = (others.length === 0 ? [] : await target.values(others))[Symbol.iterator]();
+        return wanted.map((key) => (isOwn(key) ? ownValue(key) : read.next().value));
+      },
+    },
+    includes: (difference) => isOwn(keyIn(difference)) || includes(difference as Difference<Pair>),
   };
 }
 
-/** Returns for example "2 keys to add, 1 to delete". */
-export function summary(changes: readonly Change[]): string {
-  const parts = (['add', 'change', 'delete'] as const).flatMap((type) => {
-    const count = changes.filter((change) => change.type === type).length;
-    return count === 0 ? [] : [{ type, count }];
-  });
-  return parts
-    .map(
-      ({ type, count }, at) => `${count}${at > 0 ? '' : count === 1 ? ' key' : ' keys'} to ${type}`,
-    )
-    .join(', ');
+export function keyIn({ current, target }: Difference): Uint8Array {
+  return current?.keyBytes ?? target?.key ?? new Uint8Array();
+}
+
+export function isOfShape({ key }: Pick<Change, 'key'>): boolean {
+  return describedFolder(textOf(key) ?? '') !== undefined;
+}
+
+export function changeOf(difference: Difference): Change {
+  const { type, current, target } = difference;
+  const written = {
+    type,
+    key: keyIn(difference),
+    hasLease: current !== undefined && current.lease !== '0',
+  };
+  return {
+    ...written,
+    modRevision: current?.modRevision ?? 0,
+    bytes: target?.value.length ?? 0,
+    wireBytes: bytesOfText(JSON.stringify(writeOf(written, target?.value).wire)).length + 1,
+  };
+}
+
+export function writeOf(
+  { type, key, hasLease }: Pick<Change, 'type' | 'key' | 'hasLease'>,
+  value: Uint8Array | undefined,
+): Operation<{ readonly revision: number }> {
+  if (type === 'delete' || value === undefined) return op.delete(key);
+  return op.put(key, value, { ignoreLease: hasLease });
 }
 
 async function next<Item>(from: AsyncIterator<Item>): Promise<Item | undefined> {
   const { done, value } = await from.next();
   return done === true ? undefined : value;
-}
-
-function orderOf(left: KeyValue | undefined, right: TargetPair | undefined): number {
-  if (left === undefined) return 1;
-  return right === undefined ? -1 : compareBytes(left.keyBytes, right.key);
-}
-
-function isEqual(left: KeyValue, right: TargetPair): boolean {
-  return compareBytes(left.valueBytes, right.value) === 0;
 }

@@ -6,14 +6,43 @@ import {
   type PastChunk,
   type WatchSelector,
 } from '@lockstep/client';
-import { printable } from '../printable.ts';
-import type { Comparison, Difference, Target } from './difference.ts';
-import type { StoredPair } from './stored-keys.ts';
+import {
+  arrayFromBytes,
+  type ByteString,
+  bytesFromArray,
+  noLease,
+} from '@lockstep/client/protocol';
+import { bytesOfText, compareBytes } from '../bytes.ts';
+import { describedFolder, shapeName } from '../documents/document.ts';
+import { printable, textOf } from '../printable.ts';
+import {
+  type Comparison,
+  type Difference,
+  isOfShape,
+  keyIn,
+  type Range,
+  sideBySide,
+  type Target,
+  withValues,
+} from './difference.ts';
+import { listed } from './listed.ts';
+import { StoredKeys, type StoredPair } from './stored-keys.ts';
+import {
+  currentKey,
+  foldersAbove,
+  Kinds,
+  retypedBy,
+  type Shapes,
+  shapesAbove,
+  shapesAmong,
+} from './stored-shapes.ts';
 
 export interface RevertRequest {
-  readonly selector: WatchSelector;
+  readonly selector: Range;
   /** A revision or a time. */
   readonly moment: number | Date;
+  /** Undo only what was changed from the moment until this revision. */
+  readonly until?: number | undefined;
   /** Whether to reset the known keys if the store no longer knows all. */
   readonly isPartial: boolean;
   /** Called with a sentence for each key that stays as it is, and for keys that may be missing. */
@@ -23,10 +52,110 @@ export interface RevertRequest {
 /** The store no longer knows all keys of a moment. */
 export class ForgottenError extends Error {}
 
-/** Compares keys with their values at an earlier moment. */
-export function revertComparison(client: Client, request: RevertRequest): Comparison<StoredPair> {
+/** Compares keys with their values and types at an earlier moment. */
+export async function revertComparison(
+  client: Client,
+  request: RevertRequest,
+): Promise<Comparison> {
+  const { selector, until } = request;
+  const { revision } = (await client.range(selector, { countOnly: true })).header;
   const target = new PastKeys(new KeyHistory(client), request);
-  return { selectors: [request.selector], target, includes: (one) => target.includes(one) };
+  const now = new StoredKeys(client, { selector, revision });
+  const undone =
+    until === undefined
+      ? undefined
+      : await keysToUndo(
+          target,
+          new PastKeys(new KeyHistory(client), { ...request, moment: until }),
+          now,
+        );
+  const isWanted = (key: Uint8Array): boolean => undone?.has(bytesFromArray(key)) !== false;
+  const comparison: Comparison<StoredPair> = {
+    selectors: [selector],
+    revision,
+    retypedBy,
+    target: {
+      // Later changes of other keys do not matter.
+      async *pairs() {
+        for await (const pair of target.pairs()) if (isWanted(pair.key)) yield pair;
+      },
+      values: (keys) => target.values(keys),
+    },
+    includes: (one) => isWanted(keyIn(one)) && target.includes(one),
+  };
+  // The shapes above the range are not reset, and neither is a shape with later changes.
+  const inside = 'key' in selector ? `${selector.key}.` : selector.prefix;
+  const home = 'key' in selector ? (foldersAbove(inside).at(-1) ?? '') : selector.prefix;
+  const past = await shapesAmong(target.pairs());
+  const shapes: Shapes = await shapesAbove(currentKey(client, revision), inside);
+  for (const [source, isReset] of [
+    [await shapesAmong(now.pairs()), false],
+    [past, true],
+  ] as const) {
+    for (const [folder, shape] of source)
+      if (isWanted(bytesOfText(folder + shapeName)) === isReset) shapes.set(folder, shape);
+  }
+  const earlier = new Map([
+    ...(await shapesAbove((key) => target.earlierValue(key), inside)),
+    ...past,
+  ]);
+  const [before, after] = [new Kinds(earlier), new Kinds(shapes)];
+  const keys = new Set<string>();
+  for await (const [key] of textsOf(comparison.target)) keys.add(key);
+  const staying = new Set(keys);
+  if (until !== undefined)
+    for await (const [key] of textsOf(now)) if (!isWanted(bytesOfText(key))) staying.add(key);
+  after.forget((key) => 'prefix' in selector && key.startsWith(home) && !staying.has(key));
+  after.restoreNames(earlier, keys);
+  for await (const [key, text] of textsOf(comparison.target))
+    after.keep(key, text, before.of(key, 'key' in selector ? '' : home), home);
+  return withValues(comparison, after.corrected());
+}
+
+/** Yields the keys and values that can be part of a document. */
+async function* textsOf(
+  target: Pick<Target<StoredPair>, 'pairs'>,
+): AsyncGenerator<readonly [string, string]> {
+  for await (const pair of target.pairs()) {
+    const [key, text] = [textOf(pair.key), textOf(pair.value)];
+    if (
+      key !== undefined &&
+      text !== undefined &&
+      pair.lease === noLease &&
+      describedFolder(key) === undefined
+    )
+      yield [key, text];
+  }
+}
+
+/** Returns the keys that a change has written. @throws Error if one was changed again. */
+async function keysToUndo(
+  before: PastKeys,
+  after: PastKeys,
+  now: StoredKeys,
+): Promise<Set<ByteString>> {
+  const isEqual = (one?: Uint8Array, other?: Uint8Array): boolean =>
+    one && other ? compareBytes(one, other) === 0 : one === other;
+  const changed = new Map<ByteString, readonly [Uint8Array | undefined, Uint8Array | undefined]>();
+  for await (const [old, recent] of sideBySide(before.pairs(), ({ key }) => key, after.pairs())) {
+    const { key, lease } = old ?? (recent as StoredPair);
+    if (lease === noLease && !isEqual(old?.value, recent?.value))
+      changed.set(bytesFromArray(key), [old?.value, recent?.value]);
+  }
+  const current = new Map<ByteString, Uint8Array>();
+  for await (const { key, value } of now.pairs())
+    if (changed.has(bytesFromArray(key))) current.set(bytesFromArray(key), value);
+  const later = [...changed]
+    .filter(([key, values]) => !values.some((value) => isEqual(value, current.get(key))))
+    .map(([key]) => arrayFromBytes(key));
+  const ofValues = later.filter((key) => !isOfShape({ key }));
+  if (ofValues.length > 0) {
+    throw new Error(
+      `nothing was written, because these keys were changed again: ${listed(ofValues.map(printable), ', ')}`,
+    );
+  }
+  for (const key of later) changed.delete(bytesFromArray(key));
+  return new Set(changed.keys());
 }
 
 class PastKeys implements Target<StoredPair> {
@@ -56,9 +185,21 @@ class PastKeys implements Target<StoredPair> {
     );
   }
 
+  /** Returns the earlier value of a key outside the range, if it is known. */
+  async earlierValue(key: string): Promise<Uint8Array | undefined> {
+    return (await this.values([bytesOfText(key)]))[0];
+  }
+
   includes({ type, current, target }: Difference<StoredPair>): boolean {
+    if (current !== undefined && current.lease !== noLease) {
+      if (type === 'change')
+        this.#request.note(
+          `skipped ${printable(current.keyBytes)}, which has the lease ${current.lease}`,
+        );
+      return false;
+    }
     if (type === 'delete') return !this.#unknown.has(current.keyBytes.join());
-    if (type === 'change' || target.lease === '0') return true;
+    if (type === 'change' || target.lease === noLease) return true;
     // Without its lease, the key of a process that has ended would stay for ever.
     this.#request.note(`skipped ${printable(target.key)}, which had the lease ${target.lease}`);
     return false;

@@ -1,24 +1,41 @@
 import type { Client } from '@lockstep/client';
+import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import type { Comparison, Target, TargetPair } from '../differences/difference.ts';
+import { type Comparison, withValues } from '../differences/difference.ts';
 import { valueBytesMax } from '../differences/guarded-write.ts';
-import { textOf } from '../printable.ts';
-import { DocumentError, type DocumentFormat, shapeName } from './document.ts';
-import { joinedShape, type Values } from './document-keys.ts';
-import { readDocument } from './read-document.ts';
+import {
+  currentKey,
+  describedBy,
+  foldersAbove,
+  Kinds,
+  retypedBy,
+  shapesAbove,
+} from '../differences/stored-shapes.ts';
+import { printable, textOf } from '../printable.ts';
+import {
+  DocumentError,
+  type DocumentFormat,
+  describedFolder,
+  isReserved,
+  shapeName,
+} from './document.ts';
+import { changeTo, type DocumentChange } from './document-change.ts';
+import { type FileContent, readDocument } from './read-document.ts';
+import { shapeOf } from './shape.ts';
 
+export { fileBytesMax } from './read-document.ts';
 export { decode as textOfFile } from './text.ts';
 
 /** The content of a JSON, YAML or `.env` file as keys below a prefix. */
 export class DocumentFile {
-  readonly hasComments: boolean;
   readonly #prefix: string;
-  readonly #values: Values;
+  readonly #content: FileContent;
+  readonly #format: DocumentFormat;
 
-  private constructor(prefix: string, values: Values, hasComments: boolean) {
+  private constructor(prefix: string, content: FileContent, format: DocumentFormat) {
     this.#prefix = prefix;
-    this.#values = values;
-    this.hasComments = hasComments;
+    this.#content = content;
+    this.#format = format;
   }
 
   /** @throws DocumentError that names the line that cannot be imported. */
@@ -27,57 +44,117 @@ export class DocumentFile {
     format: DocumentFormat,
     prefix: string,
   ): Promise<DocumentFile> {
-    const { values, hasComments } = await readDocument(bytes, format);
-    for (const [name, value] of values) {
-      const most = valueBytesMax(bytesOfText(prefix + name));
-      const size = bytesOfText(value).length;
-      if (size <= most) continue;
-      throw new DocumentError(`the value of ${name} has ${size} bytes; a value can have ${most}`);
-    }
-    return new DocumentFile(prefix, values, hasComments);
+    return new DocumentFile(prefix, await readDocument(bytes, format), format);
   }
 
-  /** True if a value has the form `${NAME}`, which some readers of files replace by another value. */
-  get hasReferences(): boolean {
-    return [...this.#values.values()].some((value) => /\$\{\w+\}/.test(value));
+  /** A sentence for each thing that is not stored, or that readers of the file take differently. */
+  get notes(): readonly string[] {
+    return this.#content.notes;
   }
 
   get isEmpty(): boolean {
-    return [...this.#values.keys()].every((name) => name === shapeName);
+    return this.#content.value.size === 0;
   }
 
-  /** @param deletes whether keys below the prefix that the file does not have are deleted. */
-  comparison(client: Pick<Client, 'get'>, deletes: boolean): Comparison {
-    return {
-      selectors: [{ prefix: this.#prefix }],
-      target: this.#target(client, !deletes),
-      includes: ({ type }) => deletes || type !== 'delete',
-    };
-  }
-
-  /** @param staysWithOthers whether other keys below the prefix stay. They keep their place in the document. */
-  #target(client: Pick<Client, 'get'>, staysWithOthers: boolean): Target {
-    const values = new Map(this.#values);
+  /**
+   * @param deletes whether keys below the prefix that the file does not have are deleted.
+   * @param note is called with a sentence for each of these keys that stays all the same.
+   * @throws DocumentError if a value cannot be a key.
+   */
+  async comparison(
+    client: Client,
+    deletes: boolean,
+    note: (sentence: string) => void,
+  ): Promise<Comparison> {
     const prefix = this.#prefix;
-    const added = values.get(shapeName);
-    return {
-      async *pairs(): AsyncGenerator<TargetPair, void, undefined> {
-        if (staysWithOthers && added !== undefined) {
-          const known = await client.get(prefix + shapeName);
-          if (known !== undefined) values.set(shapeName, joinedShape(known.value, added));
-        }
-        const pairs = [...values].map(([name, value]) => ({
-          key: bytesOfText(prefix + name),
-          value: bytesOfText(value),
-        }));
-        yield* pairs.sort((left, right) => compareBytes(left.key, right.key));
+    const { values, binary, revision } = await this.#readFolder(client, deletes);
+    const above = await shapesAbove(currentKey(client, revision), prefix);
+    const change = changeTo(
+      this.#content,
+      this.#format,
+      { values, outer: describedBy(above, prefix) },
+      deletes,
+    );
+    const pairs = [...change.values].map(([name, value]) => ({
+      key: bytesOfText(prefix + name),
+      value: bytesOfText(value),
+    }));
+    for (const { key, value } of pairs) {
+      if (value.length <= valueBytesMax(key)) continue;
+      throw new DocumentError(
+        `the value of ${printable(key)} has ${value.length} bytes; a value can have ${valueBytesMax(key)}`,
+      );
+    }
+    const folders = foldersOf([...change.values.keys(), ...change.unseen, ...binary]);
+    const comparison: Comparison = {
+      selectors: [{ prefix }],
+      revision,
+      retypedBy,
+      target: {
+        async *pairs() {
+          yield* pairs.sort((left, right) => compareBytes(left.key, right.key));
+        },
+        values: async (keys) =>
+          keys.map((key) =>
+            bytesOfText(change.values.get(textOf(key)?.slice(prefix.length) ?? '') ?? ''),
+          ),
       },
-      async values(keys) {
-        return keys.map((key) => {
-          const value = values.get((textOf(key) ?? '').slice(prefix.length));
-          return value === undefined ? undefined : bytesOfText(value);
-        });
+      includes: ({ type, current }) => {
+        if (type !== 'delete') return true;
+        const name = textOf(current.keyBytes)?.slice(prefix.length);
+        if (current.lease !== noLease || !(deletes || change.merged.has(name ?? '/'))) return false;
+        const folder = name === undefined ? undefined : describedFolder(name);
+        if (folder !== undefined) return !folders.has(folder) && change.values.has(shapeName);
+        if (name !== undefined && isReserved(prefix + name)) return false;
+        const isSeen = name !== undefined && !binary.has(name) && !change.unseen.has(name);
+        if (!isSeen)
+          note(`kept ${printable(current.keyBytes)}: no file can hold it beside the other keys`);
+        return isSeen;
       },
     };
+    for (const [name, text] of values) {
+      const folder = describedFolder(name);
+      const shape = folder ? shapeOf(text) : undefined;
+      if (shape !== undefined && folders.has(folder ?? '')) above.set(prefix + folder, shape);
+    }
+    return withValues(comparison, otherShapes(new Kinds(above), change, prefix));
   }
+
+  /** Reads the keys that matter. Names have no prefix. */
+  async #readFolder(
+    client: Client,
+    deletes: boolean,
+  ): Promise<{ values: Map<string, string>; binary: Set<string>; revision: number }> {
+    const firstOf = (name: string): string | undefined => name.split('/', 1)[0];
+    const firsts = new Set([...this.#content.value.keys()].map(firstOf));
+    const [values, binary] = [new Map<string, string>(), new Set<string>()];
+    const scan = client.scan({ prefix: this.#prefix });
+    for await (const { keyBytes, valueBytes } of scan) {
+      const [name, text] = [textOf(keyBytes)?.slice(this.#prefix.length), textOf(valueBytes)];
+      if (name === undefined || !(deletes || name === shapeName || firsts.has(firstOf(name))))
+        continue;
+      if (text === undefined) binary.add(name);
+      else values.set(name, text);
+    }
+    return { values, binary, revision: scan.revision ?? 0 };
+  }
+}
+
+function foldersOf(names: readonly string[]): Set<string> {
+  return new Set(names.flatMap((name) => foldersAbove(`${name}.`)));
+}
+
+/** Returns the shapes above and within the folder that would read a value of the file differently. */
+function otherShapes(
+  shapes: Kinds,
+  { values, kinds }: DocumentChange,
+  prefix: string,
+): Map<string, string> {
+  // Without a new shape, no type changes.
+  if (!values.has(shapeName)) return new Map();
+  for (const [name, kind] of kinds) {
+    if (shapes.of(prefix + name, prefix) !== undefined)
+      shapes.keep(prefix + name, values.get(name) ?? '', kind, prefix);
+  }
+  return shapes.corrected();
 }

@@ -3,14 +3,23 @@ import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
-import { DocumentError, jsonText, shapeName } from './document.ts';
-import { documentOf, joinedShape, type Values } from './document-keys.ts';
+import { commentsNote, DocumentError, jsonText, shapeName } from './document.ts';
+import { changeTo } from './document-change.ts';
+import { documentOf, type Values } from './document-keys.ts';
 import { readEnv } from './env.ts';
 import { readDocument } from './read-document.ts';
-import { yamlText } from './yaml.ts';
+import { yamlText } from './yaml-text.ts';
 
-async function keys(text: string | Buffer, format: 'json' | 'yaml' | 'env'): Promise<Values> {
-  return (await readDocument(Buffer.from(text), format)).values;
+async function keys(
+  text: string | Buffer,
+  format: 'json' | 'yaml' | 'env',
+  values: Values = new Map(),
+): Promise<Values> {
+  const content = await readDocument(Buffer.from(text), format);
+  return new Map([
+    ...values,
+    ...changeTo(content, format, { values, outer: undefined }, false).values,
+  ]);
 }
 
 async function pairs(text: string | Buffer, format: 'json' | 'yaml' | 'env'): Promise<object> {
@@ -20,9 +29,9 @@ async function pairs(text: string | Buffer, format: 'json' | 'yaml' | 'env'): Pr
 }
 
 function rewritten(values: Values): string {
-  const { document, indent, displaced } = documentOf(values);
+  const { document, shape, displaced } = documentOf(values);
   assert.deepEqual(displaced, []);
-  return `${jsonText(document, indent)}\n`;
+  return `${jsonText(document, shape.indent)}\n`;
 }
 
 const app = `{
@@ -112,12 +121,9 @@ test('changed, new and deleted keys have their place in the document', async () 
 });
 
 test('documents that share a prefix, or lie below one, keep their texts and order', async () => {
-  const [one, other] = [await keys('{"v": "1", "b": 1}', 'json'), await keys('{"a": "2"}', 'json')];
-  const shape = joinedShape(one.get(shapeName) ?? '', other.get(shapeName) ?? '');
-  assert.equal(
-    jsonText(documentOf(new Map([...one, ...other, [shapeName, shape]])).document),
-    '{"a":"2","v":"1","b":1}',
-  );
+  const one = await keys('{"v": "1", "b": 1}', 'json');
+  const both = await keys('{"a": "2"}', 'json', one);
+  assert.equal(jsonText(documentOf(both).document), '{"a":"2","v":"1","b":1}');
   const below = new Map([...one].map(([name, value]) => [`x/y/${name}`, value]));
   assert.equal(jsonText(documentOf(below).document), '{"x":{"y":{"v":"1","b":1}}}');
 });
@@ -159,9 +165,13 @@ test('byte-order marks, UTF-16 and comments change no key', async () => {
   for (const variant of [text, `\ufeff${text}`, little, big, `// c\n${text}`, '{"a": "ü",}']) {
     assert.deepEqual(await pairs(variant, 'json'), { a: 'ü' });
   }
-  assert.equal((await readDocument(Buffer.from(`/* c */ ${text}`), 'json')).hasComments, true);
-  assert.equal((await readDocument(Buffer.from('a: 1 # c'), 'yaml')).hasComments, true);
-  assert.equal((await readDocument(Buffer.from('a: "#"'), 'yaml')).hasComments, false);
+  for (const [format, commented, notes] of [
+    ['json', `/* c */ ${text}`, [commentsNote]],
+    ['yaml', 'a: 1 # c', [commentsNote]],
+    ['yaml', 'a: "#"', []],
+  ] as const) {
+    assert.deepEqual((await readDocument(Buffer.from(commented), format)).notes, notes);
+  }
 });
 
 test('what cannot be stored is refused with its line', async () => {
@@ -170,7 +180,7 @@ test('what cannot be stored is refused with its line', async () => {
     ['json', '{"a": 1,\n"a": 2}', /^line 2: the name "a" is repeated$/],
     ['json', '[1]', /^it must be an object with names$/],
     ['json', '', /^line 1: this is not JSON: value expected$/],
-    ['json', '['.repeat(100_000), /^it is nested too deeply$/],
+    ['json', '['.repeat(100_000), /^it is nested more than 256 deep$/],
     ['json', '{"a": {"b": 1}, "a/b": 2}', /^two values have the key a\/b$/],
     ['json', Buffer.from('{\n"a": "\xfc"}', 'latin1'), /^line 2: this is not UTF-8/],
     ['yaml', 'a: 1\nb: !Ref x', /^line 2: .*!Ref/],
@@ -195,7 +205,7 @@ test('a .env file that is accepted has the values that Node reads', () => {
     const text = `A=${value}`;
     let read: string | undefined;
     try {
-      read = readEnv(text).get('A');
+      read = JSON.parse((readEnv(text).value as Map<string, string>).get('A') ?? '');
     } catch (error) {
       assert.ok(error instanceof DocumentError);
       return;

@@ -1,48 +1,78 @@
-import { DocumentError } from './document.ts';
+import { listed } from '../differences/listed.ts';
+import { commentsNote, DocumentError, type ReadDocument } from './document.ts';
 
-const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[^\S\n]*/;
+const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;
 
 /**
  * Reads the variables of a `.env` file as Node does. Node passes over what it does not understand, and cuts a value at "#"
  * where a shell does not, so that such lines are refused.
  * @throws DocumentError
  */
-export function readEnv(text: string): ReadonlyMap<string, string> {
+export function readEnv(text: string): ReadDocument {
   const variables = new Map<string, string>();
   const lines = text.split(/\r\n?|\n/);
+  const doubtful: string[] = [];
+  let hasComments = false;
   for (let at = 0; at < lines.length; at++) {
-    let statement = lines[at] ?? '';
-    if (/^\s*(?:#|$)/.test(statement)) continue;
-    const fail = (why: string): DocumentError => new DocumentError(`line ${first}: ${why}`);
+    const line = lines[at] ?? '';
+    hasComments ||= /^\s*#/.test(line);
+    if (/^\s*(?:#|$)/.test(line)) continue;
     const first = at + 1;
-    const [before, name] = assignment.exec(statement) ?? [];
+    const fail = (why: string): DocumentError => new DocumentError(`line ${first}: ${why}`);
+    const [before, name] = assignment.exec(line) ?? [];
     if (before === undefined || name === undefined) {
       throw fail('this is no variable; write NAME=value, or "#" before a comment');
     }
-    const quote = /^["'`]/.exec(statement.slice(before.length))?.[0];
+    let rest = line.slice(before.length);
+    const quote = /^["'`]/.exec(rest)?.[0];
+    let value: string;
     if (quote === undefined) {
-      if (/\S#/.test(statement.slice(before.length))) {
+      if (/\S#/.test(rest))
         throw fail('put quotes around the value: a shell and Node read its "#" differently');
-      }
+      value = withoutBlanks(rest.replace(/#.*/s, ''));
     } else {
-      const isOpen = (): boolean => statement.indexOf(quote, before.length + 1) < 0;
-      while (isOpen() && ++at < lines.length) statement += `\n${lines[at]}`;
-      if (isOpen()) throw fail(`the value has no closing ${quote}`);
-      const rest = statement.slice(statement.indexOf(quote, before.length + 1) + 1);
-      if (!/^\s*(?:#.*)?$/.test(rest)) {
+      const parts = [rest.slice(1)];
+      while (!parts.at(-1)?.includes(quote) && ++at < lines.length) parts.push(lines[at] ?? '');
+      rest = parts.join('\n');
+      const end = rest.indexOf(quote);
+      if (end < 0) throw fail(`the value has no closing ${quote}`);
+      if (!/^\s*(?:#.*)?$/.test(rest.slice(end + 1))) {
         throw fail(
           `text follows the closing ${quote}; use other quotes for a value that contains ${quote}`,
         );
       }
+      value = rest.slice(0, end);
     }
-    variables.set(name, valueIn(statement.slice(before.length), quote));
+    if (readByShell[quote ?? '']?.test(value)) doubtful.push(`${name} (line ${first})`);
+    variables.set(name, JSON.stringify(quote === '"' ? value.replaceAll('\\n', '\n') : value));
   }
-  return variables;
+  const doubt = `a shell would replace or run parts of these values, such as references to other variables; they are stored as text: ${listed(doubtful, ', ')}`;
+  return {
+    value: variables,
+    notes: [...(doubtful.length > 0 ? [doubt] : []), ...(hasComments ? [commentsNote] : [])],
+  };
 }
 
-/** @param text what follows the "=", with a comment at its end. */
-function valueIn(text: string, quote: string | undefined): string {
-  if (quote === undefined) return text.replace(/#.*/s, '').replace(/[ \t]+$/, '');
-  const value = text.slice(1, text.indexOf(quote, 1));
-  return quote === '"' ? value.replaceAll('\\n', '\n') : value;
+/** What a shell does not take as text, for each kind of quotes. */
+const readByShell: Readonly<Record<string, RegExp>> = {
+  '': /[\s$`\\'"|&;<>()]|(?:^|:)~/,
+  '"': /[$`\\]/,
+  '`': /^/,
+};
+
+function withoutBlanks(text: string): string {
+  let end = text.length;
+  while (text[end - 1] === ' ' || text[end - 1] === '\t') end--;
+  return text.slice(0, end);
+}
+
+/**
+ * Variables that a shell computes, refuses or obeys, and those that make programs load code. bash even runs what is assigned to
+ * its numbers, such as `RANDOM`.
+ */
+const interpreted =
+  /^(?:_|PATH|CDPATH|FPATH|IFS|PS[0-4]|PROMPT_COMMAND|SHELLOPTS|GLOBIGNORE|S?RANDOM|OPTIND|HISTCMD|MAILCHECK|SECONDS|LINENO|EPOCH(?:SECONDS|REALTIME)|E?UID|PPID|GROUPS|FUNCNAME|DIRSTACK|PIPESTATUS|BASH(?:OPTS|PID|_\w+)?|(?:LD_(?:PRELOAD|AUDIT|LIBRARY_PATH)|DYLD_\w+)|GCONV_PATH)$/;
+
+export function isInterpreted(variable: string): boolean {
+  return interpreted.test(variable);
 }

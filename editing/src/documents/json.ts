@@ -1,5 +1,11 @@
 import { type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
-import { DocumentError, type DocumentValue, type ReadDocument } from './document.ts';
+import {
+  commentsNote,
+  DocumentError,
+  type DocumentValue,
+  depthMax,
+  type ReadDocument,
+} from './document.ts';
 
 /** Reads JSON as people save it, with comments and commas after the last item. @throws DocumentError */
 export function readJson(text: string): ReadDocument {
@@ -10,7 +16,7 @@ export function readJson(text: string): ReadDocument {
     .filter(({ code }) => code !== 'InvalidCommentToken');
   const [fault] = faults;
   if (value !== undefined && fault === undefined) {
-    return { value, hasComments: errors.length > 0 };
+    return { value, notes: errors.length > 0 ? [commentsNote] : [] };
   }
   const { offset, code } = fault ?? { offset: 0, code: 'ValueExpected' };
   throw new DocumentError(`${lineAt(text, offset)}: this is not JSON: ${wordsOf(code)}`);
@@ -37,16 +43,18 @@ function parse(
 ): DocumentValue | undefined {
   try {
     const root = parseTree(text, errors, { disallowComments: true, allowTrailingComma });
-    return root && valueAt(root, text);
+    return root && valueAt(root, text, 0);
   } catch (error) {
-    if (error instanceof RangeError) throw new DocumentError('it is nested too deeply');
+    if (error instanceof RangeError)
+      throw new DocumentError(`it is nested more than ${depthMax} deep`);
     throw error;
   }
 }
 
-function valueAt(node: Node, text: string): DocumentValue {
+function valueAt(node: Node, text: string, depth: number): DocumentValue {
   const { type, children = [], offset, length } = node;
-  if (type === 'array') return children.map((item) => valueAt(item, text));
+  if (depth > depthMax) throw new RangeError();
+  if (type === 'array') return children.map((item) => valueAt(item, text, depth + 1));
   // Also removes the escapes that JSON does not need.
   if (type === 'string') return JSON.stringify(node.value);
   if (type !== 'object') return text.slice(offset, offset + length);
@@ -58,7 +66,7 @@ function valueAt(node: Node, text: string): DocumentValue {
         `${lineAt(text, at)}: the name ${JSON.stringify(name.value)} is repeated`,
       );
     }
-    members.set(name.value, valueAt(value, text));
+    members.set(name.value, valueAt(value, text, depth + 1));
   }
   return members;
 }

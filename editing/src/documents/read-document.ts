@@ -1,24 +1,42 @@
-import type { DocumentFormat } from './document.ts';
-import { keysOf, type Values } from './document-keys.ts';
+import {
+  DocumentError,
+  type DocumentFormat,
+  type DocumentObject,
+  isObject,
+  type ReadDocument,
+} from './document.ts';
 import { readEnv } from './env.ts';
 import { readJson } from './json.ts';
 import { decode } from './text.ts';
 import { readYaml } from './yaml.ts';
 
-export interface ReadKeys {
-  readonly values: Values;
-  /** Comments cannot be stored. */
-  readonly hasComments: boolean;
+/** The parser of YAML takes about a hundred times the size of a file in memory. */
+export const fileBytesMax: Readonly<Record<DocumentFormat, number>> = {
+  json: 64 * 1024 * 1024,
+  env: 64 * 1024 * 1024,
+  yaml: 16 * 1024 * 1024,
+};
+
+export interface FileContent extends ReadDocument {
+  readonly value: DocumentObject;
+  readonly indent: string;
 }
 
-/**
- * Returns the keys that hold the content of a file.
- * @throws DocumentError that names the line.
- */
-export async function readDocument(bytes: Uint8Array, format: DocumentFormat): Promise<ReadKeys> {
+/** @throws DocumentError that names the line. */
+export async function readDocument(
+  bytes: Uint8Array,
+  format: DocumentFormat,
+): Promise<FileContent> {
+  if (bytes.length > fileBytesMax[format]) {
+    throw new DocumentError(
+      `it has more than ${fileBytesMax[format] / 1024 / 1024} MiB: divide it`,
+    );
+  }
   const text = decode(bytes);
-  if (format === 'env') return { values: readEnv(text), hasComments: /^\s*#/m.test(text) };
-  const { value, hasComments } = format === 'json' ? readJson(text) : readYaml(text);
-  const indent = /^([ \t]+)\S/m.exec(text)?.[1] ?? '  ';
-  return { values: keysOf(value, indent), hasComments };
+  const read =
+    format === 'env' ? readEnv(text) : format === 'json' ? readJson(text) : readYaml(text);
+  const { value } = read;
+  if (!isObject(value)) throw new DocumentError('it must be an object with names');
+  const indent = format === 'env' ? undefined : /^([ \t]+)\S/m.exec(text)?.[1];
+  return { ...read, value, indent: indent ?? '  ' };
 }

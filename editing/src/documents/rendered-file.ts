@@ -1,9 +1,15 @@
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
 import { type DocumentFormat, jsonText, shapeName } from './document.ts';
-import { documentOf, joinedShape } from './document-keys.ts';
+import { documentOf } from './document-keys.ts';
+import { isInterpreted } from './env.ts';
 import { byAge, isValue, type Layout, type NamedValue } from './named-value.ts';
-import { yamlText } from './yaml.ts';
+import { emptyShape, joined, kindsIn, type Shape, shapeOf } from './shape.ts';
+import { yamlString, yamlText } from './yaml-text.ts';
+
+export { outerShape } from '../differences/stored-shapes.ts';
+export { type ExportedFolder, readFolder } from './exported-folder.ts';
+export { type Shape, shapeOf };
 
 interface Pair {
   readonly key: Uint8Array;
@@ -17,6 +23,10 @@ export interface FileOptions {
   readonly upcase: boolean;
   /** Write objects, numbers and lists, also if the keys do not come from a document. */
   readonly nested: boolean;
+  /** What the shapes of the folders above say about the keys. */
+  readonly outer?: Shape | undefined;
+  /** The shape of the document whose values are the defaults. */
+  readonly defaults?: Shape | undefined;
 }
 
 /** A value or name that the format cannot hold. */
@@ -28,36 +38,34 @@ export function renderedFile(
   values: readonly NamedValue[],
   options: FileOptions,
 ): Layout {
-  const { format, nested } = options;
-  const isDocument = format !== 'env' && (nested || values.some(({ name }) => name === shapeName));
+  const { format, nested, outer, defaults } = options;
+  const isDescribed = outer !== undefined || values.some(({ name }) => name === shapeName);
+  const isDocument = format !== 'env' && (nested || isDescribed);
   const wanted = isDocument ? values : values.filter(isValue);
   const { pairs, problems } = writablePairs(wanted, options);
   let text: string;
   if (!isDocument) text = flatText(pairs, format);
   else {
     const all = new Map(pairs.map(({ name, value }) => [name, value]));
-    const { document, indent, displaced } = documentOf(all);
-    text = format === 'json' ? `${jsonText(document, indent)}\n` : yamlText(document);
+    const { document, shape, displaced } = documentOf(
+      all,
+      outer === undefined ? defaults : joined(defaults, outer),
+    );
+    text =
+      format === 'json'
+        ? `${jsonText(document, shape.indent)}\n`
+        : yamlText(document, shape.plainNames);
+    // A default gives way to a value or a folder of the same name.
+    const overridden = kindsIn(defaults ?? emptyShape);
     problems.push(
-      ...displaced.map(
-        (name) => `cannot write ${name}: another key has its place, or it is nested too deeply`,
-      ),
+      ...displaced
+        .filter((name) => !overridden.has(name))
+        .map(
+          (name) => `cannot write ${name}: another key has its place, or it is nested too deeply`,
+        ),
     );
   }
   return { files: new Map([[file, bytesOfText(text)]]), problems };
-}
-
-/** Adds the description of another document to that of the values. */
-export function withShape(
-  values: readonly NamedValue[],
-  shape: string | undefined,
-): readonly NamedValue[] {
-  if (shape === undefined) return values;
-  return values.map((named) => {
-    if (named.name !== shapeName) return named;
-    const own = textOf(named.value);
-    return own === undefined ? named : { ...named, value: bytesOfText(joinedShape(shape, own)) };
-  });
 }
 
 /** Of two keys with the same name in the file, the one that was created first keeps its place. */
@@ -111,16 +119,12 @@ const rowOf: Readonly<Record<DocumentFormat, (pair: Pair) => string>> = {
   env: ({ name, value }) => `${name}=${envText(value)}`,
 };
 
-/** JSON is YAML, except for characters that YAML takes for line breaks or does not allow. */
-function yamlString(text: string): string {
-  return JSON.stringify(text).replace(
-    /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-}
-
 function variableName(name: string, upcase: boolean): string {
   const variable = upcase ? name.toUpperCase().replace(/[^A-Z0-9_]/g, '_') : name;
+  if (isInterpreted(variable))
+    throw new FormatError(
+      `a shell or the loader of programs would act on ${variable}; rename the key`,
+    );
   if (/^[A-Za-z_][A-Za-z0-9_]*$/.test(variable)) return variable;
   const next = upcase ? '' : '; --upcase writes db/host as DB_HOST';
   throw new FormatError(`"${printable(bytesOfText(variable))}" is not a variable name${next}`);

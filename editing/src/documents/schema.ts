@@ -98,6 +98,8 @@ function asSchemaOf<Result>(prefix: string, read: () => Result): Result {
 }
 
 const drafts = new Map([
+  // Charts of Helm name no draft in this way.
+  ['json-schema.org/schema', Ajv],
   ['json-schema.org/draft-07/schema', Ajv],
   ['json-schema.org/draft/2019-09/schema', Ajv2019],
   ['json-schema.org/draft/2020-12/schema', Ajv2020],
@@ -181,7 +183,8 @@ function sentenceOf(error: ErrorObject, prefix: string): string {
       return `${keyOf()} must be one of ${params.allowedValues.map((one: unknown) => JSON.stringify(one)).join(', ')}`;
     case 'type': {
       const isScalar = typeof data !== 'object' || data === null;
-      const hint = params.type === 'string' && isScalar ? ' (write it in double quotes)' : '';
+      const hint =
+        params.type === 'string' && isScalar ? ' (import it from a file in which it is text)' : '';
       return `${keyOf()} must be ${`${params.type}`.replaceAll(',', ' or ')}, not ${typeOf(data)}${hint}`;
     }
     default:

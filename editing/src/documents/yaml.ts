@@ -1,38 +1,45 @@
 import {
   type Document,
-  type DocumentOptions,
   isAlias,
   isCollection,
   isMap,
+  isNode,
   isScalar,
   isSeq,
   LineCounter,
+  type Node,
   type Pair,
-  type ParseOptions,
   parseAllDocuments,
-  parseDocument,
   Scalar,
-  type ScalarTag,
-  type SchemaOptions,
-  visit,
   type YAMLMap,
 } from 'yaml';
+import { listed } from '../differences/listed.ts';
 import {
+  commentsNote,
   DocumentError,
   type DocumentObject,
   type DocumentValue,
+  depthMax,
   isObject,
-  jsonText,
   type ReadDocument,
+  Word,
 } from './document.ts';
+import { isJsonNumber, isTyped, isWord } from './yaml-words.ts';
 
-/** Bounds the work for aliases of aliases. */
-const nodesMax = 1_000_000;
+/** Bounds what aliases of aliases stand for, in characters. Each value counts as some more. */
+const sizeMax = 64 * 1024 * 1024;
+const valueSize = 32;
 
 /** @throws DocumentError for invalid YAML, and for what has no place in JSON, such as tags. */
 export function readYaml(text: string): ReadDocument {
   const lines = new LineCounter();
-  const options = { intAsBigInt: true, lineCounter: lines, prettyErrors: false } as const;
+  // The library's check of repeated names takes quadratic time.
+  const options = {
+    intAsBigInt: true,
+    lineCounter: lines,
+    prettyErrors: false,
+    uniqueKeys: false,
+  } as const;
   const documents = parseAllDocuments(text, options);
   if (documents.length > 1) {
     const start = documents[1]?.range[0] ?? 0;
@@ -42,72 +49,128 @@ export function readYaml(text: string): ReadDocument {
     );
   }
   const document = Array.isArray(documents) ? documents[0] : undefined;
-  if (document === undefined) return { value: new Map(), hasComments: /\S/.test(text) };
+  if (document === undefined)
+    return { value: new Map(), notes: /\S/.test(text) ? [commentsNote] : [] };
   const [fault] = [...document.errors, ...document.warnings];
   if (fault !== undefined) {
     const { line } = lines.linePos(fault.pos[0]);
-    throw new DocumentError(`line ${line}: this cannot be stored: ${fault.message}`);
+    const why =
+      fault.code === 'RESOURCE_EXHAUSTION'
+        ? `it is nested more than ${depthMax} deep`
+        : `this cannot be stored: ${fault.message}`;
+    throw new DocumentError(`line ${line}: ${why}`);
   }
-  return { value: new YamlReader(document, lines).read(), hasComments: hasComments(document) };
+  return new YamlReader(document, lines).read();
 }
 
-function hasComments(document: Document.Parsed): boolean {
-  let isFound = Boolean(document.commentBefore || document.comment);
-  visit(document, {
-    Node: (_, node) => {
-      if (!node.commentBefore && !node.comment) return undefined;
-      isFound = true;
-      return visit.BREAK;
-    },
-  });
-  return isFound;
+/** A value with what it takes when its aliases are written out. */
+interface Measured {
+  readonly value: DocumentValue;
+  readonly size: number;
+  readonly height: number;
 }
 
 class YamlReader {
   readonly #document: Document.Parsed;
   readonly #lines: LineCounter;
-  #nodes = 0;
+  /** Undefined while the value of the anchor is being read. */
+  readonly #anchors = new Map<string, { readonly node: Node; read?: Measured }>();
+  readonly #words: string[] = [];
+  /** For names that would be no text without quotes: whether they have none. */
+  readonly #names = new Map<string, boolean>();
+  #size = 0;
+  #deepest = 0;
+  #hasComments: boolean;
 
   constructor(document: Document.Parsed, lines: LineCounter) {
     this.#document = document;
     this.#lines = lines;
+    this.#hasComments = Boolean(document.commentBefore || document.comment);
   }
 
-  read(): DocumentValue {
+  read(): ReadDocument {
     const { contents } = this.#document;
-    return contents === null ? new Map() : this.#value(contents);
+    const value = this.#value(contents, 0);
+    const isEmpty = contents === null || (isScalar(contents) && contents.source === '');
+    const words = `readers of YAML take these words differently, so they are stored as text, and exported to YAML as they are: ${listed(this.#words, ', ')}`;
+    return {
+      value: isEmpty ? new Map() : value,
+      notes: [
+        ...(this.#words.length > 0 ? [words] : []),
+        ...(this.#hasComments ? [commentsNote] : []),
+      ],
+      plainNames: [...this.#names].flatMap(([name, isPlain]) => (isPlain ? [name] : [])),
+    };
   }
 
-  #value(node: unknown): DocumentValue {
-    if (++this.#nodes > nodesMax) throw new DocumentError('its aliases stand for too many values');
-    if (isAlias(node)) return this.#value(node.resolve(this.#document));
-    if (isSeq(node)) return node.items.map((item) => this.#value(item));
-    if (isMap(node)) return this.#members(node);
-    return isScalar(node) ? this.#scalar(node) : 'null';
+  #value(node: unknown, depth: number): DocumentValue {
+    if (!isNode(node)) return 'null';
+    this.#hasComments ||= Boolean(node.commentBefore || node.comment);
+    if (isAlias(node)) {
+      const { read } = this.#anchorOf(node);
+      if (read === undefined)
+        throw this.#error(node, `the alias *${node.source} is part of its own value`);
+      this.#count(node, read.size, depth + read.height);
+      return read.value;
+    }
+    const anchor: { readonly node: Node; read?: Measured } = { node };
+    if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
+    const [size, deepest] = [this.#size, this.#deepest];
+    this.#deepest = 0;
+    this.#count(node, valueSize + (isScalar(node) ? (node.source?.length ?? 0) : 0), depth);
+    let value: DocumentValue;
+    if (isSeq(node)) value = node.items.map((item) => this.#value(item, depth + 1));
+    else value = isMap(node) ? this.#members(node, depth + 1) : this.#scalar(node as Scalar);
+    anchor.read = { value, size: this.#size - size, height: this.#deepest - depth };
+    this.#deepest = Math.max(this.#deepest, deepest);
+    return value;
   }
 
-  #scalar(node: Scalar): string {
+  #count(node: Node, size: number, depth: number): void {
+    this.#size += size;
+    this.#deepest = Math.max(this.#deepest, depth);
+    if (depth > depthMax) throw this.#error(node, `it is nested more than ${depthMax} deep`);
+    if (this.#size > sizeMax)
+      throw this.#error(node, 'it has too many values, with those of its aliases');
+  }
+
+  #anchorOf(alias: Node & { readonly source: string }): { readonly node: Node; read?: Measured } {
+    const anchor = this.#anchors.get(alias.source);
+    if (anchor !== undefined) return anchor;
+    throw this.#error(alias, `no anchor &${alias.source} stands before this alias`);
+  }
+
+  #scalar(node: Scalar): string | Word {
     const { value, source = '' } = node;
+    // A file that names its version leaves no doubt.
+    if (this.#isBare(node) && !this.#document.directives.yaml.explicit && isWord(source)) {
+      this.#words.push(`${source} (line ${this.#lineOf(node)})`);
+      return new Word(source);
+    }
     if (typeof value === 'string') return JSON.stringify(value);
     if (typeof value === 'boolean' || value === null) return String(value);
-    if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?$/.test(source)) return source;
+    if (isJsonNumber(source)) return source;
     const isNumber = typeof value === 'bigint' || Number.isFinite(value);
     if (isNumber) return String(value);
     throw this.#error(node, `${source} has no form in JSON; use quotes`);
   }
 
-  #members(map: YAMLMap): DocumentObject {
+  #isBare({ type, tag }: Scalar): boolean {
+    return type === Scalar.PLAIN && tag === undefined;
+  }
+
+  #members(map: YAMLMap, depth: number): DocumentObject {
     const members = new Map<string, DocumentValue>();
     const merged: DocumentValue[] = [];
-    for (const pair of map.items as Pair[]) {
-      const { key, value } = pair;
-      if (isCollection(key)) throw this.#error(key, 'a list or a map cannot be a name');
-      const node = isAlias(key) ? key.resolve(this.#document) : key;
+    for (const { key, value } of map.items as Pair[]) {
+      const node = isAlias(key) ? this.#anchorOf(key).node : key;
+      if (isCollection(node)) throw this.#error(node, 'a list or a map cannot be a name');
       if (!isScalar(node)) throw this.#error(map, 'this name cannot be stored');
-      const name =
-        typeof node.value === 'string' ? node.value : (node.source ?? String(node.value));
-      if (name === '<<' && node.type === Scalar.PLAIN) merged.push(this.#value(value));
-      else members.set(name, this.#value(value));
+      const name = this.#name(node, node === key);
+      if (name === '<<' && node.type === Scalar.PLAIN) merged.push(this.#value(value, depth - 1));
+      else if (members.has(name))
+        throw this.#error(node, `the name ${JSON.stringify(name)} is repeated`);
+      else members.set(name, this.#value(value, depth));
     }
     for (const source of merged.flat()) {
       if (!isObject(source)) throw this.#error(map, '"<<" needs a map');
@@ -116,36 +179,31 @@ class YamlReader {
     return members;
   }
 
-  #error(
-    node: { readonly range?: readonly number[] | null | undefined },
-    why: string,
-  ): DocumentError {
-    return new DocumentError(`line ${this.#lines.linePos(node.range?.[0] ?? 0).line}: ${why}`);
+  #name(node: Scalar, isNew: boolean): string {
+    const name = typeof node.value === 'string' ? node.value : (node.source ?? String(node.value));
+    this.#hasComments ||= Boolean(node.commentBefore || node.comment);
+    this.#size += name.length;
+    if (isNew && node.anchor !== undefined) {
+      const read = { value: this.#scalar(node), size: name.length, height: 0 };
+      this.#anchors.set(node.anchor, { node, read });
+    }
+    if (name === '' || !(isTyped(name) || isWord(name) || isJsonNumber(name))) return name;
+    const isPlain = this.#isBare(node);
+    if (this.#names.get(name) === !isPlain) {
+      throw this.#error(
+        node,
+        `the name ${name} stands with and without quotes, which readers take differently; use one form`,
+      );
+    }
+    this.#names.set(name, isPlain);
+    return name;
   }
-}
 
-const options: DocumentOptions & SchemaOptions & ParseOptions = {
-  // Many programs still read YAML 1.1, in which "yes" and "22:22" are no text.
-  compat: 'yaml-1.1',
-  // Writes numbers as they are in the JSON, with all their digits.
-  customTags: (tags) =>
-    tags.map((tag) => {
-      const { tag: name } = tag as ScalarTag;
-      if (!/:(?:int|float)$/.test(name)) return tag;
-      return { ...(tag as ScalarTag), stringify: ({ source, value }) => source ?? String(value) };
-    }),
-};
+  #lineOf(node: Pick<Node, 'range'>): number {
+    return this.#lines.linePos(node.range?.[0] ?? 0).line;
+  }
 
-export function yamlText(value: DocumentValue): string {
-  // JSON is YAML. Without the styles of JSON, the library writes blocks, and words without quotes.
-  const document = parseDocument(jsonText(value), options);
-  visit(document, {
-    Collection: (_, node) => {
-      delete node.flow;
-    },
-    Scalar: (_, node) => {
-      if (typeof node.value === 'string') delete node.type;
-    },
-  });
-  return document.toString({ lineWidth: 0 });
+  #error(node: Pick<Node, 'range'>, why: string): DocumentError {
+    return new DocumentError(`line ${this.#lineOf(node)}: ${why}`);
+  }
 }

@@ -632,7 +632,10 @@ test('an agent refuses texts that would make its record unreadable', async (t) =
   const [machine] = fleet.addGroup('web', 1);
   assert.ok(machine);
   const options = { id: 'a', group: 'web', host: machine };
-  assert.throws(() => new Agent(fleet.client, { ...options, zone: '' }), /zone is ""; it must be a string that is not empty/);
+  assert.throws(
+    () => new Agent(fleet.client, { ...options, zone: '' }),
+    /zone is ""; it must be a string that is not empty/,
+  );
   const bootless = {
     ...options,
     host: Object.assign(Object.create(machine), { bootId: () => '' }),

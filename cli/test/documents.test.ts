@@ -1,0 +1,134 @@
+/** Commands that read and write a folder as a document. Their laws are in test/system/configuration. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { startMember } from '../../test/support/clients.ts';
+import { lockstep } from '../../test/support/command.ts';
+import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
+import { turn } from '../../test/support/turn.ts';
+
+async function start(t: TestContext) {
+  const member = await startMember(t);
+  const env = { LOCKSTEP_ENDPOINTS: member.address };
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-documents-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const run = (...words: string[]) => lockstep(words, { env });
+  return {
+    member,
+    folder,
+    run,
+    pipe: (format: string, input: string, ...words: string[]) =>
+      lockstep(['import', '-', '--format', format, ...words], { env, input }),
+    setSchema(prefix: string, schema: object) {
+      writeFileSync(join(folder, 'schema.json'), JSON.stringify(schema));
+      return run('schema', 'set', prefix, join(folder, 'schema.json'));
+    },
+  };
+}
+
+test('a change of a type is shown in words, and one in a long list by its items', async (t) => {
+  const { pipe } = await start(t);
+  const hosts = Array.from({ length: 9 }, (_, at) => `database-${at}.example.com`);
+  await pipe('json', JSON.stringify({ pin: '1234', hosts }), 'a', '--yes');
+  const { stdout } = await pipe(
+    'json',
+    JSON.stringify({ pin: 1234, hosts: hosts.with(4, 'other') }),
+    'a',
+    '--dry-run',
+  );
+  assert.match(
+    `${stdout}`,
+    /^~ a\/hosts\n +- \[4\] "database-4\.example\.com"\n +\+ \[4\] "other"\n~/,
+  );
+  assert.match(`${stdout}`, /^~ a\/pin: text to number\n2 keys to change\n$/m);
+  assert.doesNotMatch(`${stdout}`, /lockstep-document/);
+});
+
+test('what was imported as text stays text, also for a schema', async (t) => {
+  const { run, pipe, setSchema } = await start(t);
+  await pipe('env', 'PORT=8080\nPW=abc\n', 'a', '--yes');
+  assert.equal(
+    (await setSchema('a', { additionalProperties: { type: 'string', pattern: '^.{1,5}$' } }))
+      .exitCode,
+    0,
+  );
+  assertEnds(await run('put', 'a/PORT', '808080808'), 1, /a\/PORT must match/);
+  assertPrints(await run('put', 'a/PW', '2024'), 'OK\n');
+  assertPrints(await run('export', 'a', '--format', 'yaml'), 'PORT: "8080"\nPW: "2024"\n');
+});
+
+test('a renamed folder keeps its schema', async (t) => {
+  const { run, pipe, setSchema } = await start(t);
+  await pipe('yaml', 'replicas: 3', 'a', '--yes');
+  await setSchema('a', { additionalProperties: { type: 'integer' } });
+  await run('rename', 'a', 'b', '--yes');
+  assertPrints(await run('schema', 'list'), 'b/\n');
+  assertEnds(await run('put', 'b/replicas', 'many'), 1, /must be integer/);
+});
+
+test('import --delete leaves a held lock alone, and needs --all-keys for an empty prefix', async (t) => {
+  const { member, run, pipe } = await start(t);
+  await run('lease', 'grant', '60', '--id', '16');
+  await run('put', 'a/held', '', '--lease', '16');
+  member.put('a/old', '');
+  assertEnds(await pipe('yaml', 'x: 1', '', '--delete', '--yes'), 1, /add --all-keys/);
+  await pipe('yaml', 'x: 1', '', '--delete', '--all-keys', '--yes');
+  const keys = (await member.pairs({ key: '\0', rangeEnd: '\0' })).map(({ key }) => key);
+  assert.deepEqual(keys, ['.lockstep-document', 'a/held', 'x']);
+});
+
+test('revert names the keys beside its folder, and undoes no change whose key was changed again', async (t) => {
+  const { member, run } = await start(t);
+  for (const key of ['web/a', 'web/a', 'web-eu/a']) member.put(key, `${member.store.revision}`);
+  assert.match(
+    (await run('revert', 'web', '--rev', '2', '--dry-run')).stderr,
+    /not in the folder web\/: web-eu\/a/,
+  );
+  const { exitCode, stderr } = await run('revert', 'web', '--change', '2', '--yes');
+  assert.match(stderr, /changed again: web\/a/);
+  assert.equal(exitCode, 1);
+});
+
+test('only its owner may read a new export', async (t) => {
+  const { member, run, folder } = await start(t);
+  member.put('a/password', 'secret');
+  const path = join(folder, 'a.env');
+  assertPrints(await run('export', 'a', path, '--upcase'), '');
+  assert.deepEqual(
+    [readFileSync(path, 'utf8'), statSync(path).mode & 0o777],
+    ["PASSWORD='secret'\n", 0o600],
+  );
+});
+
+test('a section fills in an empty default, and a mistyped prefix beside defaults is named', async (t) => {
+  const { run, pipe, folder } = await start(t);
+  await pipe('yaml', 'resources: {}\nproxy: null', 'common', '--yes');
+  await pipe('yaml', 'resources: {cpu: 2}\nproxy: {port: 1}', 'web', '--yes');
+  const path = join(folder, 'web.json');
+  const files = (prefix: string) =>
+    run('files', prefix, path, '--format', 'json', '--once', '--defaults', 'common');
+  assert.equal((await files('web')).exitCode, 0);
+  assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), {
+    resources: { cpu: 2 },
+    proxy: { port: 1 },
+  });
+  assert.match(
+    (await files('wbe')).stderr,
+    /no key begins with "wbe\/", so only the defaults are written/,
+  );
+});
+
+test('a large change whose response is lost has its revision all the same', async (t) => {
+  const { member, pipe } = await start(t);
+  const rehearsed = member.next('kv.txn').then(() => member.swallowNext('kv.txn'));
+  const document = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`k${at}`, at]));
+  const importing = pipe('json', JSON.stringify(document), 'a', '--yes', '--keys-only');
+  await rehearsed;
+  await member.next('kv.txn');
+  while (member.store.revision < 2) await turn();
+  member.cut();
+  const { stdout, stderr } = await importing;
+  assert.match(`${stdout}`.slice(-100), /written at revision 2;/, stderr);
+});

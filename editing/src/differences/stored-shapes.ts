@@ -1,0 +1,206 @@
+/** Reads and corrects the shapes in the store, so that a value keeps its type in whichever folder it is read. */
+
+import { type Client, DeniedError } from '@lockstep/client';
+import { bytesFromArray } from '@lockstep/client/protocol';
+import { bytesOfText } from '../bytes.ts';
+import { type DocumentValue, describedFolder, jsonText, shapeName } from '../documents/document.ts';
+import {
+  addNames,
+  changedKinds,
+  emptyShape,
+  isSame,
+  joined,
+  type Kind,
+  kindsIn,
+  nested,
+  partOf,
+  type Shape,
+  shapeOf,
+  shapeText,
+  typeOf,
+  valueIn,
+} from '../documents/shape.ts';
+import { printable, textOf } from '../printable.ts';
+import {
+  type Compared,
+  type Difference,
+  keyIn,
+  type Retyped,
+  type TargetPair,
+} from './difference.ts';
+
+/** By their folders. */
+export type Shapes = Map<string, Shape>;
+
+/** Returns the value of a key, now or at an earlier moment. */
+export type ReadKey = (key: string) => Promise<Uint8Array | undefined>;
+
+export function currentKey(client: Pick<Client, 'get'>, revision = 0): ReadKey {
+  return async (key) => (await client.get(key, { revision }))?.valueBytes;
+}
+
+/** Returns the folders that contain a key or a folder, the outermost first. */
+export function foldersAbove(key: string): string[] {
+  const ends = [...key.slice(0, -1).matchAll(/\//g)].map(({ index }) => index + 1);
+  return key === '' ? [] : [0, ...ends].map((end) => key.slice(0, end));
+}
+
+/** Returns the shapes of the folders above a key or a folder, as far as the user may read them. */
+export async function shapesAbove(read: ReadKey, key: string): Promise<Shapes> {
+  const found = foldersAbove(key).map(async (folder) => {
+    const value = await read(folder + shapeName).catch((error: unknown) => {
+      if (!(error instanceof DeniedError)) throw error;
+      return undefined;
+    });
+    const shape = value && shapeOf(textOf(value));
+    return shape === undefined ? [] : [[folder, shape] as const];
+  });
+  return new Map((await Promise.all(found)).flat());
+}
+
+/** Returns what shapes above a folder say about it; undefined if they do not know it. */
+export function describedBy(above: Shapes, prefix: string): Shape | undefined {
+  const parts = [...above].flatMap(
+    ([folder, shape]) => partOf(shape, prefix.slice(folder.length)) ?? [],
+  );
+  return parts.reduceRight<Shape | undefined>(joined, undefined);
+}
+
+export async function outerShape(read: ReadKey, prefix: string): Promise<Shape | undefined> {
+  return describedBy(await shapesAbove(read, prefix), prefix);
+}
+
+/** Returns the shapes among pairs. */
+export async function shapesAmong(pairs: AsyncIterable<TargetPair>): Promise<Shapes> {
+  const shapes: Shapes = new Map();
+  for await (const { key, value } of pairs) {
+    const folder = describedFolder(textOf(key) ?? '');
+    const shape = folder === undefined ? undefined : shapeOf(textOf(value));
+    if (folder !== undefined && shape !== undefined) shapes.set(folder, shape);
+  }
+  return shapes;
+}
+
+/** Finds the kinds of keys in the shapes of their folders, and corrects these. */
+export class Kinds {
+  readonly #shapes: Shapes;
+  readonly #kinds = new Map<string, Map<string, Kind>>();
+  /** The folders whose kinds have changed, with the names that their shapes lack. */
+  readonly #changed = new Map<string, Map<string, DocumentValue>>();
+
+  constructor(shapes: Shapes) {
+    this.#shapes = shapes;
+    for (const [folder, shape] of shapes) this.#kinds.set(folder, kindsIn(shape));
+  }
+
+  /** Returns the kind as an export of `home` has it: its own shape and those within come before those above. */
+  of(key: string, home: string): Kind | undefined {
+    const folders = this.#knowing(key);
+    const folder = folders.find((one) => one.startsWith(home)) ?? folders[0];
+    return folder === undefined
+      ? undefined
+      : this.#kinds.get(folder)?.get(key.slice(folder.length));
+  }
+
+  /** Makes each shape read a key as with this kind. If none knows the key, the nearest learns it, or a new one at `home`. */
+  keep(key: string, text: string, kind: Kind | undefined, home: string): void {
+    const isRight = (other: Kind | undefined): boolean =>
+      other === kind || isSame(valueIn(text, other), valueIn(text, kind));
+    const knowing = this.#knowing(key);
+    for (const folder of knowing) {
+      if (!isRight(this.#kinds.get(folder)?.get(key.slice(folder.length))))
+        this.#set(folder, key, kind);
+    }
+    if (knowing.length > 0 || isRight(undefined)) return;
+    const folder = foldersAbove(`${key}.`).findLast((one) => this.#shapes.has(one)) ?? home;
+    addNames(this.#set(folder, key, kind), nested(key.slice(folder.length), kind ?? '0'));
+  }
+
+  /** Frees the names of keys that do not exist, so that a value can take the place of an object, or the reverse. */
+  forget(isGone: (key: string) => boolean): void {
+    for (const [folder, kinds] of this.#kinds)
+      for (const path of kinds.keys()) if (isGone(folder + path)) kinds.delete(path);
+  }
+
+  /** Gives shapes the names back that they had for keys, if one contains "/", and would otherwise become two. */
+  restoreNames(earlier: Shapes, keys: ReadonlySet<string>): void {
+    for (const [folder, shape] of earlier) {
+      const isLacking = (path: string): boolean =>
+        keys.has(folder + path) && this.#kinds.get(folder)?.has(path) === false;
+      const names = changedKinds(shape.names, (path, kind) => (isLacking(path) ? kind : undefined));
+      if (!jsonText(names).includes('/')) continue;
+      let added = new Map<string, DocumentValue>();
+      for (const [path, kind] of kindsIn({ names })) added = this.#set(folder, folder + path, kind);
+      addNames(added, names);
+    }
+  }
+
+  /** Returns the new values of the shapes that {@link keep} has corrected, by their keys. */
+  corrected(): Map<string, string> {
+    const texts = [...this.#changed].map(([folder, added]) => {
+      const shape = this.#shapes.get(folder) ?? emptyShape;
+      const names = changedKinds(shape.names, (path) => this.#kinds.get(folder)?.get(path));
+      return [
+        folder + shapeName,
+        shapeText({ ...shape, names: addNames(new Map(names), added) }),
+      ] as const;
+    });
+    return new Map(texts);
+  }
+
+  #set(folder: string, key: string, kind: Kind = '0'): Map<string, DocumentValue> {
+    this.#kinds.get(folder)?.set(key.slice(folder.length), kind);
+    const added = this.#changed.get(folder) ?? new Map();
+    this.#changed.set(folder, added);
+    return added;
+  }
+
+  #knowing(key: string): string[] {
+    if (this.#kinds.size === 0) return [];
+    // The dot makes a key that ends with "/" part of that folder.
+    return foldersAbove(`${key}.`).filter((folder) =>
+      this.#kinds.get(folder)?.has(key.slice(folder.length)),
+    );
+  }
+}
+
+/** Returns the keys that keep their text, but get another type through the differences of shapes. */
+export async function retypedBy(
+  client: Client,
+  ofShapes: readonly Difference[],
+  { revision, kept }: Compared,
+): Promise<Retyped[]> {
+  const retyped = new Map<string, Retyped>();
+  for (const difference of kept.size === 0 ? [] : ofShapes) {
+    const prefix = describedFolder(textOf(keyIn(difference)) ?? '') ?? '';
+    const outer = await outerShape(currentKey(client, revision), prefix);
+    const [before, after] = [difference.current?.valueBytes, difference.target?.value].map(
+      (value) => kindsIn(joined(outer, (value && shapeOf(textOf(value))) ?? emptyShape)),
+    );
+    const paths = new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])]);
+    const doubtful = [...paths].filter(
+      (path) =>
+        `${before?.get(path) ?? '0'}` !== `${after?.get(path) ?? '0'}` &&
+        kept.has(bytesFromArray(bytesOfText(prefix + path))),
+    );
+    for (let at = 0; at < doubtful.length; at += readTogether) {
+      const some = doubtful.slice(at, at + readTogether);
+      const values = await Promise.all(
+        some.map((path) => currentKey(client, revision)(prefix + path)),
+      );
+      for (const [index, path] of some.entries()) {
+        const text = textOf(values[index] ?? new Uint8Array()) ?? '';
+        const [old, recent] = [valueIn(text, before?.get(path)), valueIn(text, after?.get(path))];
+        if (isSame(old, recent)) continue;
+        const how =
+          typeOf(old) === typeOf(recent)
+            ? 'other quotes in YAML'
+            : `${typeOf(old)} to ${typeOf(recent)}`;
+        retyped.set(prefix + path, { key: printable(bytesOfText(prefix + path)), how });
+      }
+    }
+  }
+  return [...retyped.values()];
+}
+
+const readTogether = 100;

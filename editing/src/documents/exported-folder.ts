@@ -1,0 +1,33 @@
+import type { Client, KeyValue } from '@lockstep/client';
+import { noLease } from '@lockstep/client/protocol';
+import { currentKey, outerShape } from '../differences/stored-shapes.ts';
+import { textOf } from '../printable.ts';
+import { isReserved } from './document.ts';
+import { type NamedValue, namedValue } from './named-value.ts';
+import type { Shape } from './shape.ts';
+
+export interface ExportedFolder {
+  readonly values: readonly NamedValue[];
+  readonly outer: Shape | undefined;
+}
+
+export interface ExportRequest {
+  readonly prefix: string;
+  readonly signal?: AbortSignal | undefined;
+  /** Returns whether a key is exported. It may throw, to end the read. */
+  readonly takes?: ((kv: KeyValue) => boolean) | undefined;
+}
+
+/** Reads a folder at one revision, without schemas and the keys of running processes. */
+export async function readFolder(
+  client: Client,
+  { prefix, signal, takes = () => true }: ExportRequest,
+): Promise<ExportedFolder> {
+  const values: NamedValue[] = [];
+  const scan = client.scan({ prefix }, { signal });
+  for await (const kv of scan) {
+    if (kv.lease === noLease && !isReserved(textOf(kv.keyBytes) ?? '') && takes(kv))
+      values.push(namedValue(kv, prefix));
+  }
+  return { values, outer: await outerShape(currentKey(client, scan.revision), prefix) };
+}

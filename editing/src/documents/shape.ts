@@ -1,0 +1,199 @@
+/** The description of a document: the order of its names, and the kind of each value. See `shapeName`. */
+import {
+  DocumentError,
+  type DocumentObject,
+  type DocumentValue,
+  isObject,
+  jsonText,
+  Word,
+} from './document.ts';
+import { strictJson } from './json.ts';
+
+/** How the text of a key is read: `1` as text, `0` as JSON if it is JSON, a list like `0` with these words. */
+export type Kind = string | readonly DocumentValue[];
+export const textKind = '1';
+export const jsonKind = '0';
+
+export interface Shape {
+  readonly indent: string;
+  /** The leaves are kinds. */
+  readonly names: DocumentObject;
+  readonly plainNames: readonly string[];
+}
+
+export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [] };
+
+/** Returns undefined for an invalid description. The document then has the order of its keys. */
+export function shapeOf(text: string | undefined): Shape | undefined {
+  const parsed = text === undefined ? undefined : strictJson(text);
+  if (parsed === undefined || !isObject(parsed)) return undefined;
+  const [indent, names, plain] = [
+    parsed.get('indent'),
+    parsed.get('shape'),
+    parsed.get('plainNames'),
+  ];
+  if (typeof indent !== 'string' || names === undefined || !isObject(names)) return undefined;
+  const spaces = stringIn(indent) ?? '';
+  return {
+    indent: /^[ \t]{0,64}$/.test(spaces) ? spaces : '  ',
+    names,
+    plainNames: wordsIn(plain),
+  };
+}
+
+export function shapeText({ indent, names, plainNames }: Shape): string {
+  const fields = new Map<string, DocumentValue>([
+    ['indent', JSON.stringify(indent)],
+    ['shape', names],
+  ]);
+  if (plainNames.length > 0) fields.set('plainNames', JSON.stringify(plainNames));
+  return jsonText(fields);
+}
+
+/** Whoever may write a shape must not get other text than a scalar into a file. */
+function wordsIn(list: DocumentValue | undefined): string[] {
+  if (!Array.isArray(list)) return [];
+  return list
+    .flatMap((one) => stringIn(one) ?? [])
+    .filter((word) => /^(?:~|[-+.]?\w[\w.+-]*(?:[: ][\w.+-]+)*)$/.test(word));
+}
+
+/** Returns the text of a JSON string. */
+export function stringIn(value: DocumentValue): string | undefined {
+  return typeof value === 'string' && value.startsWith('"') ? JSON.parse(value) : undefined;
+}
+
+/** Returns the text of the key for a value. */
+export function storedText(value: DocumentValue): string {
+  return value instanceof Word ? value.text : (stringIn(value) ?? jsonText(value));
+}
+
+/** @throws DocumentError if the same text stands in the value with and without quotes. */
+export function kindOf(value: DocumentValue, path: string): Kind {
+  if (stringIn(value) !== undefined) return textKind;
+  const [words, texts] = [new Set<string>(), new Set<string>()];
+  mapScalars(value, (one) => {
+    (one instanceof Word ? words : texts).add(jsonText(one));
+    return one;
+  });
+  const both = [...words].find((word) => texts.has(word));
+  if (both === undefined) return words.size === 0 ? jsonKind : [...words];
+  throw new DocumentError(
+    `${path} has ${both} with and without quotes, which readers take differently; use one form`,
+  );
+}
+
+/** The words that a person puts in the place of another: `no` for `yes`, `0600` for `0644`. */
+const usualWord = /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF|0\d+)$/;
+
+/** Returns the value that the text of a key stands for. */
+export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
+  const value = (kind === textKind ? undefined : strictJson(text)) ?? JSON.stringify(text);
+  if (typeof kind === 'string') return value;
+  if (usualWord.test(text)) return new Word(text);
+  const words = new Set(wordsIn(kind));
+  return mapScalars(value, (one) => {
+    const word = stringIn(one);
+    return word !== undefined && words.has(word) ? new Word(word) : one;
+  });
+}
+
+function mapScalars(
+  value: DocumentValue,
+  change: (scalar: string | Word) => string | Word,
+): DocumentValue {
+  if (typeof value === 'string' || value instanceof Word) return change(value);
+  if (!isObject(value)) return value.map((item) => mapScalars(item, change));
+  return new Map([...value].map(([name, item]) => [name, mapScalars(item, change)]));
+}
+
+/** Returns whether two values are equal, also in the order of their names and in their words. */
+export function isSame(one: DocumentValue, other: DocumentValue): boolean {
+  const marked = (value: DocumentValue): string =>
+    jsonText(mapScalars(value, (each) => (each instanceof Word ? `~${each.text}` : each)));
+  return marked(one) === marked(other);
+}
+
+export function typeOf(value: DocumentValue): string {
+  if (value instanceof Word) return 'a word without quotes';
+  if (typeof value !== 'string') return isObject(value) ? 'object' : 'list';
+  if (value.startsWith('"')) return 'text';
+  return value === 'null' ? 'null' : /^[tf]/.test(value) ? 'boolean' : 'number';
+}
+
+/** Returns the kinds by the names of their keys. */
+export function kindsIn({ names }: Pick<Shape, 'names'>): Map<string, Kind> {
+  const kinds = new Map<string, Kind>();
+  changedKinds(names, (path, kind) => {
+    if (!kinds.has(path)) kinds.set(path, kind);
+    return kind;
+  });
+  return kinds;
+}
+
+/** Replaces each kind. A name whose kind becomes undefined is removed, and so is an object without names. */
+export function changedKinds(
+  names: DocumentObject,
+  change: (path: string, kind: Kind) => Kind | undefined,
+  before = '',
+): DocumentObject {
+  const changed = new Map<string, DocumentValue>();
+  for (const [name, value] of names) {
+    const path = before + name;
+    const next = isObject(value)
+      ? changedKinds(value, change, `${path}/`)
+      : change(path, value as Kind);
+    if (next !== undefined && !(isObject(next) && next.size === 0)) changed.set(name, next);
+  }
+  return changed;
+}
+
+/** Returns the part of a shape that describes one of its folders; undefined if it has none. */
+export function partOf(shape: Shape, folder: string): Shape | undefined {
+  const below = (names: DocumentObject, rest: string): DocumentObject => {
+    let found: DocumentObject = new Map();
+    const cut = new Map<string, DocumentValue>();
+    for (const [name, value] of names) {
+      // A name may contain slashes.
+      if (name.startsWith(rest)) cut.set(name.slice(rest.length), value);
+      else if (isObject(value) && rest.startsWith(`${name}/`))
+        found = joinedNames(below(value, rest.slice(name.length + 1)), found);
+    }
+    return joinedNames(cut, found);
+  };
+  const names = below(shape.names, folder);
+  return names.size === 0 ? undefined : { ...shape, names };
+}
+
+/** Returns the objects that lead to a value with a path such as `db/port`. */
+export function nested(path: string, value: DocumentValue): DocumentObject {
+  const [name = '', ...outer] = path.split('/').reverse();
+  return outer.reduce(
+    (inner: DocumentObject, one) => new Map([[one, inner]]),
+    new Map([[name, value]]),
+  );
+}
+
+/** The names and kinds of `recent` come first. */
+export function joined(old: Shape | undefined, recent: Shape): Shape {
+  if (old === undefined) return recent;
+  const plainNames = [...new Set([...recent.plainNames, ...old.plainNames])];
+  return { indent: recent.indent, names: joinedNames(old.names, recent.names), plainNames };
+}
+
+function joinedNames(old: DocumentObject, recent: DocumentObject): DocumentObject {
+  return addNames(new Map(recent), old);
+}
+
+/** Adds the names that `all` lacks. Copies the objects below it that it changes. */
+export function addNames(
+  all: Map<string, DocumentValue>,
+  more: DocumentObject,
+): Map<string, DocumentValue> {
+  for (const [name, value] of more) {
+    const now = all.get(name);
+    if (now === undefined) all.set(name, value);
+    else if (isObject(now) && isObject(value)) all.set(name, joinedNames(value, now));
+  }
+  return all;
+}

@@ -1,0 +1,58 @@
+import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
+import { type DocumentValue, isObject, Word } from './document.ts';
+
+/** Characters that YAML takes for line breaks or does not allow. The library writes them as they are. */
+const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+
+/** Text that stands in the file as it is. A number thus keeps all its digits. */
+class Written {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+const writtenTag: ScalarTag = {
+  tag: '!written',
+  default: true,
+  identify: (value) => value instanceof Written,
+  resolve: (text) => new Written(text),
+  stringify: ({ value }) => (value as Written).text,
+};
+
+/** @param plainNames the names to write without quotes, although they are no text then. */
+export function yamlText(value: DocumentValue, plainNames: readonly string[] = []): string {
+  // Many programs still read YAML 1.1, in which "yes" and "22:22" are no text.
+  const document = new Document(undefined, { compat: 'yaml-1.1', customTags: [writtenTag] });
+  const plain = new Set(plainNames);
+  const nodeOf = (one: DocumentValue): Scalar | YAMLMap | YAMLSeq => {
+    if (one instanceof Word) return written(one.text);
+    if (typeof one === 'string')
+      return one.startsWith('"') ? textNode(JSON.parse(one)) : written(one);
+    if (!isObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
+    const nameOf = (name: string): Scalar => (plain.has(name) ? written(name) : textNode(name));
+    const items = [...one].map(([name, item]) => new Pair(nameOf(name), nodeOf(item)));
+    return Object.assign(new YAMLMap(), { items });
+  };
+  document.contents = nodeOf(value);
+  return document.toString({ lineWidth: 0 });
+}
+
+function written(text: string): Scalar {
+  return new Scalar(new Written(text));
+}
+
+/** The library also leaves out quotes that other readers need: for `=`, `<<`, and text with tabs or strange blank lines. */
+function textNode(text: string): Scalar {
+  const needsQuotes = text.search(unsafe) >= 0 || /^(?:=|<<)$|\t|^\s*\n|\n +$/.test(text);
+  return needsQuotes ? written(yamlString(text)) : new Scalar(text);
+}
+
+/** JSON is YAML, except for some characters. */
+export function yamlString(text: string): string {
+  return JSON.stringify(text).replace(
+    unsafe,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
