@@ -102,7 +102,7 @@ export class Operation<Result> {
   read(result: TxnOperationResult | undefined): Result {
     const read = result && this.#read(result);
     if (read !== undefined) return read;
-    const message = 'the result of the member does not match the operation';
+    const message = 'the result does not match the operation';
     throw new LockstepError('protocol_violation', message);
   }
 }
@@ -206,11 +206,14 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
   readonly changes: boolean;
 } {
   const { compare: conditions = [], success = [], failure = [] } = request;
-  const params: { -readonly [Name in keyof TxnParams]: TxnParams[Name] } = {};
-  if (conditions.length > 0) params.compare = conditions.map(({ wire }) => wire);
-  if (success.length > 0) params.success = success.map(({ wire }) => wire);
-  if (failure.length > 0) params.failure = failure.map(({ wire }) => wire);
-  if (request.large) params.large = true;
+  const wireOf = <Wire>(list: readonly { readonly wire: Wire }[]): Wire[] | undefined =>
+    list.length > 0 ? list.map(({ wire }) => wire) : undefined;
+  const params = {
+    compare: wireOf(conditions),
+    success: wireOf(success),
+    failure: wireOf(failure),
+    large: request.large || undefined,
+  };
   return { params, changes: [...success, ...failure].some(({ changes }) => changes) };
 }
 

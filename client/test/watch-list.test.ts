@@ -183,7 +183,7 @@ test('watch() throws for contradictory options', async (t) => {
     assert.throws(() => client.watch({ prefix: '', ...options }), expected);
   };
   assertThrows({ resume: 'x' }, /resume is "x"; it must be the resumeToken/);
-  assertThrows({ startRevision: 2, initial: true }, /mutually exclusive/);
+  assertThrows({ startRevision: 2, initial: true }, /set only one of startRevision/);
   assertThrows({ startRevision: -1 }, /startRevision is -1/);
   assertThrows({ onCompaction: 'relist' }, /requires initial: true or resume/);
   for (const bufferBytes of [0, -5, Number.NaN]) assertThrows({ bufferBytes }, /bufferBytes is/);

@@ -121,7 +121,7 @@ export class Requests {
     }
     const waiting = this.#waiting.size + this.#unnumbered.size;
     if (waiting >= this.#settings.waitingCallsMax && method !== 'lease.keepAlive') {
-      const message = `${waiting} calls are waiting for a connection; wait before sending more`;
+      const message = `${waiting} calls are waiting for a connection; try again later`;
       return Promise.reject(errorFromCode('too_many_requests', message, { retryable: true }));
     }
     const traced = traceCall(method);

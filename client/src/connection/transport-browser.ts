@@ -4,7 +4,7 @@ import { broken, closedWith, type Dial, type TransportEnd } from './transport.ts
 
 export const dialBrowser: Dial = (url, handler, tls) => {
   if (tls !== undefined) {
-    throw invalid('the tls option works only in Node; use an https endpoint without it');
+    throw invalid('the tls option works only in Node; use https without it');
   }
   const socket = new WebSocket(url, subprotocol);
   let done = false;

@@ -132,7 +132,7 @@ function startPosition(options: WatchOptions): {
   }
   const begins = [startRevision > 0, resume !== undefined, initial].filter(Boolean);
   if (begins.length > 1) {
-    throw invalid('startRevision, resume and initial are mutually exclusive');
+    throw invalid('set only one of startRevision, resume and initial');
   }
   if (onCompaction === 'relist' && !initial && resume === undefined) {
     throw invalid("onCompaction: 'relist' requires initial: true or resume");
