@@ -119,13 +119,15 @@ revision ${first} created a${when}
     `${latest.stdout}`,
     `revision ${first + 3} deleted a${when}\nrevision ${first + 2} changed a${when}\n`,
   );
-  assert.equal(latest.stderr, 'lockstep: there are earlier changes: raise --limit\n');
+  assert.equal(latest.stderr, '');
   const { events } = JSON.parse(`${(await run('history', 'b', '--output', 'json')).stdout}`);
   assert.equal(events[0].kv.value, 'other');
   await run('compact', `${first + 2}`);
   const compacted = await run('history', 'a');
   assert.match(`${compacted.stdout}`, /^revision \d+ deleted a, /);
   assert.equal(compacted.stderr, 'lockstep: earlier changes are gone\n');
+  for (let count = 0; count < 21; count++) member.put('often', '');
+  assert.match((await run('history', 'often')).stderr, /there are earlier changes: raise --limit/);
   assert.match((await run('history', 'typo')).stderr, /no change of typo is known/);
 });
 

@@ -38,6 +38,7 @@ export const samples: Samples = {
     { key: 'a', rangeEnd: 'z', time: 1_800_000_000, after: 'a' },
   ],
   'kv.txn': [
+    { success: [{ put: { key: 'a', value: '3' } }, { deleteRange: { key: 'd' } }], large: true },
     {
       compare: [
         { key: 'a', target: 'version', operator: '>', operand: 0 },

@@ -147,6 +147,11 @@ describe('the examples of the help texts', () => {
     if (verb === 'member promote') return assert.match(stderr, /unknown member "d"/);
     // No example starts a second agent for the same host.
     if (verb === 'reboot confirm') return assert.match(stderr, /no other machine asks to be/);
+    // The cluster is younger than the time of this example.
+    if (verb === 'revert' && line.includes('--at')) {
+      assert.match(stderr, /^lockstep: no such key existed at that time.*\n$/);
+      return assert.equal(exitCode, 0);
+    }
     // These examples run while authentication is disabled.
     const warning = / (grant|revoke)-/.test(line)
       ? /^lockstep: authentication is not enabled.*\n/

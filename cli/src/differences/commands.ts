@@ -100,7 +100,7 @@ function addHistory({ program, context, run }: Cli): void {
     .summary('print earlier values')
     .description('Prints the changes of a key, the latest first, with the old and the new value.')
     .option('--prefix', 'print the changes of all keys with this prefix')
-    .option('--limit <count>', 'maximum number of changes', '20')
+    .option('--limit <count>', 'maximum number of changes (default: 20)')
     .option('--keys-only', 'do not print values')
     .addHelpText('after', historyHelp)
     .action(async (key: string, options: HistoryOptions) =>

@@ -24,7 +24,7 @@ export async function history(
   options: HistoryOptions,
 ): Promise<number> {
   refuseTable(context, 'history');
-  const limit = wholeNumber(options.limit, '--limit', 1);
+  const limit = wholeNumber(options.limit ?? '20', '--limit', 1);
   const selector = options.prefix === true ? { prefix: key } : { key };
   const { keysOnly } = options;
   return withClient(context, async (client) => {
@@ -49,7 +49,7 @@ export async function history(
 function* notesOn(
   { events, more, completeRevision }: ChangesReply,
   key: string,
-  { prefix = false }: HistoryOptions,
+  { prefix = false, limit }: HistoryOptions,
 ): Generator<string> {
   if (events.length === 0) {
     const hint = prefix ? '' : '; for the keys that begin with it, add --prefix';
@@ -58,8 +58,9 @@ function* notesOn(
   if (events.some(({ kv }) => kv.writtenAt === undefined)) {
     yield 'times and authors are missing: an etcd does not store them, and neither do members before version 1.0';
   }
-  if (more) yield 'there are earlier changes: raise --limit';
-  else if (events.some(({ kv, prevKv }) => prevKv === undefined && kv.version !== 1)) {
+  if (more && limit === undefined) yield 'there are earlier changes: raise --limit';
+  if (more) return;
+  if (events.some(({ kv, prevKv }) => prevKv === undefined && kv.version !== 1)) {
     yield 'earlier changes are gone';
   } else if (completeRevision > 0) {
     yield `changes up to revision ${completeRevision} may be gone`;
