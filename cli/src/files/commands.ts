@@ -73,6 +73,6 @@ keys become strings with their whole name, unless --nested turns names into obje
 are JSON into numbers, lists and so on. A key that the format cannot hold is left out and reported.
 
 In an env file, names must be variable names, or become one with --upcase. Names that a shell or the
-loader acts on, such as PATH, IFS, UID, RANDOM and LD_PRELOAD, are left out and reported. A shell, Node and
-dotenv libraries read the same value; python-dotenv needs interpolate=False for "\${", and reads two
-backslashes as one.`;
+loader acts on, such as PATH, IFS, UID, RANDOM and LD_PRELOAD, are left out and reported. A shell,
+Node and dotenv libraries read the same value; python-dotenv needs interpolate=False for "\${", and
+reads two backslashes as one.`;
