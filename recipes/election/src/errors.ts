@@ -27,7 +27,7 @@ export class MissedRunError extends Error {
     isCut = false,
     why?: string,
   ) {
-    super(messageOf(JSON.stringify(job), scheduledAt, { wasStarted, isCut, why }));
+    super(missedMessage(JSON.stringify(job), scheduledAt, { wasStarted, isCut, why }));
     this.scheduledAt = scheduledAt;
     this.wasStarted = wasStarted;
   }
@@ -51,7 +51,7 @@ export class OverdueRunError extends Error {
   }
 }
 
-function messageOf(
+function missedMessage(
   name: string,
   scheduledAt: readonly Date[],
   {
@@ -71,4 +71,13 @@ function messageOf(
     ? `more than ${length} runs of ${name} scheduled from ${first} on`
     : `${length} runs of ${name} scheduled from ${first} to ${last}`;
   return `${runs} were missed: ${why ?? 'they could not start in time'}`;
+}
+
+/** Returns a text for whatever was thrown. */
+export function messageOf(error: unknown): string {
+  try {
+    return String(error instanceof Error ? error.message || error.name : error);
+  } catch {
+    return 'an error without a text';
+  }
 }

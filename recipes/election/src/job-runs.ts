@@ -7,7 +7,7 @@ import {
   op,
   pause,
 } from '@lockstep/client';
-import { MissedRunError, OverdueRunError } from './errors.ts';
+import { MissedRunError, messageOf, OverdueRunError } from './errors.ts';
 import { type CallEnd, callTask } from './job-call.ts';
 import { pauseSuffix } from './job-pause.ts';
 import { type JobPlan, missedMax, type Start } from './job-plan.ts';
@@ -110,7 +110,16 @@ export class JobRuns {
   }
 
   async #step(requests: RunRequests): Promise<void> {
-    const [stored, isPaused] = await Promise.all([this.#read(this.#stop), this.#isPaused()]);
+    const [stored, paused] = await Promise.all([this.#read(this.#stop), this.#isPaused()]);
+    if (paused instanceof DeniedError && this.#mayReadPause) {
+      this.#onError(
+        new Error(`the job ${JSON.stringify(this.#job.name)} cannot be paused: ${paused.message}`, {
+          cause: paused,
+        }),
+      );
+    }
+    this.#mayReadPause = !(paused instanceof DeniedError);
+    const isPaused = paused === true;
     const { record } = stored;
     if (record.runningUnder !== undefined) return this.#finish(stored);
     if (record.missed !== undefined) return this.#report(stored);
@@ -268,7 +277,7 @@ export class JobRuns {
     const endedAt = client.clock.wall();
     if (how === 'succeeded') return { endedAt };
     this.#onError(error);
-    const message = error instanceof Error ? error.message || error.name : String(error);
+    const message = messageOf(error);
     const retryAt = attempt <= retries ? endedAt + retryDelayMs : undefined;
     return { endedAt, error: message.slice(0, errorLengthMax), retryAt };
   }
@@ -339,17 +348,13 @@ export class JobRuns {
   }
 
   /** A role that was made for version 1.0 may permit only the other keys. */
-  async #isPaused(): Promise<boolean> {
+  async #isPaused(): Promise<boolean | DeniedError> {
     const { client, name } = this.#job;
-    if (!this.#mayReadPause) return false;
     try {
       return (await client.get(name + pauseSuffix, { signal: this.#stop })) !== undefined;
     } catch (error) {
       if (!(error instanceof DeniedError)) throw error;
-      this.#mayReadPause = false;
-      const why = `the job ${JSON.stringify(name)} cannot be paused: ${error.message}`;
-      this.#onError(new Error(why, { cause: error }));
-      return false;
+      return error;
     }
   }
 

@@ -12,6 +12,7 @@ import { Run, warn } from '@lockstep/locks/queueing';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { candidateRules, Election, type ElectionOptions, runRules } from './election.ts';
+import { messageOf } from './errors.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import type { JobPlan, MissedRuns } from './job-plan.ts';
 import { recordSuffix } from './job-record.ts';
@@ -267,7 +268,7 @@ function reporter(name: string, onError: OnError | undefined): OnError {
 /** Adds the name of the job to an error that does not contain it. */
 function withName(name: string, error: unknown): unknown {
   const shown = JSON.stringify(name);
-  const { name: kind, message } = error instanceof Error ? error : new Error(String(error));
+  const [kind, message] = [error instanceof Error ? error.name : 'Error', messageOf(error)];
   if (message.includes(shown)) return error;
   const named = new Error(`job ${shown}: ${message}`, { cause: error });
   named.name = kind;

@@ -9,6 +9,7 @@ import {
   pause,
 } from '@lockstep/client';
 import { objectIn, onAbort } from '@lockstep/locks/queueing';
+import { messageOf } from './errors.ts';
 import { pauseSuffix } from './job-pause.ts';
 import { recordSuffix } from './job-record.ts';
 
@@ -19,6 +20,8 @@ export interface StartedRun {
   /** By the wall clock of the leader. */
   readonly startedAt: Date;
 }
+
+const followAgainMs = 5_000;
 
 /** Returns the prefix of the keys of requests. Each request has a lease, and its value becomes the answer. */
 export function requestsPrefixOf(name: string): string {
@@ -47,17 +50,7 @@ export class RunRequests {
     this.#client = client;
     this.#prefix = requestsPrefixOf(name);
     this.#recordKey = name + recordSuffix;
-    const following = this.#follow([name + pauseSuffix]).catch((error: unknown) => {
-      // A role that was made for version 1.0 may permit only the other keys.
-      if (!(error instanceof DeniedError)) throw error;
-      return this.#follow([]);
-    });
-    this.#following = following.catch((error: unknown) => {
-      if (this.#over.signal.aborted || client.closing.aborted) return;
-      const why = error instanceof Error ? error.message : String(error);
-      const what = `the job ${JSON.stringify(name)} cannot be started by runNow`;
-      onError(new Error(`${what}: ${why}`, { cause: error }));
-    });
+    this.#following = this.#keepFollowing(name, onError);
   }
 
   get first(): KeyValue | undefined {
@@ -82,6 +75,29 @@ export class RunRequests {
   async close(): Promise<void> {
     this.#over.abort();
     await this.#following;
+  }
+
+  /** A login or a permission that was refused may work again. */
+  async #keepFollowing(name: string, onError: (error: unknown) => void): Promise<void> {
+    const { signal } = this.#over;
+    for (let isReported = false; !signal.aborted; isReported = true) {
+      try {
+        await this.#follow([name + pauseSuffix]).catch((error: unknown) => {
+          // A role that was made for version 1.0 may permit only the other keys.
+          if (!(error instanceof DeniedError)) throw error;
+          return this.#follow([]);
+        });
+        return;
+      } catch (error) {
+        if (signal.aborted || this.#client.closing.aborted) return;
+        const what = `the job ${JSON.stringify(name)} cannot be started by runNow: ${messageOf(error)}`;
+        if (!isReported) onError(new Error(what, { cause: error }));
+      }
+      await pause(this.#client.clock, followAgainMs, signal);
+      this.#pending.clear();
+      // The job may have been resumed meanwhile.
+      this.#news.abort();
+    }
   }
 
   async #follow(moreKeys: readonly string[]): Promise<void> {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Client, DeadlineError, pause } from '@lockstep/client';
+import { type Client, DeadlineError, DeniedError, pause } from '@lockstep/client';
 import {
   type CronJobOptions,
   inspectJob,
@@ -380,4 +380,40 @@ test('a failure that an outage kept from being stored is retried by the next ter
   cluster.restart('a');
   await cluster.advance(minuteMs);
   assert.deepEqual([service.runs, service.missed], [[1, 1], []]);
+});
+
+test('after its rights were gone for a moment, a leader obeys a pause, a resume and a request', async (t) => {
+  const [cluster, service] = await serviceOf(t);
+  const client = cluster.client();
+  let isDenied = true;
+  const denial = (): never => {
+    throw new DeniedError('permission_denied', 'permission denied', {});
+  };
+  const [get, watch] = [client.get.bind(client), client.watch.bind(client)];
+  t.mock.method(client, 'get', async (...words: Parameters<typeof get>) =>
+    isDenied ? denial() : get(...words),
+  );
+  t.mock.method(client, 'watch', (request: Parameters<typeof watch>[0]) =>
+    isDenied ? denial() : watch(request),
+  );
+  service.start({}, client);
+  await cluster.advance(3_000);
+  isDenied = false;
+  await cluster.advance(1.5 * minuteMs);
+  const operator = cluster.client();
+  await pauseJob(operator, 'job');
+  await cluster.advance(2 * minuteMs);
+  await resumeJob(operator, 'job');
+  await cluster.advance(minuteMs);
+  assert.deepEqual(service.runs, [1, 4]);
+  assert.equal((await cluster.advanceUntil(runJobNow(operator, 'job'))).number, 3);
+});
+
+test('a run is retried whatever it has thrown', async (t) => {
+  const [cluster, service] = await serviceOf(t);
+  const thrown = [Object.assign(new Error(), { message: { code: 1 } }), Object.create(null)];
+  const task = () => (thrown.length === 0 ? undefined : Promise.reject(thrown.pop()));
+  service.start({ retries: 2, task });
+  await cluster.advance(1.5 * minuteMs);
+  assert.deepEqual([service.runs, service.errors.length], [[1, 1, 1], 2]);
 });
