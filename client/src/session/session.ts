@@ -22,7 +22,7 @@ type KeepAliveOption =
     }
   | { readonly keepAlive?: undefined };
 
-export interface SessionOptions extends Pick<KeepAliveOption, 'keepAlive'> {
+export interface LeaseOptions extends Pick<KeepAliveOption, 'keepAlive'> {
   /** Time to live of the lease in whole seconds. The cluster may grant more: its minimum TTL applies. Default 10. */
   readonly ttl?: number | undefined;
   /**
@@ -36,13 +36,14 @@ export interface SessionOptions extends Pick<KeepAliveOption, 'keepAlive'> {
    * 0.
    */
   readonly handoverDelayMs?: number | undefined;
+}
+
+export interface SessionOptions extends LeaseOptions {
   /** Cancels {@link Session.open}. */
   readonly signal?: AbortSignal | undefined;
   /** Timeout of {@link Session.open} in milliseconds. Default: the client's `callTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
-
-export type LeaseOptions = Omit<SessionOptions, 'signal' | 'timeoutMs'>;
 
 export const leaseOptionRules: OptionRules<LeaseOptions> = {
   ttl: rule.ttl,

@@ -4,7 +4,7 @@ export function addJobsCommand({ program, context, run }: Cli): void {
   // No subcommands, because "run" alone is a prefix, as in version 1.0.
   const jobs = program
     .command('jobs [prefix] [name]')
-    .usage('[options] [prefix] | run <name> | pause <name> | resume <name>')
+    .usage('[options] [prefix | run NAME | pause NAME | resume NAME]')
     .summary('print, run, pause and resume the scheduled jobs')
     .description(
       'Prints the scheduled jobs of Node services (PeriodicJob): the next run, the last run with its result, and the ' +
