@@ -54,6 +54,8 @@ async function startApiServer(t: TestContext, etcd: string) {
     args: [
       ...[
         `--etcd-servers=http://${etcd}`,
+        // No controller runs that would remove the taint of a new node.
+        '--disable-admission-plugins=TaintNodesByCondition',
         '--bind-address=127.0.0.1',
         `--secure-port=${port}`,
         '--cert-dir=.',
