@@ -25,7 +25,7 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
   [/^lockstep elect billing --listen/, /"leader":/],
   [/^lockstep reboot status --watch/, /the fleet: /],
   [/^lockstep reboot history --follow/, /"kind":"group set"/],
-  [/^lockstep reboot agent (?!.*--dry-run)/, /runs for /],
+  [/^lockstep reboot agent (?!.*--dry-run)/, /runs for .*the store has no users/s],
 ];
 
 /** Returns the lines under "Examples:" in the help text of each command. */
@@ -222,9 +222,9 @@ describe('the examples of the help texts', () => {
       child.kill('SIGINT');
     }
     assert.equal(await exit, '0', describe());
-    // Ctrl-C may also interrupt the command that a watch runs.
+    // Ctrl-C may also interrupt the command that a watch runs. An agent warns of this cluster, which has no users.
     const complaint =
-      /lockstep: (?!shutting down|waiting for the command|the command failed .* signal SIGINT)/;
+      /lockstep: (?!the store has no users|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
     assert.doesNotMatch(output, complaint, describe());
   }
 });
