@@ -98,11 +98,11 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedValues('LiveCache.open()', given, optionRules);
-    if (!('shape' in of)) return openCache(of, range, options, (kv) => kv);
+    if (!('shape' in of)) return openCache(of, [range], options, (kv) => kv);
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
     const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
-    return openCache(of.client, of.selector(range), options, shape);
+    return openCache(of.client, [of.selector(range)], options, shape);
   }
 
   constructor(source: CacheSource<Entry>) {
@@ -320,19 +320,23 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 }
 
-async function openCache<Shaped>(
+/** Opens a cache of several ranges. The defaults are those of the first. */
+export async function openCache<Shaped>(
   client: Client,
-  selector: Selector,
+  selectors: readonly [Selector, ...Selector[]],
   options: CacheOptions,
   shape: (kv: KeyValue) => Shaped | undefined,
 ): Promise<LiveCache<Shaped>> {
   const wire = wireOf(client);
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
-  const withDefaults = defaults === undefined ? undefined : defaultValues(selector, defaults);
+  const withDefaults = defaults === undefined ? undefined : defaultValues(selectors[0], defaults);
   let cache: LiveCache<Shaped> | undefined;
   let resolveIfOpen = (): void => {};
   const source = wire.watch(
-    [wireSelector(selector), ...(defaults === undefined ? [] : [{ prefix: defaults }])],
+    [
+      ...selectors.map((one) => wireSelector(one)),
+      ...(defaults === undefined ? [] : [{ prefix: defaults }]),
+    ],
     {
       initial: true,
       onCompaction: 'relist',

@@ -40,6 +40,7 @@ export type {
   TracingChannels,
 } from './connection/trace.ts';
 export type { ClientTls, Dial, Transport, TransportHandler } from './connection/transport.ts';
+export { type DocumentOptions, LiveDocument } from './documents/live-document.ts';
 export {
   AmbiguousError,
   BusyError,

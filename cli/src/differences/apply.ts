@@ -1,4 +1,5 @@
 import type { Client } from '@lockstep/client';
+import { describedFolder } from '@lockstep/client/internal';
 import {
   type Change,
   type Comparison,
@@ -11,7 +12,6 @@ import {
   type Range,
   summary,
 } from '@lockstep/editing';
-import { describedFolder } from '@lockstep/editing/names';
 import { coloursOf } from '../output/colours.ts';
 import { json, refuseTable } from '../output/format.ts';
 import { printable, printableText, textOf } from '../output/printable.ts';

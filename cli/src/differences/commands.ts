@@ -1,4 +1,5 @@
-import { documentFormats, shapeName } from '@lockstep/editing/names';
+import { shapeName } from '@lockstep/client/internal';
+import { documentFormats } from '@lockstep/editing/formats';
 import { type Command, Option } from 'commander';
 import { type Cli, withExamples } from '../shell/commands.ts';
 import type { CopyOptions } from './copy.ts';

@@ -1,6 +1,6 @@
+import { folderPrefix } from '@lockstep/client/internal';
 import { overlap } from '@lockstep/editing';
 import { copyComparison } from '@lockstep/editing/moves';
-import { folderPrefix } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { type ApplyOptions, apply, checkApplyOptions } from './apply.ts';

@@ -1,11 +1,11 @@
 import { realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { folderPrefix } from '@lockstep/client/internal';
 import { isValue } from '@lockstep/editing';
-import { type DocumentFormat, formatOf } from '@lockstep/editing/names';
+import { type DocumentFormat, formatOf } from '@lockstep/editing/formats';
 import { readFolder, renderedFile } from '@lockstep/editing/write';
 import { replaceFile } from '../files/atomic-file.ts';
 import { printableText } from '../output/printable.ts';
-import { folderPrefix } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';

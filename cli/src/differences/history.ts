@@ -1,5 +1,5 @@
 import { type ChangesReply, KeyHistory, type WatchEvent } from '@lockstep/client';
-import { describedFolder } from '@lockstep/editing/names';
+import { describedFolder } from '@lockstep/client/internal';
 import { coloursOf } from '../output/colours.ts';
 import { json, refuseTable } from '../output/format.ts';
 import { printable, printableText, textOf } from '../output/printable.ts';

@@ -1,10 +1,10 @@
 import { createReadStream, statSync } from 'node:fs';
+import { DocumentError, folderPrefix } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { listed } from '@lockstep/editing';
-import { DocumentError, type DocumentFormat, formatOf } from '@lockstep/editing/names';
+import { type DocumentFormat, formatOf } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
 import { printable, printableText } from '../output/printable.ts';
-import { folderPrefix } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { warn } from '../shell/io.ts';
@@ -70,7 +70,12 @@ async function importDocument(
     path === '-' ? context.io.stdin : createReadStream(path),
     fileBytesMax[format],
   );
-  const document = await DocumentFile.read(bytes, format, prefix).catch(refuse);
+  let document: DocumentFile;
+  try {
+    document = new DocumentFile(bytes, format, prefix);
+  } catch (error) {
+    return refuse(error);
+  }
   if (deletes && document.isEmpty) throw deletesAll(name, 'values');
   if (document.isEmpty) warn(context.io, `${name} has no values`);
   for (const note of document.notes) warn(context.io, printableText(note));

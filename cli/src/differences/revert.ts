@@ -1,8 +1,9 @@
 import { type Client, DeniedError, KeyHistory } from '@lockstep/client';
+import { folderPrefix } from '@lockstep/client/internal';
 import { listed, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { printable, printableText } from '../output/printable.ts';
-import { folderPrefix, wholeNumber } from '../shell/arguments.ts';
+import { wholeNumber } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { type ApplyOptions, apply, checkApplyOptions } from './apply.ts';

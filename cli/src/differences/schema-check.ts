@@ -1,4 +1,5 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
+import { foldersAbove } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
@@ -49,9 +50,7 @@ async function readSchemas(
   { comparison }: Plan,
 ): Promise<{ schemas: KeyValue[]; areAll: boolean }> {
   const starts = comparison.selectors.map(startOf);
-  const above = starts.flatMap((start) =>
-    [...start.slice(0, -1).matchAll(/\//g)].map(({ index }) => start.slice(0, index + 1)),
-  );
+  const above = starts.flatMap(foldersAbove).filter((folder) => folder !== '');
   const ranges = [
     ...starts.map((start) => ({ prefix: schemaKeyStart + start })),
     ...above.map((folder) => ({ key: schemaKeyStart + folder })),
@@ -77,10 +76,7 @@ async function checkSchema(
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
   // The shapes of the folders above tell which values are text.
-  const shapes = start
-    .split('/')
-    .slice(0, -1)
-    .map((_, depth, names) => [...names.slice(0, depth), shapeName].join('/'));
+  const shapes = foldersAbove(start).map((folder) => folder + shapeName);
   const isRead = ({ key }: Change): boolean =>
     bytesFromArray(key).startsWith(start) || shapes.includes(bytesFromArray(key));
   const steps = transactions

@@ -1,7 +1,7 @@
 import type { Stats } from 'node:fs';
 import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { reservedStart } from '@lockstep/editing/names';
+import { reservedStart } from '@lockstep/client/internal';
 
 const temporaryStart = `${reservedStart}tmp-`;
 

@@ -1,4 +1,4 @@
-import { documentFormats } from '@lockstep/editing/names';
+import { documentFormats } from '@lockstep/editing/formats';
 import { type Command, Option } from 'commander';
 import { withHookOptions } from '../hook/hook-options.ts';
 import { type Cli, typedLine, withExamples } from '../shell/commands.ts';

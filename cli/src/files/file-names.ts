@@ -1,5 +1,5 @@
+import { reservedStart } from '@lockstep/client/internal';
 import { byAge, isValue, type Layout, type NamedValue } from '@lockstep/editing';
-import { reservedStart } from '@lockstep/editing/names';
 import { printable } from '../output/printable.ts';
 
 /** The limit of Linux and macOS. */

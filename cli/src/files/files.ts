@@ -1,15 +1,15 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type Client, LiveCache, LockstepError } from '@lockstep/client';
+import { folderPrefix, reservedStart, shapeName } from '@lockstep/client/internal';
 import { type Layout, type NamedValue, namedValue } from '@lockstep/editing';
-import { type DocumentFormat, reservedStart, shapeName } from '@lockstep/editing/names';
+import type { DocumentFormat } from '@lockstep/editing/formats';
 import type { Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
 import { type HookOptions, type HookPolicy, hookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
 import { json, refuseTable } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
-import { folderPrefix } from '../shell/arguments.ts';
 import { signalCode } from '../shell/child-process.ts';
 import type { Context } from '../shell/context.ts';
 import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';

@@ -1,8 +1,8 @@
 import { Maintenance } from '@lockstep/client';
+import { folderPrefix } from '@lockstep/client/internal';
 import { schemaKeyStart } from '@lockstep/client/protocol';
 import { json, refuseTable } from '../output/format.ts';
 import { printable, printableText } from '../output/printable.ts';
-import { folderPrefix } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';

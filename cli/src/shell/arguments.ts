@@ -4,11 +4,6 @@ export function repeated(value: string, before: readonly string[] | undefined): 
   return [...(before ?? []), value];
 }
 
-/** Adds a missing final slash to a prefix of keys. The empty prefix stands for all keys and stays empty. */
-export function folderPrefix(prefix: string): string {
-  return prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
-}
-
 /** Parses a whole number; returns 0 if the option is not set. @throws UsageError if the number is invalid or below `least`. */
 export function wholeNumber(given: string | undefined, flag: string, least = 0): number {
   if (given === undefined) return 0;

@@ -1,6 +1,6 @@
 import { KeyValue } from '@lockstep/client';
+import { reservedStart } from '@lockstep/client/internal';
 import { type ByteString, noLease } from '@lockstep/client/protocol';
-import { reservedStart } from '@lockstep/editing/names';
 import { bytesOf, keyText } from '../page/wording.ts';
 
 export interface Entry {

@@ -1,6 +1,7 @@
 /** What each kind of work on many keys compares. The command `lockstep` compares the same. */
 
 import type { Client, KeyValue } from '@lockstep/client';
+import { describedFolder } from '@lockstep/client/internal';
 import { bytesFromArray, noLease } from '@lockstep/client/protocol';
 import {
   bytesOfText,
@@ -12,7 +13,7 @@ import {
   overlap,
   StoredKeys,
 } from '@lockstep/editing';
-import { type DocumentFormat, describedFolder } from '@lockstep/editing/names';
+import type { DocumentFormat } from '@lockstep/editing/formats';
 import { isInternal } from '../keys/key-index.ts';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { keyText } from '../page/wording.ts';
@@ -63,7 +64,7 @@ export async function comparisonOf(
   if (kind === 'delete') return deletion(from, leftOut);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
-    const file = await (await loadOnDemand()).DocumentFile.read(bytesOfText(text), format, to);
+    const file = new (await loadOnDemand()).DocumentFile(bytesOfText(text), format, to);
     if (file.isEmpty) throw new Error('the file has no values');
     for (const text of file.notes) noteOf(text);
     const comparison = await file.comparison(client, deletes, noteOf);

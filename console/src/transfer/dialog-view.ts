@@ -1,6 +1,6 @@
 import { bytesFromArray, bytesFromText, emptyBytes } from '@lockstep/client/protocol';
 import { type Difference, isOfShape, keyIn, listed, summary } from '@lockstep/editing';
-import type { DocumentFormat } from '@lockstep/editing/names';
+import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';

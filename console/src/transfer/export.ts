@@ -1,5 +1,5 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import type { DocumentFormat } from '@lockstep/editing/names';
+import type { DocumentFormat } from '@lockstep/editing/formats';
 import type { ExportedFolder } from '@lockstep/editing/write';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { bytesText, failureText } from '../page/wording.ts';

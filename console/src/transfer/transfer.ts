@@ -7,7 +7,7 @@ import {
   type Plan as KeyPlan,
   planOf,
 } from '@lockstep/editing';
-import { formatOf } from '@lockstep/editing/names';
+import { formatOf } from '@lockstep/editing/formats';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { pause } from '../page/pause.ts';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';

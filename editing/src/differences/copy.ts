@@ -1,16 +1,22 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
+import {
+  changedKinds,
+  describedBy,
+  describedFolder,
+  foldersAbove,
+  joined,
+  type Shape,
+  shapeName,
+  shapeText,
+} from '@lockstep/client/internal';
 import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { describedFolder, shapeName } from '../documents/document.ts';
-import { changedKinds, joined, type Shape, shapeText } from '../documents/shape.ts';
 import { printable, printableText, textOf } from '../printable.ts';
 import { type Comparison, type Range, withValues } from './difference.ts';
 import { mayWrite } from './guarded-write.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
-  describedBy,
-  foldersAbove,
   Kinds,
   retypedBy,
   type Shapes,

@@ -1,7 +1,7 @@
 import { type Client, type KeyValue, type Operation, op } from '@lockstep/client';
+import { describedFolder } from '@lockstep/client/internal';
 import { type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { describedFolder } from '../documents/document.ts';
 import { textOf } from '../printable.ts';
 
 /** A key with the value that it should have. */

@@ -7,6 +7,7 @@ import {
   LockstepError,
   type Operation,
   op,
+  type Selector,
 } from '@lockstep/client';
 import {
   arrayFromBytes,
@@ -15,6 +16,7 @@ import {
   limits,
   schemaKeyStart,
 } from '@lockstep/client/protocol';
+import { bytesOfText } from '../bytes.ts';
 import { printable } from '../printable.ts';
 import { type Change, isOfShape, type Plan, scanAll, type Target, writeOf } from './difference.ts';
 import { listed } from './listed.ts';
@@ -26,8 +28,8 @@ const guardedBytesMax = limits.requestBytesMax - 64 * 1024;
 /** The same for a large transaction, whose conditions may take six times their size in a request. */
 const largeBytesMax = limits.frameBytesMax - 256 * 1024;
 const conditionBytesMax = 32 * 1024;
-/** After so many changes of keys that do not matter, such as locks, the ranges are no longer compared as a whole. */
-const retriesMax = 20;
+const rangesMax = 100;
+const attemptsMax = 50;
 
 /** The largest value of a key that fits in a transaction with its guard. */
 export function valueBytesMax(key: Uint8Array): number {
@@ -140,6 +142,8 @@ function transactionsOf(changes: readonly Change[], operationsMax: number): (rea
   return transactions;
 }
 
+type Writes = readonly Operation<{ readonly revision: number }>[];
+
 /**
  * Writes a plan, as long as no other client has changed a key that the plan has compared, or that it would delete. So of two
  * changes at once, at most one succeeds.
@@ -155,7 +159,8 @@ export class GuardedWrite {
   readonly #expected: Map<ByteString, number>;
   /** No key that matters has changed until this revision. */
   #revision: number;
-  #retries = 0;
+  /** Keys that do not matter and have changed, such as those of locks. The conditions leave out the gaps around them. */
+  readonly #busy = new Set<ByteString>();
 
   constructor(client: Client, plan: Plan) {
     this.#client = client;
@@ -169,16 +174,12 @@ export class GuardedWrite {
   /** @throws Error that names the keys that have changed; any error of a write. */
   async run(): Promise<void> {
     // The condition for a range does not notice deletions.
-    await this.#verify();
+    await this.#verify(0);
     for (const changes of this.#plan.transactions) {
       const values = await newValues(changes, this.#plan.comparison.target);
       const success = changes.map((change, at) => writeOf(change, values[at]));
-      let revision = await this.#commit(changes, success);
-      for (; revision === undefined; this.#retries++) {
-        await this.#verify();
-        revision = await this.#commit(changes, success);
-      }
-      if (this.#retries < retriesMax) this.#revision = revision;
+      const revision = await this.#write(changes, success);
+      this.#revision = revision;
       this.revisions.push(revision);
       this.written += changes.length;
       for (const { type, key } of changes)
@@ -186,18 +187,28 @@ export class GuardedWrite {
     }
   }
 
-  /** Returns the revision of the writes; undefined if a condition does not hold. */
+  /** Returns the revision of the writes. */
+  async #write(changes: readonly Change[], success: Writes): Promise<number> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const { isWritten, revision } = await this.#commit(changes, success);
+      if (isWritten) return revision;
+      for (const key of await this.#verify(revision)) this.#busy.add(key);
+    }
+    throw new Error('other clients keep adding keys between those of this change; try again later');
+  }
+
   async #commit(
     changes: readonly Change[],
-    success: readonly Operation<{ readonly revision: number }>[],
-  ): Promise<number | undefined> {
+    success: Writes,
+  ): Promise<{ readonly isWritten: boolean; readonly revision: number }> {
     try {
       const reply = await this.#client.txn({
         compare: this.#conditions(changes),
         success,
         large: isLarge(changes),
       });
-      return reply.succeeded ? (reply.results[0]?.revision ?? reply.header.revision) : undefined;
+      const own = reply.succeeded ? reply.results[0]?.revision : undefined;
+      return { isWritten: reply.succeeded, revision: own ?? reply.header.revision };
     } catch (error) {
       // The response was lost. The store keeps that of a failed transaction, but not one with so many results.
       const [first] = changes;
@@ -209,17 +220,19 @@ export class GuardedWrite {
         throw error;
       const kv = await this.#client.get(first.key, { revision: error.revision });
       if (kv?.modRevision !== (first.type === 'delete' ? undefined : error.revision)) throw error;
-      return error.revision;
+      return { isWritten: true, revision: error.revision };
     }
   }
 
   /** Returns the conditions that no key of the ranges is newer, and as many for single keys as fit beside them. */
   #conditions(changes: readonly Change[]): Compare[] {
-    const prefixes =
-      this.#retries < retriesMax
-        ? this.#plan.comparison.selectors.filter((one) => 'prefix' in one)
-        : [];
-    const conditions = prefixes.map((range) => compare.modRevision(range, '<', this.#revision + 1));
+    const conditions = this.#plan.comparison.selectors
+      .flatMap((one) =>
+        'prefix' in one ? quietRanges(one.prefix, this.#expected, this.#busy) : [],
+      )
+      .sort((one, other) => other.count - one.count)
+      .slice(0, rangesMax)
+      .map(({ range }) => compare.modRevision(range, '<', this.#revision + 1));
     const large = isLarge(changes);
     const most = Math.min(
       Math.max(operationsBehindGateway, changes.length),
@@ -240,10 +253,11 @@ export class GuardedWrite {
     return conditions;
   }
 
-  /** @throws Error if a key that matters has changed. */
-  async #verify(): Promise<void> {
+  /** Returns the other keys that have changed until a revision; 0 is the current one. @throws Error if one matters. */
+  async #verify(revision: number): Promise<ByteString[]> {
     const { selectors, includes } = this.#plan.comparison;
-    const at = { revision: 0 };
+    const at = { revision };
+    const others: ByteString[] = [];
     const left = new Set(
       [...this.#expected].flatMap(([key, revision]) => (revision === 0 ? [] : [key])),
     );
@@ -256,6 +270,7 @@ export class GuardedWrite {
       const matters = isOther
         ? includes({ type: 'delete', current, target: undefined })
         : expected !== undefined && expected !== current.modRevision;
+      if (isOther) others.push(key);
       if (matters)
         modified.push(
           `${printable(current.keyBytes)} was written at revision ${current.modRevision}`,
@@ -265,11 +280,33 @@ export class GuardedWrite {
       ...[...left].slice(0, 1_000).map((key) => `${printable(arrayFromBytes(key))} was deleted`),
     );
     this.#revision = at.revision;
-    if (modified.length === 0) return;
+    if (modified.length === 0) return others;
     throw new Error(
       `the store has changed since the difference was shown:\n  ${listed(modified, '\n  ')}`,
     );
   }
+}
+
+/** Returns the whole folder; or, if it has busy keys, the ranges of its own keys between these. */
+function quietRanges(
+  prefix: string,
+  own: ReadonlyMap<ByteString, unknown>,
+  busy: ReadonlySet<ByteString>,
+): { readonly range: Selector; readonly count: number }[] {
+  const start = bytesFromArray(bytesOfText(prefix));
+  const gaps = [...busy].filter((key) => key.startsWith(start));
+  if (gaps.length === 0) return [{ range: { prefix }, count: own.size }];
+  const runs: ByteString[][] = [[]];
+  for (const key of [...own.keys(), ...gaps].sort()) {
+    if (busy.has(key)) runs.push([]);
+    else if (key.startsWith(start)) runs.at(-1)?.push(key);
+  }
+  return runs.flatMap((run) => {
+    const [first] = run;
+    if (first === undefined) return [];
+    const rangeEnd = arrayFromBytes(`${run.at(-1)}\0` as ByteString);
+    return { range: { key: arrayFromBytes(first), rangeEnd }, count: run.length };
+  });
 }
 
 /** Returns the new value of each change; undefined for a delete. @throws Error if a value is not the one that was compared. */

@@ -6,6 +6,7 @@ import {
   type PastChunk,
   type WatchSelector,
 } from '@lockstep/client';
+import { describedFolder, foldersAbove, shapeName } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
@@ -13,7 +14,6 @@ import {
   noLease,
 } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { describedFolder, shapeName } from '../documents/document.ts';
 import { printable, textOf } from '../printable.ts';
 import {
   type Comparison,
@@ -29,7 +29,6 @@ import { listed } from './listed.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
-  foldersAbove,
   Kinds,
   retypedBy,
   type Shapes,

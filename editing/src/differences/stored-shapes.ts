@@ -1,25 +1,29 @@
 /** Reads and corrects the shapes in the store, so that a value keeps its type in whichever folder it is read. */
 
 import { type Client, DeniedError } from '@lockstep/client';
-import { bytesFromArray } from '@lockstep/client/protocol';
-import { bytesOfText } from '../bytes.ts';
-import { type DocumentValue, describedFolder, jsonText, shapeName } from '../documents/document.ts';
 import {
   addNames,
   changedKinds,
+  type DocumentValue,
+  describedBy,
+  describedFolder,
   emptyShape,
+  foldersAbove,
   isSame,
   joined,
+  jsonText,
   type Kind,
   kindsIn,
   nested,
-  partOf,
   type Shape,
+  shapeName,
   shapeOf,
   shapeText,
   typeOf,
   valueIn,
-} from '../documents/shape.ts';
+} from '@lockstep/client/internal';
+import { bytesFromArray } from '@lockstep/client/protocol';
+import { bytesOfText } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
 import {
   type Compared,
@@ -39,12 +43,6 @@ export function currentKey(client: Pick<Client, 'get'>, revision = 0): ReadKey {
   return async (key) => (await client.get(key, { revision }))?.valueBytes;
 }
 
-/** Returns the folders that contain a key or a folder, the outermost first. */
-export function foldersAbove(key: string): string[] {
-  const ends = [...key.slice(0, -1).matchAll(/\//g)].map(({ index }) => index + 1);
-  return key === '' ? [] : [0, ...ends].map((end) => key.slice(0, end));
-}
-
 /** Returns the shapes of the folders above a key or a folder, as far as the user may read them. */
 export async function shapesAbove(read: ReadKey, key: string): Promise<Shapes> {
   const found = foldersAbove(key).map(async (folder) => {
@@ -56,14 +54,6 @@ export async function shapesAbove(read: ReadKey, key: string): Promise<Shapes> {
     return shape === undefined ? [] : [[folder, shape] as const];
   });
   return new Map((await Promise.all(found)).flat());
-}
-
-/** Returns what shapes above a folder say about it; undefined if they do not know it. */
-export function describedBy(above: Shapes, prefix: string): Shape | undefined {
-  const parts = [...above].flatMap(
-    ([folder, shape]) => partOf(shape, prefix.slice(folder.length)) ?? [],
-  );
-  return parts.reduceRight<Shape | undefined>(joined, undefined);
 }
 
 export async function outerShape(read: ReadKey, prefix: string): Promise<Shape | undefined> {

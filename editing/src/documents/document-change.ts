@@ -1,30 +1,30 @@
 /** Finds the keys that make a folder equal to a document. Keys that already have their value stay as they are, to the byte. */
+
 import {
   DocumentError,
-  type DocumentFormat,
   type DocumentObject,
   type DocumentValue,
   describedFolder,
+  documentOf,
   isObject,
-  jsonText,
-  shapeName,
-} from './document.ts';
-import { documentOf, type Values } from './document-keys.ts';
-import type { FileContent } from './read-document.ts';
-import {
   isSame,
   joined,
   jsonKind,
+  jsonText,
   type Kind,
   kindOf,
   kindsIn,
   type Shape,
+  shapeName,
   shapeOf,
   shapeText,
   storedText,
   stringIn,
+  type Values,
   valueIn,
-} from './shape.ts';
+} from '@lockstep/client/internal';
+import type { DocumentFormat } from './formats.ts';
+import type { FileContent } from './read-document.ts';
 
 export interface Folder {
   /** The keys whose name and value are text, in byte order. */

@@ -1,27 +1,22 @@
 import type { Client } from '@lockstep/client';
+import {
+  DocumentError,
+  describedBy,
+  describedFolder,
+  foldersAbove,
+  isReserved,
+  shapeName,
+  shapeOf,
+} from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { type Comparison, withValues } from '../differences/difference.ts';
 import { valueBytesMax } from '../differences/guarded-write.ts';
-import {
-  currentKey,
-  describedBy,
-  foldersAbove,
-  Kinds,
-  retypedBy,
-  shapesAbove,
-} from '../differences/stored-shapes.ts';
+import { currentKey, Kinds, retypedBy, shapesAbove } from '../differences/stored-shapes.ts';
 import { printable, textOf } from '../printable.ts';
-import {
-  DocumentError,
-  type DocumentFormat,
-  describedFolder,
-  isReserved,
-  shapeName,
-} from './document.ts';
 import { changeTo, type DocumentChange } from './document-change.ts';
+import type { DocumentFormat } from './formats.ts';
 import { type FileContent, readDocument } from './read-document.ts';
-import { shapeOf } from './shape.ts';
 
 export { fileBytesMax } from './read-document.ts';
 export { decode as textOfFile } from './text.ts';
@@ -32,19 +27,11 @@ export class DocumentFile {
   readonly #content: FileContent;
   readonly #format: DocumentFormat;
 
-  private constructor(prefix: string, content: FileContent, format: DocumentFormat) {
-    this.#prefix = prefix;
-    this.#content = content;
-    this.#format = format;
-  }
-
   /** @throws DocumentError that names the line that cannot be imported. */
-  static async read(
-    bytes: Uint8Array,
-    format: DocumentFormat,
-    prefix: string,
-  ): Promise<DocumentFile> {
-    return new DocumentFile(prefix, await readDocument(bytes, format), format);
+  constructor(bytes: Uint8Array, format: DocumentFormat, prefix: string) {
+    this.#prefix = prefix;
+    this.#content = readDocument(bytes, format);
+    this.#format = format;
   }
 
   /** A sentence for each thing that is not stored, or that readers of the file take differently. */

@@ -1,29 +1,37 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
+import {
+  DocumentError,
+  documentOf,
+  jsonText,
+  shapeName,
+  type Values,
+  valueIn,
+} from '@lockstep/client/internal';
 import fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
-import { commentsNote, DocumentError, jsonText, shapeName } from './document.ts';
 import { changeTo } from './document-change.ts';
-import { documentOf, type Values } from './document-keys.ts';
 import { readEnv } from './env.ts';
+import { commentsNote } from './formats.ts';
+import { readJson } from './json.ts';
 import { readDocument } from './read-document.ts';
 import { yamlText } from './yaml-text.ts';
 
-async function keys(
+function keys(
   text: string | Buffer,
   format: 'json' | 'yaml' | 'env',
   values: Values = new Map(),
-): Promise<Values> {
-  const content = await readDocument(Buffer.from(text), format);
+): Values {
+  const content = readDocument(Buffer.from(text), format);
   return new Map([
     ...values,
     ...changeTo(content, format, { values, outer: undefined }, false).values,
   ]);
 }
 
-async function pairs(text: string | Buffer, format: 'json' | 'yaml' | 'env'): Promise<object> {
-  const values = new Map(await keys(text, format));
+function pairs(text: string | Buffer, format: 'json' | 'yaml' | 'env'): object {
+  const values = new Map(keys(text, format));
   values.delete(shapeName);
   return Object.fromEntries(values);
 }
@@ -60,8 +68,8 @@ const app = `{
 }
 `;
 
-test('a JSON document becomes keys, and the keys become the same text', async () => {
-  const values = await keys(app, 'json');
+test('a JSON document becomes keys, and the keys become the same text', () => {
+  const values = keys(app, 'json');
   assert.equal(values.get('version'), '1.10');
   assert.equal(values.get('id'), '12345678901234567890');
   assert.equal(values.get('db/hosts'), '["a",{"name":"b"}]');
@@ -69,7 +77,7 @@ test('a JSON document becomes keys, and the keys become the same text', async ()
   assert.equal(rewritten(values), app);
 });
 
-test('every JSON document survives the way through keys, also as YAML', async () => {
+test('every JSON document survives the way through keys, also as YAML', () => {
   const name = fc.oneof(fc.constantFrom('a', 'b/c', '', '1', '__proto__', 'yes'), fc.string());
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -82,12 +90,12 @@ test('every JSON document survives the way through keys, also as YAML', async ()
     object: fc.dictionary(name, tie('value')),
   }));
   const documents = fc.dictionary(name, value);
-  await fc.assert(
-    fc.asyncProperty(documents, async (document) => {
+  fc.assert(
+    fc.property(documents, (document) => {
       const text = JSON.stringify(document);
       let values: Values;
       try {
-        values = await keys(text, 'json');
+        values = keys(text, 'json');
       } catch (error) {
         // {"a/b": 1, "a": {"b": 2}}
         if (error instanceof DocumentError && /two values/.test(error.message)) return;
@@ -101,10 +109,8 @@ test('every JSON document survives the way through keys, also as YAML', async ()
   );
 });
 
-test('changed, new and deleted keys have their place in the document', async () => {
-  const values = new Map(
-    await keys('{"z": {"a": 1, "b": "2"}, "y": "5", "gone": {"x": 1}}', 'json'),
-  );
+test('changed, new and deleted keys have their place in the document', () => {
+  const values = new Map(keys('{"z": {"a": 1, "b": "2"}, "y": "5", "gone": {"x": 1}}', 'json'));
   for (const [name, value] of [
     ['z/b', '3'],
     ['z/new', '4'],
@@ -120,15 +126,15 @@ test('changed, new and deleted keys have their place in the document', async () 
   assert.deepEqual(displaced, ['y/below']);
 });
 
-test('documents that share a prefix, or lie below one, keep their texts and order', async () => {
-  const one = await keys('{"v": "1", "b": 1}', 'json');
-  const both = await keys('{"a": "2"}', 'json', one);
+test('documents that share a prefix, or lie below one, keep their texts and order', () => {
+  const one = keys('{"v": "1", "b": 1}', 'json');
+  const both = keys('{"a": "2"}', 'json', one);
   assert.equal(jsonText(documentOf(both).document), '{"a":"2","v":"1","b":1}');
   const below = new Map([...one].map(([name, value]) => [`x/y/${name}`, value]));
   assert.equal(jsonText(documentOf(below).document), '{"x":{"y":{"v":"1","b":1}}}');
 });
 
-test('YAML gives the keys that its readers see', async () => {
+test('YAML gives the keys that its readers see', () => {
   const text = `
 # comment
 base: &base {a: 0x1F, b: 1.10}
@@ -141,7 +147,7 @@ text: |
   two
 2024: 2024-01-01
 `;
-  assert.deepEqual(await pairs(text, 'yaml'), {
+  assert.deepEqual(pairs(text, 'yaml'), {
     'base/a': '31',
     'base/b': '1.10',
     'web/b': 'yes',
@@ -152,29 +158,29 @@ text: |
   });
 });
 
-test('a .env file gives the values that Node reads', async () => {
+test('a .env file gives the values that Node reads', () => {
   const text = `# comment\r\nexport A=1 # one\r\nB="x\ny" \r\nC='it # is'\r\n\r\nD=\r\n`;
-  assert.deepEqual(await pairs(text, 'env'), { A: '1', B: 'x\ny', C: 'it # is', D: '' });
-  assert.deepEqual(await pairs('# old Macs\rA=1\rB=2', 'env'), { A: '1', B: '2' });
+  assert.deepEqual(pairs(text, 'env'), { A: '1', B: 'x\ny', C: 'it # is', D: '' });
+  assert.deepEqual(pairs('# old Macs\rA=1\rB=2', 'env'), { A: '1', B: '2' });
 });
 
-test('byte-order marks, UTF-16 and comments change no key', async () => {
+test('byte-order marks, UTF-16 and comments change no key', () => {
   const text = '{"a": "ü"}';
   const little = Buffer.from(`\ufeff${text}`, 'utf16le');
   const big = Buffer.from(little).swap16();
   for (const variant of [text, `\ufeff${text}`, little, big, `// c\n${text}`, '{"a": "ü",}']) {
-    assert.deepEqual(await pairs(variant, 'json'), { a: 'ü' });
+    assert.deepEqual(pairs(variant, 'json'), { a: 'ü' });
   }
   for (const [format, commented, notes] of [
     ['json', `/* c */ ${text}`, [commentsNote]],
     ['yaml', 'a: 1 # c', [commentsNote]],
     ['yaml', 'a: "#"', []],
   ] as const) {
-    assert.deepEqual((await readDocument(Buffer.from(commented), format)).notes, notes);
+    assert.deepEqual(readDocument(Buffer.from(commented), format).notes, notes);
   }
 });
 
-test('what cannot be stored is refused with its line', async () => {
+test('what cannot be stored is refused with its line', () => {
   for (const [format, text, why] of [
     ['json', '{\n"a": 1\n"b": 2}', /^line 3: this is not JSON: comma expected$/],
     ['json', '{"a": 1,\n"a": 2}', /^line 2: the name "a" is repeated$/],
@@ -191,10 +197,13 @@ test('what cannot be stored is refused with its line', async () => {
     ['env', 'A="x\n', /^line 1: the value has no closing "$/],
     ['env', 'A="x" y', /^line 1: text follows the closing "/],
   ] as const) {
-    await assert.rejects(keys(text, format), (error: Error) => {
-      assert.match(error.message, why);
-      return error instanceof DocumentError;
-    });
+    assert.throws(
+      () => keys(text, format),
+      (error: Error) => {
+        assert.match(error.message, why);
+        return error instanceof DocumentError;
+      },
+    );
   }
 });
 
@@ -217,4 +226,22 @@ test('a .env file that is accepted has the values that Node reads', () => {
   });
   fc.assert(property, { seed: 1, numRuns: 3_000 });
   assert.ok(accepted > 1_000, `${accepted} accepted`);
+});
+
+test('a key is read as JSON exactly if a file with its text would be, without comments', () => {
+  const mangled = fc
+    .tuple(fc.json(), fc.nat(40), fc.constantFrom('', ' ', ',', '"', '\\', '0', ']', '}', '\n'))
+    .map(([text, at, added]) => text.slice(0, at) + added + text.slice(at));
+  const texts = fc.oneof(mangled, fc.constantFrom('{"a":1,"a":2}', '[1.10,1e999,"\\u0041\\"]"]'));
+  fc.assert(
+    fc.property(texts, (text) => {
+      let expected = JSON.stringify(text);
+      try {
+        JSON.parse(text);
+        expected = jsonText(readJson(text).value);
+      } catch {}
+      assert.equal(jsonText(valueIn(text)), expected);
+    }),
+    { seed: 1, numRuns: 2_000 },
+  );
 });

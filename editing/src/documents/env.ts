@@ -1,5 +1,6 @@
+import { DocumentError } from '@lockstep/client/internal';
 import { listed } from '../differences/listed.ts';
-import { commentsNote, DocumentError, type ReadDocument } from './document.ts';
+import { commentsNote, type ReadDocument } from './formats.ts';
 
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;
 

@@ -1,10 +1,9 @@
 import type { Client, KeyValue } from '@lockstep/client';
+import { isReserved, type Shape } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { currentKey, outerShape } from '../differences/stored-shapes.ts';
 import { textOf } from '../printable.ts';
-import { isReserved } from './document.ts';
 import { type NamedValue, namedValue } from './named-value.ts';
-import type { Shape } from './shape.ts';
 
 export interface ExportedFolder {
   readonly values: readonly NamedValue[];

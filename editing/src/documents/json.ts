@@ -1,16 +1,11 @@
+import { DocumentError, type DocumentValue, depthMax } from '@lockstep/client/internal';
 import { type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
-import {
-  commentsNote,
-  DocumentError,
-  type DocumentValue,
-  depthMax,
-  type ReadDocument,
-} from './document.ts';
+import { commentsNote, type ReadDocument } from './formats.ts';
 
 /** Reads JSON as people save it, with comments and commas after the last item. @throws DocumentError */
 export function readJson(text: string): ReadDocument {
   const errors: ParseError[] = [];
-  const value = parse(text, errors, true);
+  const value = parse(text, errors);
   const faults = errors
     .map(({ offset, error }) => ({ offset, code: printParseErrorCode(error) }))
     .filter(({ code }) => code !== 'InvalidCommentToken');
@@ -22,27 +17,9 @@ export function readJson(text: string): ReadDocument {
   throw new DocumentError(`${lineAt(text, offset)}: this is not JSON: ${wordsOf(code)}`);
 }
 
-/** Returns undefined if the text is not exactly one JSON value. */
-export function strictJson(text: string): DocumentValue | undefined {
-  // Most values of a configuration are words.
-  if (!/^\s*(?:["[{\d-]|true|false|null)/.test(text)) return undefined;
-  const errors: ParseError[] = [];
+function parse(text: string, errors: ParseError[]): DocumentValue | undefined {
   try {
-    const value = parse(text, errors, false);
-    return errors.length > 0 ? undefined : value;
-  } catch (error) {
-    if (error instanceof DocumentError) return undefined;
-    throw error;
-  }
-}
-
-function parse(
-  text: string,
-  errors: ParseError[],
-  allowTrailingComma: boolean,
-): DocumentValue | undefined {
-  try {
-    const root = parseTree(text, errors, { disallowComments: true, allowTrailingComma });
+    const root = parseTree(text, errors, { disallowComments: true, allowTrailingComma: true });
     return root && valueAt(root, text, 0);
   } catch (error) {
     if (error instanceof RangeError)

@@ -1,6 +1,6 @@
+import { describedFolder } from '@lockstep/client/internal';
 import { compareBytes } from '../bytes.ts';
 import { textOf } from '../printable.ts';
-import { describedFolder } from './document.ts';
 
 /** A key-value pair of the store; its name is the key without the prefix. */
 export interface NamedValue {

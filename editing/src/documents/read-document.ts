@@ -1,11 +1,6 @@
-import {
-  DocumentError,
-  type DocumentFormat,
-  type DocumentObject,
-  isObject,
-  type ReadDocument,
-} from './document.ts';
+import { DocumentError, type DocumentObject, isObject } from '@lockstep/client/internal';
 import { readEnv } from './env.ts';
+import type { DocumentFormat, ReadDocument } from './formats.ts';
 import { readJson } from './json.ts';
 import { decode } from './text.ts';
 import { readYaml } from './yaml.ts';
@@ -23,10 +18,7 @@ export interface FileContent extends ReadDocument {
 }
 
 /** @throws DocumentError that names the line. */
-export async function readDocument(
-  bytes: Uint8Array,
-  format: DocumentFormat,
-): Promise<FileContent> {
+export function readDocument(bytes: Uint8Array, format: DocumentFormat): FileContent {
   if (bytes.length > fileBytesMax[format]) {
     throw new DocumentError(
       `it has more than ${fileBytesMax[format] / 1024 / 1024} MiB: divide it`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DocumentFormat } from './document.ts';
+import type { DocumentFormat } from './formats.ts';
 import { namedValue } from './named-value.ts';
 import { renderedFile } from './rendered-file.ts';
 

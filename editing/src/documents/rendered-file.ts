@@ -1,10 +1,18 @@
+import {
+  documentOf,
+  emptyShape,
+  joined,
+  jsonText,
+  kindsIn,
+  type Shape,
+  shapeName,
+  shapeOf,
+} from '@lockstep/client/internal';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
-import { type DocumentFormat, jsonText, shapeName } from './document.ts';
-import { documentOf } from './document-keys.ts';
 import { isInterpreted } from './env.ts';
+import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, type NamedValue } from './named-value.ts';
-import { emptyShape, joined, kindsIn, type Shape, shapeOf } from './shape.ts';
 import { yamlString, yamlText } from './yaml-text.ts';
 
 export { outerShape } from '../differences/stored-shapes.ts';

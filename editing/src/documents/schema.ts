@@ -1,3 +1,4 @@
+import { DocumentError, documentByKeys, jsonText, shapeName } from '@lockstep/client/internal';
 import { type ByteString, limits, nearest, textFromBytes } from '@lockstep/client/protocol';
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2019 } from 'ajv/dist/2019.js';
@@ -5,8 +6,6 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { listed } from '../differences/listed.ts';
 import { printableText } from '../printable.ts';
-import { DocumentError, jsonText, shapeName } from './document.ts';
-import { documentByKeys } from './document-keys.ts';
 import { readJson } from './json.ts';
 import { decode } from './text.ts';
 

@@ -1,4 +1,4 @@
-import { DocumentError } from './document.ts';
+import { DocumentError } from '@lockstep/client/internal';
 
 /** Editors on Windows save UTF-16 and byte-order marks, which the decoders remove. @throws DocumentError */
 export function decode(bytes: Uint8Array): string {

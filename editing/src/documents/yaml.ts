@@ -1,4 +1,12 @@
 import {
+  DocumentError,
+  type DocumentObject,
+  type DocumentValue,
+  depthMax,
+  isObject,
+  Word,
+} from '@lockstep/client/internal';
+import {
   type Document,
   isAlias,
   isCollection,
@@ -14,16 +22,7 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { listed } from '../differences/listed.ts';
-import {
-  commentsNote,
-  DocumentError,
-  type DocumentObject,
-  type DocumentValue,
-  depthMax,
-  isObject,
-  type ReadDocument,
-  Word,
-} from './document.ts';
+import { commentsNote, type ReadDocument } from './formats.ts';
 import { isJsonNumber, isTyped, isWord } from './yaml-words.ts';
 
 /** Bounds what aliases of aliases stand for, in characters. Each value counts as some more. */
@@ -31,7 +30,9 @@ const sizeMax = 64 * 1024 * 1024;
 const valueSize = 32;
 
 /** @throws DocumentError for invalid YAML, and for what has no place in JSON, such as tags. */
-export function readYaml(text: string): ReadDocument {
+export function readYaml(saved: string): ReadDocument {
+  // A carriage return alone ends a line in YAML, but not for the library.
+  const text = saved.replace(/\r(?!\n)/g, '\n');
   const lines = new LineCounter();
   // The library's check of repeated names takes quadratic time.
   const options = {
@@ -58,7 +59,10 @@ export function readYaml(text: string): ReadDocument {
       fault.code === 'RESOURCE_EXHAUSTION'
         ? `it is nested more than ${depthMax} deep`
         : `this cannot be stored: ${fault.message}`;
-    throw new DocumentError(`line ${line}: ${why}`);
+    const hint = text.split('\n', line).slice(-2).join().includes('\u00a0')
+      ? '; a no-break space (U+00A0) nearby is no space in YAML'
+      : '';
+    throw new DocumentError(`line ${line}: ${why}${hint}`);
   }
   return new YamlReader(document, lines).read();
 }

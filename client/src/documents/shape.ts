@@ -7,7 +7,7 @@ import {
   jsonText,
   Word,
 } from './document.ts';
-import { strictJson } from './json.ts';
+import { strictJson } from './strict-json.ts';
 
 /** How the text of a key is read: `1` as text, `0` as JSON if it is JSON, a list like `0` with these words. */
 export type Kind = string | readonly DocumentValue[];
@@ -149,7 +149,7 @@ export function changedKinds(
 }
 
 /** Returns the part of a shape that describes one of its folders; undefined if it has none. */
-export function partOf(shape: Shape, folder: string): Shape | undefined {
+function partOf(shape: Shape, folder: string): Shape | undefined {
   const below = (names: DocumentObject, rest: string): DocumentObject => {
     let found: DocumentObject = new Map();
     const cut = new Map<string, DocumentValue>();
@@ -163,6 +163,14 @@ export function partOf(shape: Shape, folder: string): Shape | undefined {
   };
   const names = below(shape.names, folder);
   return names.size === 0 ? undefined : { ...shape, names };
+}
+
+/** Returns what shapes above a folder say about it; undefined if they do not know it. @param above by their folders. */
+export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): Shape | undefined {
+  const parts = [...above].flatMap(
+    ([folder, shape]) => partOf(shape, prefix.slice(folder.length)) ?? [],
+  );
+  return parts.reduceRight<Shape | undefined>(joined, undefined);
 }
 
 /** Returns the objects that lead to a value with a path such as `db/port`. */

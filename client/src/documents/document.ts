@@ -22,16 +22,6 @@ export function isReserved(key: string): boolean {
   return key.startsWith(reservedStart) && describedFolder(key) !== '';
 }
 
-export const documentFormats = ['json', 'yaml', 'env'] as const;
-export type DocumentFormat = (typeof documentFormats)[number];
-
-/** Returns the format that the name of a file tells. */
-export function formatOf(path: string): DocumentFormat | undefined {
-  if (/\.jsonc?$/i.test(path)) return 'json';
-  if (/\.ya?ml$/i.test(path)) return 'yaml';
-  return /(?:^|[/\\])\.env(?:\.[^/\\]*)?$|\.env$/i.test(path) ? 'env' : undefined;
-}
-
 /**
  * A word without quotes that readers of YAML take differently, such as `no` or `0644`. It is stored as text, and written to YAML
  * as it was.
@@ -47,16 +37,6 @@ export class Word {
 /** A configuration file as a tree. Other scalars than words are JSON text, so that numbers keep all their digits. */
 export type DocumentValue = string | Word | readonly DocumentValue[] | DocumentObject;
 export type DocumentObject = ReadonlyMap<string, DocumentValue>;
-
-export interface ReadDocument {
-  readonly value: DocumentValue;
-  /** A sentence for each thing that is not stored, or that readers of the file take differently. */
-  readonly notes: readonly string[];
-  /** The names that are words. */
-  readonly plainNames?: readonly string[] | undefined;
-}
-
-export const commentsNote = 'comments are not stored';
 
 /** Deeper files are refused, and deeper keys have no place in a document. */
 export const depthMax = 256;
@@ -83,4 +63,15 @@ export function jsonText(value: DocumentValue, indent = '', outer = ''): string 
   if (items.length === 0) return open + close;
   if (indent === '') return `${open}${items.join(',')}${close}`;
   return `${open}\n${inner}${items.join(`,\n${inner}`)}\n${outer}${close}`;
+}
+
+/** Returns the folders that contain a key or a folder, the outermost first. */
+export function foldersAbove(key: string): string[] {
+  const ends = [...key.slice(0, -1).matchAll(/\//g)].map(({ index }) => index + 1);
+  return key === '' ? [] : [0, ...ends].map((end) => key.slice(0, end));
+}
+
+/** Adds a missing final slash to a prefix of keys. The empty prefix stands for all keys and stays empty. */
+export function folderPrefix(prefix: string): string {
+  return prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
 }

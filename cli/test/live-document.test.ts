@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { Auth, Client, LiveDocument } from '@lockstep/client';
+import { connect, startMember } from '../../test/support/clients.ts';
+import { lockstep } from '../../test/support/command.ts';
+import { CommandedMember } from '../../test/support/commanded-member.ts';
+
+async function start(t) {
+  const member = await startMember(t);
+  const client = connect(t, member);
+  const env = { LOCKSTEP_ENDPOINTS: member.address };
+  const run = async (args, stdin = '') => {
+    const { exitCode, stdout, stderr } = await lockstep(args, { env, input: stdin });
+    assert.equal(exitCode, 0, stderr);
+    return stdout.toString();
+  };
+  const load = (folder, document) =>
+    run(['import', '-', folder, '--format', 'json', '--delete', '--yes'], JSON.stringify(document));
+  const settled = async (live) => {
+    await live.waitFor((await client.range('any')).header.revision);
+    return live.value;
+  };
+  return { client, run, load, settled };
+}
+
+test('a live document is what was imported, and changes once for each import', async (t) => {
+  const { client, run, load, settled } = await start(t);
+  const first = { db: { port: 5432, pin: '0123' }, 'a/b': [1, { c: null }], ['__proto__']: 'x' };
+  await load('app', first);
+  await client.put('app-eu/other', '1');
+  const live = await LiveDocument.open(client, 'app');
+  assert.deepEqual(live.value, first);
+  assert.throws(() => live.value['a/b'].push(2), TypeError);
+  const seen = new Set([live.value]);
+  live.subscribe(() => seen.add(live.value));
+  const second = { db: { port: '5432', pin: '123' }, added: true };
+  await load('app', second);
+  await client.put('app/added', 'true');
+  await run(['lock', 'app/job', '--', 'true']);
+  await settled(live);
+  assert.deepEqual([...seen], [first, second]);
+  assert.deepEqual(live.value, JSON.parse(await run(['export', 'app'])));
+  live.close();
+  assert.deepEqual([live.value, live.isStale], [second, true]);
+});
+
+test('a part of a document follows the types of the whole', async (t) => {
+  const { client, load, settled } = await start(t);
+  await load('app', { db: { pin: '123' } });
+  const live = await LiveDocument.open(client, 'app/db/');
+  assert.deepEqual(live.value, { pin: '123' });
+  await load('app', { db: { pin: 123 } });
+  assert.deepEqual(await settled(live), { pin: 123 });
+});
+
+test('defaults fill in what the folder lacks, with their own types', async (t) => {
+  const { client, load, settled } = await start(t);
+  await load('common', { db: { pin: '1', port: 1 }, proxy: null, tls: { on: true } });
+  await load('web', { db: { port: 2 }, proxy: { host: 'p' }, tls: false });
+  const live = await LiveDocument.open(client, 'web', { defaults: 'common' });
+  assert.deepEqual(live.value, { db: { pin: '1', port: 2 }, proxy: { host: 'p' }, tls: false });
+  await client.delete('web/db/port');
+  assert.deepEqual((await settled(live)).db, { pin: '1', port: 1 });
+  await assert.rejects(LiveDocument.open(client, 'web', { defaults: 'web/db' }), /same keys/);
+  await assert.rejects(LiveDocument.open(client, { prefix: 'web/' }), /needs a folder/);
+});
+
+describe('with users', () => {
+  const member = new CommandedMember();
+
+  test('keys without a place are named, and the right to read the folder is enough', async (t) => {
+    const { client } = member;
+    await client.put('c/app/a', '1');
+    await client.put('c/app/a/b', '2');
+    await client.put('c/app/logo', Uint8Array.of(0xff));
+    const auth = new Auth(client);
+    await auth.addUser('root', 'secret');
+    await auth.grantRole('root', 'root');
+    await auth.addRole('app');
+    await auth.grantPermission('app', 'read', { prefix: 'c/app/' });
+    await auth.addUser('app', 'secret');
+    await auth.grantRole('app', 'app');
+    await auth.enable();
+    const limited = new Client({
+      endpoints: member.env.LOCKSTEP_ENDPOINTS,
+      auth: { name: 'app', password: 'secret' },
+    });
+    t.after(() => limited.close());
+    const live = await LiveDocument.open(limited, 'c/app');
+    assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
+  });
+});
