@@ -11,6 +11,7 @@ export const modules: readonly ModuleRule[] = [
       'reboot: Node alone',
       'process output',
       'editing',
+      'schema thread',
     ],
     libraries: ['commander', 'picocolors', 'cli-table3', 'p-retry'],
     node: ['*'],

@@ -60,6 +60,18 @@ await build({
   format: 'iife',
   globalName: 'bcrypt',
 });
+const schemaThread = join(parts, 'schema-thread.js');
+await build({
+  ...shared,
+  stdin: {
+    contents: "import { answerSchemaJobs } from './server/src/internal.ts'; answerSchemaJobs();",
+    resolveDir: root,
+  },
+  outfile: schemaThread,
+  format: 'cjs',
+  supported: { 'dynamic-import': false },
+  define: { 'import.meta.url': '""' },
+});
 
 const blob = join(parts, 'blob');
 const page = join(root, 'server/dist/console');
@@ -69,7 +81,7 @@ const config = {
   output: blob,
   disableExperimentalSEAWarning: true,
   useCodeCache: true,
-  assets: { ...Object.fromEntries(assets), 'bcrypt.js': bcrypt },
+  assets: { ...Object.fromEntries(assets), 'bcrypt.js': bcrypt, 'schema-thread.js': schemaThread },
 };
 const configFile = join(parts, 'config.json');
 await writeFile(configFile, JSON.stringify(config));

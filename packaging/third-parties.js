@@ -18,8 +18,11 @@ export async function dependenciesOf(packages) {
   const found = new Map();
   const waiting = [...packages];
   for (const user of waiting) {
-    for (const name of Object.keys(user.manifest.dependencies ?? {})) {
+    const { dependencies, optionalDependencies } = user.manifest;
+    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
       const folder = installedFolder(name, user.folder);
+      if (folder === undefined && name in (optionalDependencies ?? {})) continue;
+      if (folder === undefined) throw new Error(`${name} is not installed; run: npm ci`);
       if (found.has(folder)) continue;
       const one = { folder, manifest: await manifestIn(folder) };
       found.set(folder, one);
@@ -35,6 +38,5 @@ export async function dependenciesOf(packages) {
 function installedFolder(name, from) {
   const folder = join(from, 'node_modules', name);
   if (existsSync(folder)) return folder;
-  if (dirname(from) === from) throw new Error(`${name} is not installed; run: npm ci`);
-  return installedFolder(name, dirname(from));
+  return dirname(from) === from ? undefined : installedFolder(name, dirname(from));
 }

@@ -102,12 +102,20 @@ export const modules: readonly ModuleRule[] = [
     node: ['*'],
   },
   {
+    name: 'schema thread',
+    files: [
+      'server/src/service/schemas/schema-thread.ts',
+      'server/src/service/schemas/judge.ts',
+      'server/src/internal.ts',
+    ],
+    modules: ['service', 'io', 'protocol', 'editing'],
+    node: ['*'],
+  },
+  {
     name: 'service',
     files: ['server/src/service'],
-    modules: ['store', 'core/model', 'protocol', 'metrics', 'editing'],
+    modules: ['store', 'core/model', 'protocol', 'metrics', 'editing', 'schema thread'],
     types: ['ports'],
-    // Limit the time for which the validators of schemas block the member.
-    node: ['vm', 'timers/promises'],
   },
   // Message parts, headers of streams, entity tags and the limit of unread responses, for all APIs.
   {
@@ -291,6 +299,7 @@ export const modules: readonly ModuleRule[] = [
       'io',
       'system clock',
       'process output',
+      'schema thread',
       'service',
       'api',
       'ports',

@@ -35,6 +35,10 @@ export const limits = {
   /** The keys with the prefix of a schema. A member reads them all for each write to one of them. */
   schemaKeysMax: 10_000,
   schemaKeysBytesMax: 4 * 1024 * 1024,
+  /** CPU time and memory for one schema, at a member and in the command. */
+  schemaCheckMsMax: 2_000,
+  schemaCompileMsMax: 20_000,
+  schemaHeapMiBMax: 256,
   batchRequestsMax: 64,
   watchesPerConnectionMax: 10_000,
   /** A member closes a connection on which it receives no data, including pongs, for this long. */

@@ -22,6 +22,7 @@ import type { MemberEvent, MemberEvents } from './member/events.ts';
 import { Member } from './member/member.ts';
 import { handOver } from './member/membership/hand-over.ts';
 import { MemberStore } from './member/store.ts';
+import { SchemaThread } from './service/schemas/schema-thread.ts';
 import { Service } from './service/service.ts';
 import { openTls, refusals } from './start/certificates.ts';
 import { openCredentials, refuseEtcdDirectory } from './start/check.ts';
@@ -171,7 +172,10 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     await prepareSuccessor(error, config, data, known);
   };
   closers.push(closeMember);
+  const schemaJudge = new SchemaThread();
+  closers.push(() => schemaJudge.close());
   const service = new Service({
+    schemaJudge,
     store: new MemberStore(running),
     version,
     credentials,

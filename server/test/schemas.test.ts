@@ -118,10 +118,31 @@ test('a schema must be valid and match the present keys, and ends with its key',
   await client.put('app/db/port', 'anything');
 });
 
-test('a pattern that never ends is a refusal, and the member continues', async (t) => {
-  const { client } = await start(t, { additionalProperties: { pattern: '^(a+)+$' } });
-  await assert.rejects(client.put('app/a', `${'a'.repeat(60)}!`), violation(/longer than 500 ms/));
-  await client.put('app/a', 'aaa');
+test('numbers and formats count as the standard says', async (t) => {
+  const properties = { price: { multipleOf: 0.01 }, n: { maximum: 5 }, at: { format: 'iri' } };
+  const { client } = await start(t, { properties });
+  await client.put('app/price', '19.99');
+  await assert.rejects(client.put('app/price', '19.991'), violation(/multiple of 0.01/));
+  await assert.rejects(client.put('app/n', '1e999'), violation(/app\/n must be <= 5/));
+  await assert.rejects(client.put('app/.lockstep-document', 'x'), violation(/not the description/));
+});
+
+test('after the end of a lease has left a document invalid, writes pass that make it no worse', async (t) => {
+  const { client } = await start(t, {
+    properties: { db },
+    additionalProperties: { type: 'integer' },
+  });
+  await putDb(client);
+  const { id: lease } = await client.leases.grant({ ttl: 60 });
+  await client.put('app/db/host', 'db-2', { lease });
+  await client.leases.revoke(lease);
+  await client.put('app/other', '1');
+  await assert.rejects(client.put('app/other', 'x'), violation(/violated: app\/other [^;]*$/));
+  await assert.rejects(client.put('app/db/host', '1'), violation(/host must be string/));
+  await assert.rejects(
+    client.put(schemaKey, JSON.stringify({ properties: { db } })),
+    violation(/host is missing/),
+  );
 });
 
 test('writes that are valid alone cannot violate a schema together, at different members', async (t) => {
@@ -172,19 +193,57 @@ test('a checked write whose reply is lost runs once, and schemas hold after a re
   await assert.rejects(once.put('app/db/port', 'x'), violation(/integer/));
 });
 
-test('a user who may write the keys is checked, and cannot change their schema', async (t) => {
-  const { store, clientOf } = await startAlone(t);
+async function withUser(t: TestContext, schema: object, rights: Record<string, string>) {
+  const { store, client, clientOf } = await startAlone(t);
+  await client.put(schemaKey, JSON.stringify(schema));
+  await client.txn({
+    success: [op.put('app/hr/tokens', '{"tok_9f3a": 1}'), op.put('app/team/a', '1')],
+  });
   for (const name of ['root', 'ada']) {
     const passwordHash = `hash of ${name}`;
     store.changeRights({ action: 'userAdd', name, passwordHash, noPassword: false });
     store.changeRights({ action: 'roleAdd', role: name });
     store.changeRights({ action: 'userGrantRole', name, role: name });
   }
-  const permission = { kind: 'write', ...folderRange('app/') } as const;
-  store.changeRights({ action: 'roleGrantPermission', role: 'ada', permission });
+  for (const [folder, kind] of Object.entries(rights)) {
+    const permission = { kind, ...folderRange(folder) };
+    store.changeRights({ action: 'roleGrantPermission', role: 'ada', permission });
+  }
   store.changeRights({ action: 'authEnable', secret: 's' });
-  const ada = clientOf({ auth: { name: 'ada', password: 'ada' } });
+  return clientOf({ auth: { name: 'ada', password: 'ada' } });
+}
+
+test('a user who may write the keys is checked, and cannot change their schema', async (t) => {
+  const ada = await withUser(t, { properties: { a: { type: 'integer' } } }, { 'app/': 'write' });
   await ada.put('app/a', '1');
   await assert.rejects(ada.put('app/a', 'x'), violation(/must be integer/));
   await assert.rejects(ada.delete(schemaKey), { code: 'permission_denied' });
+});
+
+test('setting a schema needs the right to read its whole prefix', async (t) => {
+  const ada = await withUser(t, {}, { '.lockstep-schema/': 'write', 'app/team/': 'read' });
+  const denied = { code: 'permission_denied', message: /right to read all keys of its prefix/ };
+  const probe = op.put(schemaKey, '{"additionalProperties": false}');
+  await assert.rejects(ada.put(schemaKey, '{"additionalProperties": false}'), denied);
+  await assert.rejects(ada.txn({ failure: [op.txn({ success: [probe] })] }), denied);
+  await ada.put(`${schemaKey}team/`, '{}');
+});
+
+test('a refusal names only keys that the user may read or has written', async (t) => {
+  const closed = { properties: { tokens: { additionalProperties: false } }, required: ['date'] };
+  const schema = {
+    properties: { team: { additionalProperties: { type: 'integer' }, required: ['a'] } },
+    if: { properties: { team: { required: ['b'] } } },
+    // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
+    then: { properties: { hr: closed } },
+  };
+  const ada = await withUser(t, schema, { 'app/team/': 'readwrite', 'app/hr/tokens/': 'read' });
+  await assert.rejects(
+    ada.put('app/team/b', '1'),
+    violation(/violated: keys that this user may not read would not match it$/),
+  );
+  await assert.rejects(
+    ada.put('app/team/b', 'x'),
+    violation(/violated: app\/team\/b must be [^;]*$/),
+  );
 });

@@ -1,5 +1,6 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { json, lines } from '../output/format.ts';
+import { printableText } from '../output/printable.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
@@ -26,7 +27,7 @@ export async function roleList(context: Context): Promise<number> {
   const { io, output } = context;
   return withAuth(context, async (auth) => {
     const roles = await auth.roles();
-    await print(io, output === 'json' ? json({ roles }) : lines(roles));
+    await print(io, output === 'json' ? json({ roles }) : lines(roles.map(printableText)));
   });
 }
 

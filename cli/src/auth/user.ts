@@ -1,4 +1,5 @@
 import { json, lines } from '../output/format.ts';
+import { printableText } from '../output/printable.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { print } from '../shell/io.ts';
@@ -57,7 +58,11 @@ export async function userGet(context: Context, name: string): Promise<number> {
   return withAuth(context, async (auth) => {
     const roles = await auth.rolesOf(name);
     if (output === 'json') await print(io, json({ name, roles }));
-    else await print(io, `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join('')}\n`);
+    else
+      await print(
+        io,
+        `User: ${printableText(name)}\nRoles:${roles.map((role) => ` ${printableText(role)}`).join('')}\n`,
+      );
   });
 }
 
@@ -65,7 +70,7 @@ export async function userList(context: Context): Promise<number> {
   const { io, output } = context;
   return withAuth(context, async (auth) => {
     const users = await auth.users();
-    await print(io, output === 'json' ? json({ users }) : lines(users));
+    await print(io, output === 'json' ? json({ users }) : lines(users.map(printableText)));
   });
 }
 

@@ -9,6 +9,7 @@ import {
   shapeName,
 } from '@lockstep/client/protocol';
 import { type Change, newValues, type Plan, startOf } from '@lockstep/editing';
+import type { SchemaJob } from '@lockstep/server/internal';
 import { printableText, textOf } from '../output/printable.ts';
 
 interface CheckOptions {
@@ -20,7 +21,7 @@ interface CheckOptions {
 /**
  * Checks each step of a plan against the schemas. The members do the same, which is too late for a dry run, and for a typing
  * error in the second transaction.
- * @throws SchemaError
+ * @throws Error that names the keys that do not match.
  */
 export async function checkSchemas(
   client: Client,
@@ -32,15 +33,24 @@ export async function checkSchemas(
     note('not all schemas were checked, because this user may not read them');
   // A schema that is written or deleted does not apply to the steps in between.
   const moved = new Set(plan.changes.map(({ key }) => bytesFromArray(key)));
-  for (const schema of schemas) {
-    if (moved.has(bytesFromArray(schema.keyBytes))) continue;
-    await checkSchema(client, schema, plan).catch((error: unknown) => {
-      if (!(error instanceof DeniedError)) throw error;
-      if (!isWritten)
-        note(
-          `${printableText(schema.key)} was not checked, because this user may not read all of its keys`,
-        );
-    });
+  const kept = schemas.filter(({ keyBytes }) => !moved.has(bytesFromArray(keyBytes)));
+  if (kept.length === 0) return;
+  const { SchemaThread, checkJob } = await import('@lockstep/server/internal');
+  const thread = new SchemaThread();
+  try {
+    for (const schema of kept) {
+      await checkSchema(client, schema, plan, (job) => checkJob(thread, job)).catch(
+        (error: unknown) => {
+          if (!(error instanceof DeniedError)) throw error;
+          if (!isWritten)
+            note(
+              `${printableText(schema.key)} was not checked, because this user may not read all of its keys`,
+            );
+        },
+      );
+    }
+  } finally {
+    await thread.close();
   }
 }
 
@@ -72,6 +82,7 @@ async function checkSchema(
   client: Client,
   { keyBytes, valueBytes }: KeyValue,
   { transactions, comparison }: Plan,
+  check: (job: SchemaJob) => Promise<void>,
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
@@ -93,28 +104,28 @@ async function checkSchema(
     });
     if (kv !== undefined) values.set(key, bytesFromArray(kv.valueBytes));
   }
-  const { Schema } = await import('@lockstep/editing/schema');
   const name = textOf(prefix) ?? '';
-  const schema = new Schema(valueBytes, name);
+  const written = new Map<ByteString, ByteString | undefined>();
+  const job = {
+    prefix: name,
+    schema: bytesFromArray(valueBytes),
+    isNewSchema: false,
+    values,
+    written,
+  };
   let between: Error | undefined;
   for (const changes of steps) {
     const read = await newValues(changes, comparison.target);
     for (const [at, { key }] of changes.entries()) {
       const value = read[at];
-      if (value === undefined) values.delete(bytesFromArray(key));
-      else values.set(bytesFromArray(key), bytesFromArray(value));
+      written.set(bytesFromArray(key), value && bytesFromArray(value));
     }
-    const isLast = changes === steps.at(-1);
-    try {
-      if (isLast || between === undefined)
-        schema.check(
-          name,
-          [...values].map(([key, value]) => ({ key, value })),
-        );
-    } catch (error) {
-      if (isLast) throw error;
-      between = error as Error;
-    }
+    if (changes === steps.at(-1)) await check(job);
+    else
+      between ??= await check(job).then(
+        () => undefined,
+        (error: Error) => error,
+      );
   }
   if (between === undefined) return;
   const cure = `delete the schema of ${printableText(name)} first, and set it again afterwards`;

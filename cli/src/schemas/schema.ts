@@ -41,7 +41,7 @@ export async function schemaGet(context: Context, given: string): Promise<number
   return withClient(context, async (client) => {
     const kv = await client.get(schemaKeyStart + prefix);
     if (kv === undefined) throw noSchema(prefix);
-    await print(context.io, `${kv.value.trimEnd()}\n`);
+    await print(context.io, `${withEscapes(kv.value.trimEnd())}\n`);
     return exitCodes.ok;
   });
 }
@@ -75,6 +75,14 @@ export async function schemaDelete(context: Context, given: string): Promise<num
       return exitCodes.ok;
     },
     { exactlyOnce: true },
+  );
+}
+
+/** Terminals act on control characters. In a string of JSON, their escapes mean the same. */
+function withEscapes(json: string): string {
+  return json.replace(
+    /(?![\t\r\n])[\p{Cc}\p{Bidi_Control}]/gu,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
 

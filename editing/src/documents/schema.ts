@@ -1,10 +1,16 @@
-import { DocumentError, documentByKeys, jsonText, shapeName } from '@lockstep/client/internal';
+import {
+  DocumentError,
+  describedFolder,
+  documentByKeys,
+  jsonText,
+  shapeOf,
+  type Values,
+} from '@lockstep/client/internal';
 import { type ByteString, limits, nearest, textFromBytes } from '@lockstep/client/protocol';
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
-import { listed } from '../differences/listed.ts';
 import { printableText } from '../printable.ts';
 import { readJson } from './json.ts';
 import { decode } from './text.ts';
@@ -12,9 +18,12 @@ import { decode } from './text.ts';
 /** A schema is invalid, or keys do not match it. The message names each key with the cause. */
 export class SchemaError extends Error {}
 
-export interface Pair {
-  readonly key: ByteString;
-  readonly value: ByteString;
+/** One thing that does not match. */
+export interface Problem {
+  /** The key whose value it is about, or that is missing. With "/" at its end: a folder. */
+  readonly subject: string;
+  /** Names no value, but may have names from within the value of the subject. */
+  readonly sentence: string;
 }
 
 /** The JSON Schema of a prefix. It describes the document that the keys with the prefix make up. */
@@ -27,58 +36,69 @@ export class Schema {
   }
 
   /**
-   * Passes if the keys match the schema, or if there are none.
-   * @param pairs all keys with the prefix, and the shapes of the folders above; undefined if there are too many to read.
-   * @throws SchemaError
+   * Returns nothing if the keys match the schema, or if there are none.
+   * @param stored all keys with the prefix, and the shapes of the folders above.
    */
-  check(prefix: string, pairs: readonly Pair[] | undefined): void {
-    if (pairs === undefined || isTooLarge(pairs)) {
-      throw new SchemaError(
-        `a prefix with a schema can have ${limits.schemaKeysMax} keys and ${limits.schemaKeysBytesMax} bytes, ` +
-          `and ${printableText(prefix)} would have more: set schemas for its folders instead`,
-      );
-    }
-    const problems = this.#problems(prefix, pairs);
-    if (problems.length === 0) return;
-    const lines = [...new Set(problems)].map((problem) => printableText(problem.slice(0, 300)));
-    throw new SchemaError(
-      `the schema of ${printableText(prefix)} is violated: ${listed(lines, '; ')}`,
-    );
-  }
-
-  #problems(prefix: string, pairs: readonly Pair[]): string[] {
+  problems(prefix: string, stored: ReadonlyMap<ByteString, ByteString>): Problem[] {
     const values = new Map<string, string>();
-    for (const pair of pairs) {
-      const [key, value] = [textFromBytes(pair.key), textFromBytes(pair.value)];
-      if (key === undefined || value === undefined) return [`${key ?? 'a key'} is not UTF-8 text`];
-      values.set(key, value);
+    const problems: Problem[] = [];
+    const add = (subject: string, what: string): unknown =>
+      problems.push({ subject, sentence: `${subject.slice(0, 200)} ${what}` });
+    for (const [keyBytes, valueBytes] of stored) {
+      const [key, value] = [textFromBytes(keyBytes), textFromBytes(valueBytes)];
+      if (key === undefined || value === undefined) add(key ?? prefix, 'is not UTF-8 text');
+      else if (describedFolder(key)?.startsWith(prefix) && shapeOf(value) === undefined)
+        add(key, 'is not the description of a document');
+      else values.set(key, value);
     }
     try {
       const { document, displaced } = documentByKeys(values, prefix);
-      if (document.size === 0 && displaced.length === 0) return [];
-      const data: unknown = JSON.parse(jsonText(document));
+      for (const name of displaced)
+        add(prefix + name, 'is nested too deeply, or makes a name both a value and a folder');
+      if (document.size === 0) return problems;
+      const data = dataOf(jsonText(document));
       this.#validate(data);
-      return [
-        ...displaced.map(
-          (name) =>
-            `${prefix}${name.slice(0, 200)} is nested too deeply, or makes a name both a value and a folder`,
-        ),
-        ...(this.#validate.errors ?? []).map((error) => sentenceOf(error, prefix)),
-      ];
+      const errors = (this.#validate.errors ?? []).map((error) => ({
+        subject: subjectOf(error, prefix, values, data),
+        sentence: sentenceOf(error, prefix),
+      }));
+      this.#validate.errors = null;
+      return [...problems, ...errors];
     } catch (error) {
-      if (error instanceof RangeError)
-        return ['the keys or the references of the schema are nested too deeply'];
-      throw error;
+      if (!(error instanceof RangeError)) throw error;
+      throw new SchemaError(
+        `the keys of ${printableText(prefix)} or the references of its schema are nested too deeply`,
+      );
     }
   }
 }
 
-function isTooLarge(pairs: readonly Pair[]): boolean {
-  const bytes = pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-  return (
-    pairs.filter(({ key }) => !key.endsWith(shapeName)).length > limits.schemaKeysMax ||
-    bytes > limits.schemaKeysBytesMax
+/** The validator takes 1e999 for no number at all. */
+function dataOf(text: string): unknown {
+  if (!/e\+?\d{3}|\d{200}/i.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown) =>
+    typeof value === 'number'
+      ? Math.max(-Number.MAX_VALUE, Math.min(value, Number.MAX_VALUE))
+      : value,
   );
+}
+
+function pathOf({ instancePath, params }: ErrorObject): string[] {
+  const names = instancePath.split('/').slice(1);
+  const path = names.map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'));
+  const name: string | undefined =
+    params.missingProperty ?? params.additionalProperty ?? params.unevaluatedProperty;
+  return name === undefined ? path : [...path, name];
+}
+
+function subjectOf(error: ErrorObject, prefix: string, values: Values, data: unknown): string {
+  let [folder, inner] = [prefix, data];
+  for (const name of pathOf(error)) {
+    const object = inner as Record<string, unknown>;
+    if (values.has(folder + name) || !Object.hasOwn(object, name)) return folder + name;
+    [folder, inner] = [`${folder}${name}/`, object[name]];
+  }
+  return folder;
 }
 
 /** Returns the content of a file with a schema, in any encoding, as text. @throws SchemaError */
@@ -135,6 +155,9 @@ function compiled(file: Uint8Array): ValidateFunction {
     logger: { log: note, warn: note, error: note },
   });
   formats.default(ajv);
+  // Formats of the standard for which the library has no check.
+  for (const name of ['iri', 'iri-reference', 'idn-hostname', 'idn-email'])
+    ajv.addFormat(name, true);
   const validate = ajv.compile(schema);
   refuseMisspelt(warnings, Object.keys(ajv.RULES.keywords));
   return validate;
@@ -144,6 +167,8 @@ const options: Options = {
   allErrors: true,
   verbose: true,
   ownProperties: true,
+  // 19.99 is a multiple of 0.01, although binary numbers say otherwise.
+  multipleOfPrecision: 6,
   strictSchema: 'log',
   strictTypes: false,
   strictTuples: false,
@@ -163,31 +188,30 @@ function refuseMisspelt(warnings: readonly string[], keywords: readonly string[]
   }
 }
 
-/** Names no value, because the writer may not have the permission to read it. */
 function sentenceOf(error: ErrorObject, prefix: string): string {
-  const { instancePath, keyword, params, parentSchema, data, message } = error;
-  const names = instancePath.split('/').slice(1);
-  const path = names.map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'));
-  const keyOf = (...more: string[]): string => prefix + [...path, ...more].join('/');
+  const { keyword, params, parentSchema, data, message } = error;
+  const path = pathOf(error);
+  const key = prefix + path.join('/');
   switch (keyword) {
     case 'required':
-      return `${keyOf(params.missingProperty)} is missing`;
+    case 'dependencies':
+    case 'dependentRequired':
+      return `${key} is missing`;
     case 'additionalProperties':
     case 'unevaluatedProperties': {
-      const name: string = params.additionalProperty ?? params.unevaluatedProperty;
-      const meant = nearest(name, Object.keys(parentSchema?.properties ?? {}));
-      return `${keyOf(name)} is not allowed${meant === undefined ? '' : ` (did you mean ${meant}?)`}`;
+      const meant = nearest(path.at(-1) ?? '', Object.keys(parentSchema?.properties ?? {}));
+      return `${key} is not allowed${meant === undefined ? '' : ` (did you mean ${meant}?)`}`;
     }
     case 'enum':
-      return `${keyOf()} must be one of ${params.allowedValues.map((one: unknown) => JSON.stringify(one)).join(', ')}`;
+      return `${key} must be one of ${params.allowedValues.map((one: unknown) => JSON.stringify(one)).join(', ')}`;
     case 'type': {
       const isScalar = typeof data !== 'object' || data === null;
       const hint =
         params.type === 'string' && isScalar ? ' (import it from a file in which it is text)' : '';
-      return `${keyOf()} must be ${`${params.type}`.replaceAll(',', ' or ')}, not ${typeOf(data)}${hint}`;
+      return `${key} must be ${`${params.type}`.replaceAll(',', ' or ')}, not ${typeOf(data)}${hint}`;
     }
     default:
-      return `${keyOf()} ${message}`;
+      return `${key} ${message}`;
   }
 }
 

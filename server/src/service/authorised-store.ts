@@ -96,7 +96,7 @@ export class AuthorisedStore {
     request: RequestOf<Name>,
     options: RunOptions,
   ): Promise<Stamped<ReplyOf<Name>>> {
-    return this.#setup.checkedWrites.run(name, request, (checkedRevision) =>
+    return this.#setup.checkedWrites.run(name, request, this.#caller, (checkedRevision) =>
       this.run(name, request, { ...options, checkedRevision }),
     );
   }

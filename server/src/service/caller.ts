@@ -1,4 +1,5 @@
 import { type ByteString, TableError } from '@lockstep/client/protocol';
+import { describedPrefix, folderRange } from '../core/schema-keys.ts';
 import {
   type AuthInfo,
   type KeyRange,
@@ -70,13 +71,21 @@ export function requireAdministrator(caller: Caller): void {
 }
 
 /**
- * A put that keeps or returns the stored value also needs the permission to read the key.
+ * A put that keeps or returns the stored value also needs the permission to read the key. The put of a schema needs it for the
+ * prefix, because its refusals tell what the keys contain.
  * @throws TableError `permission_denied`.
  */
 export function authorisePut(caller: Caller, put: PutRequest): void {
   const range = { key: put.key, rangeEnd: '' as PutRequest['key'] };
   authorise(caller, 'write', range);
   if (put.prevKv || keepsStored(put)) authorise(caller, 'read', range);
+  const prefix = describedPrefix(put.key);
+  if (prefix?.endsWith('/') !== true) return;
+  if (caller.permits?.({ action: 'read', range: folderRange(prefix) }) !== false) return;
+  throw new TableError(
+    'permission_denied',
+    'etcdserver: permission denied; setting a schema needs the right to read all keys of its prefix',
+  );
 }
 
 /** @throws TableError `permission_denied` unless the caller may access each of the keys. */

@@ -21,6 +21,7 @@ import { anyone, type Caller, withoutExpiry } from './caller.ts';
 import { type Counted, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
 import { CheckedWrites } from './schemas/checked-writes.ts';
+import type { SchemaJudge } from './schemas/schema-job.ts';
 import { Watches } from './watches.ts';
 
 export interface ServiceOptions {
@@ -35,6 +36,7 @@ export interface ServiceOptions {
   readonly credentials?: Credentials;
   /** By default, callers are identified by the users in the store and `credentials`. */
   readonly authentication?: Authenticator;
+  readonly schemaJudge?: SchemaJudge;
   /** Refuses all requests until {@link Service.enableAuthIfNew} has succeeded. */
   readonly needsAuth?: boolean;
   /** Clock for status and token expiry, in milliseconds since 1970; `Date.now()` by default. */
@@ -84,7 +86,7 @@ export class Service {
       store,
       access: this.#access,
       authentication: this.authentication,
-      checkedWrites: new CheckedWrites(store, () => this.requests.now()),
+      checkedWrites: new CheckedWrites(store, () => this.requests.now(), options.schemaJudge),
     };
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
     this.#onInternalError = options.onInternalError;

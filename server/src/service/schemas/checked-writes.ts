@@ -1,12 +1,16 @@
-import { TableError } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, TableError } from '@lockstep/client/protocol';
+import { allOperations, folderRange } from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
+import type { Caller } from '../caller.ts';
 import { readOutcome } from './outcome.ts';
-import type { Validators } from './validators.ts';
+import { checkJob, type SchemaJob, type SchemaJudge } from './schema-job.ts';
 
 /** Writes that wait for their check at one member. */
 const waitingMax = 1_000;
 /** A write that has waited longer is refused, because its client may have given up. */
 const waitMsMax = 3_000;
+/** The same for one that was checked. */
+const checkedMsMax = 10_000;
 /** Limit of attempts while other members write the same keys. */
 const triesMax = 16;
 
@@ -27,14 +31,16 @@ export function needsCheck(error: unknown): boolean {
 export class CheckedWrites {
   readonly #store: Store;
   readonly #monotonicMs: () => number;
-  #validators: Validators | undefined;
-  /** Writes run one after the other: each would make the check of the others old. */
-  #last: Promise<unknown> = Promise.resolve();
+  #judge: SchemaJudge | undefined;
+  /** The last write of each outermost folder. They run one after the other: each would make the check of the others old. */
+  readonly #last = new Map<string, Promise<unknown>>();
   #waiting = 0;
 
-  constructor(store: Store, monotonicMs: () => number) {
+  /** @param judge by default, checks block this thread, which suits a virtual clock. */
+  constructor(store: Store, monotonicMs: () => number, judge: SchemaJudge | undefined) {
     this.#store = store;
     this.#monotonicMs = monotonicMs;
+    this.#judge = judge;
   }
 
   /**
@@ -44,6 +50,7 @@ export class CheckedWrites {
   run<Name extends StoreMethod, Reply>(
     name: Name,
     request: RequestOf<Name>,
+    caller: Caller,
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
     if (this.#waiting >= waitingMax) return Promise.reject(new TableError('too_many_requests'));
@@ -51,23 +58,39 @@ export class CheckedWrites {
     // Only these methods are refused with `schema_check_old`.
     const write = { type: writeTypes[name], request } as TxnOperation;
     const sinceMs = this.#monotonicMs();
-    const done = this.#last.then(() => {
-      if (this.#monotonicMs() - sinceMs > waitMsMax) throw new TableError('too_many_requests');
-      return this.#runNow(write, propose);
+    const refuseAfter = (msMax: number): void => {
+      if (this.#monotonicMs() - sinceMs <= msMax) return;
+      throw new TableError(
+        'too_many_requests',
+        'the checks of schemas take too long at the moment',
+      );
+    };
+    const folder = outermostFolder(write);
+    const done = (this.#last.get(folder) ?? Promise.resolve()).then(() => {
+      refuseAfter(waitMsMax);
+      return this.#runNow(write, caller, (revision) => {
+        refuseAfter(checkedMsMax);
+        return propose(revision);
+      });
     });
-    this.#last = done.catch(() => {}).then(() => this.#waiting--);
+    const over = (): void => {
+      this.#waiting--;
+      if (this.#last.get(folder) === last) this.#last.delete(folder);
+    };
+    const last = done.then(over, over);
+    this.#last.set(folder, last);
     return done;
   }
 
   async #runNow<Reply>(
     write: TxnOperation,
+    caller: Caller,
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
-    // Most members never need the validator, which takes long to load.
-    this.#validators ??= new (await import('./validators.ts')).Validators();
+    this.#judge ??= new (await import('./judge.ts')).Judge();
     for (let triesLeft = triesMax; ; triesLeft--) {
       const { revision, folders } = await readOutcome(this.#store, write);
-      await this.#validators.check(folders);
+      for await (const job of folders) await checkJob(this.#judge, job, knownTo(caller, job));
       try {
         return await propose(revision);
       } catch (error) {
@@ -75,4 +98,21 @@ export class CheckedWrites {
       }
     }
   }
+}
+
+function outermostFolder(write: TxnOperation): string {
+  for (const { type, request } of write.type === 'txn' ? allOperations(write.request) : [write]) {
+    if (type === 'put' || type === 'deleteRange') return request.key.split('/', 1)[0] ?? '';
+  }
+  return '';
+}
+
+/** A caller knows the keys that it may read, and those that it writes. */
+function knownTo({ permits }: Caller, { written }: SchemaJob): (subject: string) => boolean {
+  return (subject) => {
+    const key = bytesFromText(subject) as ByteString;
+    if (permits === undefined || written.get(key) !== undefined) return true;
+    const range = key.endsWith('/') ? folderRange(key) : { key, rangeEnd: '' as ByteString };
+    return permits({ action: 'read', range });
+  };
 }

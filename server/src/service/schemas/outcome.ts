@@ -1,5 +1,6 @@
 /** Computes what a write would leave below the prefixes that have a schema. */
-import { type ByteString, limits, TableError } from '@lockstep/client/protocol';
+
+import { type ByteString, limits, TableError, textFromBytes } from '@lockstep/client/protocol';
 import { spanAt, spanOf, unite } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
@@ -11,20 +12,13 @@ import {
   takesSchema,
 } from '../../core/schema-keys.ts';
 import type { KeyRange, Store, TxnOperation, TxnReply, TxnRequest } from '../../store.ts';
-
-/** A prefix with a schema, after a write. */
-export interface Folder {
-  readonly prefix: ByteString;
-  readonly schema: ByteString;
-  /** The values by key; undefined if there are more keys than a schema can have. */
-  readonly values: ReadonlyMap<ByteString, ByteString> | undefined;
-}
+import { type SchemaJob, tooLarge } from './schema-job.ts';
 
 export interface Outcome {
   /** The keys were read at this revision or later. */
   readonly revision: number;
   /** Reads one at a time. */
-  readonly folders: AsyncIterable<Folder>;
+  readonly folders: AsyncIterable<SchemaJob>;
 }
 
 /** The member has applied the refusal of the write, so its own keys are recent enough. */
@@ -37,39 +31,56 @@ export async function readOutcome(store: Store, write: TxnOperation): Promise<Ou
   const described = kvs.map(({ key }) => describedPrefix(key) ?? '').filter(takesSchema);
   const request: TxnRequest = { compares: [], success: [write], failure: [] };
   const writes = takenWrites(request, await store.run('kv.txn', onlyConditions(request), local));
-  applyTo(schemas, [schemaKeys], writes);
+  const stored = new Map(schemas);
+  for (const [key, value] of writtenIn(schemas, [schemaKeys], writes)) {
+    if (value === undefined) schemas.delete(key);
+    else schemas.set(key, value);
+  }
   if (schemas.size > Math.max(kvs.length, limits.schemasMax)) {
     throw new TableError('schema_violation', `a store can have ${limits.schemasMax} schemas`);
   }
-  const stored = new Set(kvs.map(({ value }) => value));
-  async function* folders(): AsyncGenerator<Folder> {
-    for (const prefix of prefixesToCheck(writes, described) as Set<ByteString>) {
-      const schema = schemas.get((schemaKeyStart + prefix) as ByteString);
+  const texts = new Set(stored.values());
+  async function* folders(): AsyncGenerator<SchemaJob> {
+    for (const start of prefixesToCheck(writes, described) as Set<ByteString>) {
+      const key = (schemaKeyStart + start) as ByteString;
+      const schema = schemas.get(key);
       if (schema === undefined) continue;
-      const values = takesSchema(prefix) ? await readValues(store, prefix, writes) : undefined;
+      const prefix = textFromBytes(start);
+      if (prefix === undefined || !takesSchema(start)) {
+        throw new TableError(
+          'schema_violation',
+          `the key of a schema is ${schemaKeyStart} and a prefix that ends with "/", of at most 1,024 bytes`,
+        );
+      }
+      const ranges = checkedRanges(start);
+      const values = await readValues(store, ranges);
+      if (values === undefined) throw tooLarge(prefix);
+      const written = writtenIn(values, ranges, writes);
       // A prefix without keys matches every schema, so only a new schema must be compiled.
-      const isEmpty = values?.size === 0 && stored.has(schema);
-      if (!isEmpty) yield { prefix, schema, values };
+      if (values.size + written.size === 0 && texts.has(schema)) continue;
+      yield { prefix, schema, isNewSchema: stored.get(key) !== schema, values, written };
     }
   }
   return { revision: stamp.revision, folders: folders() };
 }
 
+/** Returns undefined if there are far more keys than a schema can have. */
 async function readValues(
   store: Store,
-  prefix: string,
-  writes: readonly TxnOperation[],
-): Promise<Folder['values']> {
+  ranges: readonly KeyRange[],
+): Promise<Map<ByteString, ByteString> | undefined> {
   const values = new Map<ByteString, ByteString>();
-  const ranges = checkedRanges(prefix);
   // Each key could have a shape beside it.
   const limit = 2 * limits.schemaKeysMax;
+  let bytes = 0;
   for (const range of ranges) {
     const { kvs, more } = await store.run('kv.range', rangeMessage.of({ ...range, limit }), local);
-    if (more) return undefined;
-    for (const { key, value } of kvs) values.set(key, value);
+    for (const { key, value } of kvs) {
+      values.set(key, value);
+      bytes += key.length + value.length;
+    }
+    if (more || bytes > 2 * limits.schemaKeysBytesMax) return undefined;
   }
-  applyTo(values, ranges, writes);
   return values;
 }
 
@@ -92,21 +103,24 @@ function takenWrites(request: TxnRequest, reply: TxnReply): TxnOperation[] {
   );
 }
 
-/** Changes the values of ranges as the writes would. */
-function applyTo(
-  values: Map<ByteString, ByteString>,
+/** Returns the keys of ranges that the writes change, with their new values. */
+function writtenIn(
+  values: ReadonlyMap<ByteString, ByteString>,
   ranges: readonly KeyRange[],
   writes: readonly TxnOperation[],
-): void {
+): SchemaJob['written'] {
+  const written = new Map<ByteString, ByteString | undefined>();
   const deleted = writes.flatMap(({ type, request }) =>
     type === 'deleteRange' ? [spanOf(request)] : [],
   );
   const spans = unite(deleted.filter(({ start, end }) => end === undefined || start < end));
-  for (const key of values.keys()) if (spanAt(spans, key) !== undefined) values.delete(key);
+  for (const key of values.keys())
+    if (spanAt(spans, key) !== undefined) written.set(key, undefined);
   const own = unite(ranges.map(spanOf));
   // A transaction cannot put and delete the same key.
   for (const { type, request } of writes) {
     if (type !== 'put' || request.ignoreValue) continue;
-    if (spanAt(own, request.key) !== undefined) values.set(request.key, request.value);
+    if (spanAt(own, request.key) !== undefined) written.set(request.key, request.value);
   }
+  return written;
 }

@@ -1,0 +1,3 @@
+/** Inner names for the command, and for threads. They may change with any version. */
+export { checkJob, type SchemaJob } from './service/schemas/schema-job.ts';
+export { answerSchemaJobs, SchemaThread } from './service/schemas/schema-thread.ts';

@@ -1,0 +1,80 @@
+/** The check of one folder against its schema, for members and for the command. */
+import { type ByteString, limits, shapeName, TableError } from '@lockstep/client/protocol';
+import { printableText } from '@lockstep/editing/printable';
+
+export interface SchemaJob {
+  readonly prefix: string;
+  readonly schema: ByteString;
+  /** If not, keys that do not match it already are no reason to refuse a write of others. */
+  readonly isNewSchema: boolean;
+  /** Before the write: the keys of the folder, and the shapes above it. */
+  readonly values: ReadonlyMap<ByteString, ByteString>;
+  /** Undefined for a delete. */
+  readonly written: ReadonlyMap<ByteString, ByteString | undefined>;
+}
+
+export type Verdict =
+  | { readonly problems: readonly { readonly subject: string; readonly sentence: string }[] }
+  | { readonly refusal: string }
+  | { readonly busy: string };
+
+export interface SchemaJudge {
+  verdict(job: SchemaJob): Verdict | Promise<Verdict>;
+}
+
+const shownMax = 10;
+
+export function valuesAfter({ values, written }: SchemaJob): Map<ByteString, ByteString> {
+  const after = new Map(values);
+  for (const [key, value] of written) {
+    if (value === undefined) after.delete(key);
+    else after.set(key, value);
+  }
+  return after;
+}
+
+export function tooLarge(prefix: string): TableError {
+  return new TableError(
+    'schema_violation',
+    `a prefix with a schema can have ${limits.schemaKeysMax} keys and ${limits.schemaKeysBytesMax} bytes, ` +
+      `and ${printableText(prefix)} would have more: set schemas for its folders instead`,
+  );
+}
+
+/**
+ * Resolves if the schema permits the write.
+ * @param mayKnow returns whether the writer may be told of a problem with this subject.
+ * @throws TableError (rejects) `schema_violation`; `too_many_requests` on a busy machine.
+ */
+export async function checkJob(
+  judge: SchemaJudge,
+  job: SchemaJob,
+  mayKnow: (subject: string) => boolean = () => true,
+): Promise<void> {
+  if (isTooLarge(job)) throw tooLarge(job.prefix);
+  const verdict = await judge.verdict(job);
+  if ('busy' in verdict) throw new TableError('too_many_requests', verdict.busy);
+  if ('refusal' in verdict) throw new TableError('schema_violation', verdict.refusal);
+  const { problems } = verdict;
+  if (problems.length === 0) return;
+  const known = problems.filter(({ subject }) => mayKnow(subject));
+  const lines = known.slice(0, shownMax).map(({ sentence }) => sentence);
+  if (known.length > shownMax) lines.push(`and ${known.length - shownMax} more`);
+  if (known.length === 0) lines.push('keys that this user may not read would not match it');
+  throw new TableError(
+    'schema_violation',
+    `the schema of ${printableText(job.prefix)} is violated: ${lines.join('; ')}`,
+  );
+}
+
+function isTooLarge({ values, written }: SchemaJob): boolean {
+  let [count, bytes] = [0, 0];
+  const add = (key: string, value: string | undefined): void => {
+    if (value === undefined) return;
+    if (!key.endsWith(shapeName)) count++;
+    bytes += key.length + value.length;
+  };
+  for (const [key, value] of values) if (!written.has(key)) add(key, value);
+  for (const [key, value] of written) add(key, value);
+  return count > limits.schemaKeysMax || bytes > limits.schemaKeysBytesMax;
+}
