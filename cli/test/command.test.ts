@@ -87,11 +87,11 @@ test('del prints the number of deleted keys, and with --prev-kv the key-value pa
 });
 
 test('get --output json prints the response as sent by the member', async (t) => {
-  const { at } = await start(t);
+  const { at, member } = await start(t);
   await at('put', 'a', '1');
   const { stdout } = await at('get', 'a', '--output', 'json');
   assert.deepEqual(JSON.parse(stdout.toString()), {
-    header: { clusterId: '77', memberId: '1', revision: 2, term: 2 },
+    header: { clusterId: '77', memberId: '1', revision: 2, term: member.store.stamp().term },
     kvs: [{ key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1 }],
     more: false,
     count: 1,

@@ -167,6 +167,7 @@ const methods: {
   'maintenance.requestRates': {},
   'maintenance.hashKv': { revision: optional('count') },
   'maintenance.defragment': {},
+  'maintenance.erase': selector,
   'auth.status': {},
   'auth.enable': {},
   'auth.disable': {},

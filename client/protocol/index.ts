@@ -2,6 +2,7 @@
 export * from './address.ts';
 export * from './auth-model.ts';
 export * from './bytes.ts';
+export * from './epochs.ts';
 export * from './errors.ts';
 export * from './frame.ts';
 export type * from './history-model.ts';

@@ -35,6 +35,7 @@ const known: { readonly [Name in MethodName]: true } = {
   'maintenance.hash': true,
   'maintenance.hashKv': true,
   'maintenance.defragment': true,
+  'maintenance.erase': true,
   'auth.status': true,
   'auth.enable': true,
   'auth.disable': true,

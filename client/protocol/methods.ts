@@ -28,9 +28,11 @@ import type {
   DefragmentResult,
   DeleteRangeParams,
   DeleteRangeResult,
+  EraseResult,
   HashKvParams,
   HashKvResult,
   HashResult,
+  KeySelector,
   LeaseGrantParams,
   LeaseGrantResult,
   LeaseKeepAliveParams,
@@ -114,6 +116,7 @@ export interface Methods {
   'maintenance.hash': { params: Record<string, never>; result: HashResult };
   'maintenance.hashKv': { params: HashKvParams; result: HashKvResult };
   'maintenance.defragment': { params: Record<string, never>; result: DefragmentResult };
+  'maintenance.erase': { params: KeySelector; result: EraseResult };
   'auth.status': { params: Record<string, never>; result: AuthStatusResult };
   'auth.enable': { params: Record<string, never>; result: AuthChangeResult };
   'auth.disable': { params: Record<string, never>; result: AuthChangeResult };

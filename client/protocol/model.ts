@@ -432,6 +432,8 @@ export interface StatusResult {
   readonly quotaBytes: number;
   readonly alarms: readonly Alarm[];
   readonly errors: readonly string[];
+  /** True while files of the member may hold erased values; absent otherwise. */
+  readonly isErasing?: boolean | undefined;
   /** The members to which this member has no link. Absent if there are none, and behind a gateway to an etcd. */
   readonly unreachable?: readonly UnreachableMember[] | undefined;
   /** Determines the format of log entries and the supported requests. Never decreases. Protocol [W-85]. */
@@ -443,6 +445,12 @@ export interface StatusResult {
    * common time.
    */
   readonly timeMs: number;
+}
+
+export interface EraseResult {
+  readonly header: Header;
+  /** The files of a member are clean when its status has this `appliedIndex` or a later one, without `isErasing`. */
+  readonly index: number;
 }
 
 export interface UnreachableMember {

@@ -99,6 +99,12 @@ export interface WatchEndParams {
   readonly compactRevision?: number | undefined;
 }
 
+/** The term of a leader, and the first revision that it could write. */
+export interface Epoch {
+  readonly term: number;
+  readonly revision: number;
+}
+
 /** Notification `heartbeat`: sent immediately on a new connection, then at intervals of at most 2.5 s. */
 export interface HeartbeatParams {
   readonly clusterId: ClusterId;
@@ -109,6 +115,10 @@ export interface HeartbeatParams {
   readonly historyId?: string | undefined;
   /** The clusters whose backup was restored into this one, the latest first. */
   readonly formerClusterIds?: readonly ClusterId[] | undefined;
+  /** The latest terms, oldest first. Only in the first heartbeat of a connection, and when they have changed [W-16]. */
+  readonly epochs?: readonly Epoch[] | undefined;
+  /** From a gateway: the revision up to which it knows the terms. */
+  readonly epochsUntil?: number | undefined;
   /** True while a gateway cannot tell whether the cluster was replaced. A client must not draw conclusions from the ids. */
   readonly mayBeReplaced?: boolean | undefined;
 }

@@ -6,6 +6,7 @@ export type {
   AlarmKind,
   ClusterId,
   CompareOperator,
+  EraseResult,
   HashKvResult,
   HashResult,
   Header,

@@ -1,5 +1,6 @@
 import {
   bytesFromWire,
+  type EraseResult,
   type KeySelector,
   type RecallResult,
   type WireBytes,
@@ -76,6 +77,16 @@ export class KeyHistory {
       if (!lacksMethod(error)) throw error;
       return this.#watchedChanges(selector, limit, options);
     }
+  }
+
+  /**
+   * Removes the earlier values of keys for good, also those of deleted keys; current values stay. The store is compacted for it.
+   * Each member then clears its disk: see {@link EraseResult.index}.
+   * @throws LockstepError `cluster_too_old` or `unknown_method` with members of version 1.0, `unsupported` at an etcd; DeniedError
+   * unless the user is an administrator.
+   */
+  erase(selector: Selector, options: CallOptions = {}): Promise<EraseResult> {
+    return this.#call('maintenance.erase', wireSelector(selector), options);
   }
 
   async #watchedChanges(

@@ -32,7 +32,7 @@ import { enableAuth } from './start/enable-auth.ts';
 import { type Log, type Logger, logOver, openLog } from './start/log.ts';
 import { memberOptions } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
-import { prepareSuccessor } from './start/succession.ts';
+import { prepareSuccessor, SuccessorError } from './start/succession.ts';
 import { version } from './version.ts';
 
 export {
@@ -169,7 +169,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   progress.beforeClosing = async (error) => {
     await closeMember();
     const known = running.machine.members.list().map((one) => one.peerAddress);
-    await prepareSuccessor(error, config, data, known);
+    return prepareSuccessor(error, config, data, known);
   };
   closers.push(closeMember);
   const schemaJudge = new SchemaThread();
@@ -215,8 +215,8 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
 class MemberProgress implements MemberEvents {
   /** Resolves with the reason when the member has failed and everything is closed. */
   readonly failure: Promise<Error>;
-  /** Called after a failure, before the network and the data directory are closed. */
-  beforeClosing: (error: Error) => Promise<unknown> = async () => {};
+  /** Called after a failure, before the network and the data directory are closed. Returns whether a successor can start. */
+  beforeClosing: (error: Error) => Promise<boolean> = async () => false;
   readonly #log: Log;
   readonly #closers: Closers;
   readonly #leader: Promise<void>;
@@ -241,11 +241,14 @@ class MemberProgress implements MemberEvents {
   }
 
   failed(error: Error): void {
-    this.#log.process('failed', error.message);
-    const end = (): void => this.#failed(error);
-    this.beforeClosing(error)
-      .finally(() => closeAll(this.#closers))
-      .then(end, end);
+    void this.#close(error);
+  }
+
+  async #close(error: Error): Promise<void> {
+    const isReplaced = await this.beforeClosing(error).catch(() => false);
+    if (!isReplaced) this.#log.process('failed', error.message);
+    await closeAll(this.#closers).catch(() => {});
+    this.#failed(isReplaced ? new SuccessorError(error) : error);
   }
 
   /** Resolves when the cluster has a leader and `prepare` has succeeded, which may return a warning. */

@@ -7,6 +7,7 @@ import type {
   AlarmKind,
   ByteString,
   ClusterId,
+  Epoch,
   LeaseId,
   MemberId,
   MemberInfo,
@@ -279,6 +280,8 @@ export interface StoreMethods {
   'maintenance.hashKv': { request: { readonly revision: number }; reply: HistoryHash };
   /** Frees unused memory. Requests continue meanwhile. Seldom needed. */
   'maintenance.defragment': { request: object; reply: object };
+  /** Removes the earlier values of keys. `index` is that of its log entry. @throws TableError `cluster_too_old`. */
+  'maintenance.erase': { request: KeyRange; reply: { readonly index: number } };
   'auth.status': {
     request: object;
     reply: { readonly enabled: boolean; readonly revision: number };
@@ -402,6 +405,10 @@ export interface StoreStatus {
   readonly clusterId: ClusterId;
   /** Undefined if the store does not identify its history. */
   readonly history?: History | undefined;
+  /** See {@link HeartbeatParams.epochsUntil}. */
+  readonly epochsUntil?: number | undefined;
+  /** True while files of this member may hold erased values. */
+  readonly isErasing?: boolean | undefined;
   /** True while a gateway cannot tell whether the ids are those that its clients know. */
   readonly mayBeReplaced?: boolean | undefined;
   readonly memberId: MemberId;
@@ -471,6 +478,8 @@ export interface Store {
   /** Returns the applied revision and the term. */
   stamp(): Stamp;
   status(): StoreStatus;
+  /** Returns the epochs of the status, but at no cost. The list stays the same object until it changes. */
+  epochs?(): readonly Epoch[] | undefined;
   /** Returns metrics since the process started. */
   readings(): StoreReadings;
   /** Sends the totals to the other members regularly. */

@@ -55,6 +55,8 @@ interface Process {
 export class SimMember {
   readonly name: string;
   readonly disk: SimDisk;
+  /** Of the clock that dates writes and terms, from the next start on. */
+  clockErrorMs = 0;
   #config: MemberConfig;
   readonly #world: SimWorld;
   #clock: SimClock;
@@ -126,7 +128,7 @@ export class SimMember {
     this.#isPaused = false;
     this.#isLeaving = false;
     this.#stoppedBy = undefined;
-    const clock = new SimClock(time);
+    const clock = new SimClock(time, 1, 0, this.clockErrorMs);
     this.#clock = clock;
     const directoryId = `${this.name}${random.next()}`;
     const fail = (error: Error): void => {

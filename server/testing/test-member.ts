@@ -73,6 +73,12 @@ export class TestMember {
     this.#host.start();
   }
 
+  /** @internal Restarts the member with a clock that is ahead by this time. */
+  restartWithClock(errorMs: number): void {
+    this.#host.clockErrorMs = errorMs;
+    this.restart();
+  }
+
   /** The error that stopped the process, for example a disk failure. */
   get stoppedBy(): Error | undefined {
     return this.#host.stoppedBy;

@@ -111,6 +111,7 @@ export class Checks {
 
   #applyToReference(entry: Entry, now: number): Command['type'] | undefined {
     this.#referenceIndex = entry.index;
+    this.reference.reachTerm(entry.term);
     if (entry.kind === 'membership') {
       this.reference.applyMembership(decodeChange(entry.payload));
     } else if (entry.payload.length > 0) {

@@ -394,6 +394,26 @@ test('a member that returns with an empty disk is refused, and both members repo
   assert.ok(names(events, follower).includes('refused'));
 });
 
+test('a clock that is far ahead is reported, and dates no write', (t) => {
+  const stage = settledStage();
+  const { follower, leader } = stage;
+  const rightMs = leader.clock.wallMs();
+  t.mock.method(follower.clock, 'wallMs', () => leader.clock.wallMs() + 400 * 86_400_000);
+  stage.put('at once', 1, follower);
+  stage.pass(3_000);
+  stage.put('later', 1, follower);
+  stage.pass(1_000);
+  assert.equal(stage.only('clock_differs', leader).of, follower.name);
+  assert.match(
+    `${leader.member?.problems()}`,
+    new RegExp(`clock of ${follower.name} is 400 days ahead`),
+  );
+  for (const key of ['at once', 'later']) {
+    const writtenAt = leader.member?.machine.store.get(key)?.writtenAt;
+    assert.ok(Math.abs(1000 * writtenAt - rightMs) < 10_000, key);
+  }
+});
+
 test('the tests in this file cover every member event', () => {
   assert.deepEqual([...covered].sort(), Object.keys(memberEventKinds).sort());
 });

@@ -1,4 +1,12 @@
-import { type Client, Maintenance, Members } from '@lockstep/client';
+import {
+  type Client,
+  type KeyValue,
+  LiveCache,
+  Maintenance,
+  Members,
+  onStoreReplaced,
+  Session,
+} from '@lockstep/client';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { assert } from '../../server/src/core/base/assert.ts';
 import { Random } from '../../server/src/core/base/random.ts';
@@ -6,25 +14,33 @@ import { endOfContent } from './disk-faults.ts';
 
 /** How a disk returns to an earlier state: a restored volume, or a write cache that was lost. */
 const losses = ['directory set back', 'end of the log erased'] as const;
+const situations = [
+  'a clock was wrong',
+  'all disks were set back',
+  'a client returned after the lost revisions were used again',
+] as const;
 type Loss = (typeof losses)[number];
 
 /** Long enough for elections, and for an operator to replace a member. */
 const settleMsMax = 60_000;
 const requestMs = 4_000;
+const yearMs = 365 * 86_400_000;
 /** Members compare their states at this interval, which is longer than a run, so that nothing else finds a difference. */
 const hashCheckMs = 3_600_000;
 
 /**
- * Sets back the disk of one member, and checks what clients and operators see afterwards:
+ * Sets back the disk of one member or of all, with clocks that may be years ahead or behind, and checks what clients and operators see afterwards:
  *
  * - Each member has the same state as the others, or has stopped and named the command that repairs it.
  * - All members answer linearizable reads alike.
  * - No write is lost that was acknowledged afterwards. No write is lost at all if no other member was away.
+ * - A cache that has outlived it all has the keys of the store, and no session goes on whose key is lost.
+ * - Clients begin anew only if writes were lost, and the times of writes never go back.
  */
 export async function setBackDisk(seed: number): Promise<Readonly<Record<string, number>>> {
   const random = new Random(seed);
   const cluster = await createTestCluster({
-    members: random.pick([3, 3, 5]),
+    members: random.pick([1, 3, 3, 3, 5]),
     seed,
     networkDelayMs: 1,
 
@@ -45,6 +61,64 @@ const smallLogs = {
   logBytesKept: 65_536,
 };
 
+interface Before {
+  readonly written: ReadonlySet<string>;
+  readonly mayBeLost: boolean;
+}
+
+/** A client with a cache and a session. */
+class Follower {
+  /** While true, it cannot connect. */
+  isAway = false;
+  readonly #cluster: TestCluster;
+  #parts:
+    | { readonly client: Client; readonly cache: LiveCache; readonly session: Session }
+    | undefined;
+  #hasLock = false;
+  #resets = 0;
+
+  constructor(cluster: TestCluster) {
+    this.#cluster = cluster;
+  }
+
+  static async start(cluster: TestCluster): Promise<Follower> {
+    const follower = new Follower(cluster);
+    const { dial } = cluster.clientOptions();
+    const client = cluster.client({
+      dial: (url, ...rest) => dial(follower.isAway ? 'ws://away.test:1' : url, ...rest),
+    });
+    onStoreReplaced(client, () => follower.#resets++);
+    const cache = await cluster.advanceUntil(LiveCache.open(client, { prefix: 'key-' }));
+    const session = await cluster.advanceUntil(Session.open(client, { ttl: 900 }));
+    follower.#parts = { client, cache, session };
+    return follower;
+  }
+
+  async lock(): Promise<void> {
+    const put = this.#parts?.client.put('lock', '', { lease: this.#parts.session.leaseId });
+    this.#hasLock = await this.#cluster.advanceUntil(
+      Promise.resolve(put).then(
+        () => true,
+        () => false,
+      ),
+    );
+  }
+
+  check(kvs: readonly KeyValue[], mayBeLost: boolean): void {
+    const { cache, session } = this.#parts ?? assert(false, 'the follower has started');
+    const textOf = (all: readonly KeyValue[]): string =>
+      all
+        .flatMap(({ key, modRevision }) => (key === 'lock' ? [] : `${key}@${modRevision}`))
+        .sort()
+        .join(' ');
+    const [cached, stored] = [textOf([...cache.entries()]), textOf(kvs)];
+    assert(cached === stored, `a cache has ${cached}, but the store ${stored}`);
+    const isLockLost = this.#hasLock && !kvs.some(({ key }) => key === 'lock');
+    assert(!isLockLost || session.lost.aborted, 'a session goes on, although its key is lost');
+    assert(mayBeLost || this.#resets === 0, 'a client began anew, although no write was lost');
+  }
+}
+
 class Scene {
   readonly #cluster: TestCluster;
   readonly #random: Random;
@@ -58,7 +132,12 @@ class Scene {
     this.#cluster = cluster;
     this.#random = random;
     this.#client = cluster.client();
-    for (const what of [...losses, 'another member was away', 'acknowledged writes were lost']) {
+    for (const what of [
+      ...losses,
+      'another member was away',
+      'acknowledged writes were lost',
+      ...situations,
+    ]) {
       this.#reached[what] = 0;
     }
     this.#reached['member stopped and was replaced'] = 0;
@@ -67,7 +146,55 @@ class Scene {
   async run(): Promise<Readonly<Record<string, number>>> {
     const cluster = this.#cluster;
     const random = this.#random;
+    if (random.oneIn(2)) await this.#useWrongClocks();
     await this.#write(1 + random.below(20));
+    const follower = await Follower.start(cluster);
+    const isAll = cluster.members.length === 1 || random.oneIn(4);
+    const before = isAll ? await this.#setBackAll(follower) : await this.#setBackOne(follower);
+    await this.#check(before, follower);
+    return this.#reached;
+  }
+
+  /** One of the wrong clocks may be corrected later. */
+  async #useWrongClocks(): Promise<void> {
+    this.#count('a clock was wrong');
+    for (const member of this.#cluster.members) {
+      const errorMs = this.#random.pick([0, 1, 5, -3]) * yearMs;
+      member.restartWithClock(errorMs);
+    }
+    await this.#cluster.advance(5_000);
+    await this.#write(3);
+    for (const member of this.#cluster.members)
+      if (this.#random.oneIn(2)) member.restartWithClock(0);
+    await this.#cluster.advance(5_000);
+  }
+
+  /** Does what a restore of virtual machines does. */
+  async #setBackAll(follower: Follower): Promise<Before> {
+    const cluster = this.#cluster;
+    this.#count('all disks were set back');
+    await cluster.advance(1_000);
+    const takeBacks = cluster.members.map(({ name }) => this.#remember(name, 'directory set back'));
+    await follower.lock();
+    await this.#write(1 + this.#random.below(10));
+    const written = new Set(this.#written);
+    const isAway = this.#random.oneIn(2);
+    follower.isAway = isAway;
+    for (const { name } of cluster.members) cluster.kill(name);
+    for (const takeBack of takeBacks) takeBack();
+    for (const { name } of cluster.members) cluster.restart(name);
+    await cluster.advance(5_000);
+    if (isAway) {
+      this.#count('a client returned after the lost revisions were used again');
+      await this.#write(20);
+    }
+    follower.isAway = false;
+    return { written, mayBeLost: true };
+  }
+
+  async #setBackOne(follower: Follower): Promise<Before> {
+    const cluster = this.#cluster;
+    const random = this.#random;
     const victim = random.pick(cluster.members).name;
     const loss = random.pick(losses);
     this.#count(loss);
@@ -77,6 +204,7 @@ class Scene {
     away.length = Math.min(away.length, (cluster.members.length - 1) / 2);
     if (away.length > 0) this.#count('another member was away');
     for (const name of away) cluster.kill(name);
+    await follower.lock();
     await this.#write(1 + random.below(20));
     if (random.oneIn(3)) await this.#moveLeader();
     await this.#write(random.below(5));
@@ -85,12 +213,17 @@ class Scene {
     const down = [victim, ...(away.length > 0 ? others.filter(() => random.oneIn(2)) : [])];
     for (const name of down) cluster.kill(name);
     takeBack();
-    const before = this.#written;
+    const written = this.#written;
     for (const name of shuffled(new Set([...down, ...away]), random)) {
       cluster.restart(name);
       await cluster.advance(random.pick([0, 500, 5_000]));
       if (random.oneIn(3)) await this.#write(random.below(4));
     }
+    return { written, mayBeLost: away.length > 0 };
+  }
+
+  async #check({ written: before, mayBeLost }: Before, follower: Follower): Promise<void> {
+    const cluster = this.#cluster;
     await this.#settle();
     const { alarms } = await cluster.advanceUntil(new Maintenance(this.#client).alarms());
     assert(alarms.length === 0, 'the alarm of a replaced member is still active');
@@ -99,14 +232,20 @@ class Scene {
     const present = await this.#presentKeys();
     const lost = [...before].filter((key) => !present.has(key));
     if (lost.length > 0) this.#count('acknowledged writes were lost');
-    assert(
-      lost.length === 0 || away.length > 0,
-      `acknowledged writes are lost: ${lost.join(', ')}`,
-    );
+    assert(lost.length === 0 || mayBeLost, `acknowledged writes are lost: ${lost.join(', ')}`);
     for (const key of this.#written) {
       assert(present.has(key), `${key} was acknowledged after the disk was set back, and is lost`);
     }
-    return this.#reached;
+    await cluster.advance(10_000);
+    const { kvs } = await cluster.advanceUntil(this.#client.range({ prefix: '' }));
+    follower.check(kvs, mayBeLost);
+    const times = kvs
+      .toSorted((one, other) => one.modRevision - other.modRevision)
+      .map(({ writtenAt }) => Number(writtenAt ?? 0));
+    assert(
+      times.every((time, at) => time >= (times[at - 1] ?? 0)),
+      `the times of writes go back: ${times}`,
+    );
   }
 
   #count(what: string): void {

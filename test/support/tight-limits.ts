@@ -9,6 +9,8 @@ export const tightLimits = {
   raft: {
     electionTicks: 10,
     heartbeatTicks: 1,
+    // So that candidates meet in one term.
+    termStepMax: 1,
     preVote: true,
     checkQuorum: true,
     inflightMessagesMax: 8,
@@ -21,5 +23,6 @@ export const tightLimits = {
   snapshotBytesMin: 4 * kibibyte,
   autoCompaction: { mode: 'revision', retentionTicks: 0, revisions: 60, everyTicks: 50 },
   archiveBytes: 4 * kibibyte,
+  archiveRetentionMs: 20_000,
   hashCheckTicks: 60,
 } as const satisfies Partial<MemberOptions>;

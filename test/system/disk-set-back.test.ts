@@ -12,12 +12,7 @@ import {
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { http, lockstep, until } from '../support/processes.ts';
-import {
-  type MemberProcess,
-  type RealCluster,
-  smallFiles,
-  startCluster,
-} from '../support/real-cluster.ts';
+import { type MemberProcess, smallFiles, startCluster } from '../support/real-cluster.ts';
 
 async function run(to: readonly MemberProcess[], ...words: string[]): Promise<string> {
   const endpoints = to.map(({ address }) => address).join(',');
@@ -46,22 +41,6 @@ async function remember(member: MemberProcess): Promise<() => void> {
 async function restart(member: MemberProcess): Promise<void> {
   member.start();
   await member.ready();
-}
-
-/** Starts a member as a service manager does, until it follows the leader. */
-async function superviseUntilReady(member: MemberProcess, cluster: RealCluster): Promise<void> {
-  await until(
-    `${member.name} is ready`,
-    async () => {
-      if (!member.isRunning) member.start();
-      const ready = member.ready().then(
-        () => true,
-        () => false,
-      );
-      return ready;
-    },
-    { ...cluster, withinMs: 60_000 },
-  );
 }
 
 test('a member whose data directory was set back gets the lost entries again, and the leader reports it', async (t) => {
@@ -116,7 +95,13 @@ test('a member with writes that the others have lost stops, lists them, and join
 
   await run(others, 'put', 'later', 'x');
   await run(others, 'member', 'replace', holder.name);
-  await superviseUntilReady(holder, cluster);
+  holder.start();
+  await until(
+    'the member has joined as a new one',
+    async () => holder.program.stdout.includes('joins as a new member'),
+    cluster,
+  );
+  await holder.ready();
   assert.equal(await run([holder], 'get', 'later', '--print-value-only'), 'x\n');
   await until('the alarm of the replaced member is cleared', async () => {
     const alarms = await run(others, 'alarm', 'list');
@@ -160,7 +145,7 @@ test('a member with a damaged log joins again by itself after it was replaced', 
   assert.equal((await member.program.ended()).code, 1);
   assert.match(member.program.stderr, new RegExp(`lockstep member replace ${member.name}`));
   await run(others, 'member', 'replace', member.name);
-  await superviseUntilReady(member, cluster);
+  await restart(member);
   assert.ok(existsSync(join(dataDir, 'old', log)));
   assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
 });

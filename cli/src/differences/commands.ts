@@ -3,6 +3,7 @@ import { documentFormats } from '@lockstep/editing/formats';
 import { type Command, Option } from 'commander';
 import { type Cli, withExamples } from '../shell/commands.ts';
 import type { CopyOptions } from './copy.ts';
+import type { EraseOptions } from './erase.ts';
 import type { ExportOptions } from './export.ts';
 import type { HistoryOptions } from './history.ts';
 import type { ImportOptions } from './import.ts';
@@ -12,6 +13,7 @@ export function addDifferenceCommands(cli: Cli): void {
   addImport(cli);
   addExport(cli);
   addHistory(cli);
+  addErase(cli);
   addRevert(cli);
   addCopy(cli);
   addRename(cli);
@@ -115,6 +117,31 @@ lockstep put app/color red
 lockstep history app/color
 # the last 5 changes of all settings
 lockstep history app/ --prefix --limit 5`,
+  );
+}
+
+function addErase({ program, context, run }: Cli): void {
+  const command = program
+    .command('erase <key>')
+    .summary('remove earlier values for good')
+    .description(
+      'Removes the earlier values of a key, such as a leaked secret, from the history, from later backups and from the disks of the members. The current value stays.',
+    )
+    .option('--prefix', 'erase the earlier values of all keys with this prefix')
+    .option('--yes', 'do not ask')
+    .addHelpText(
+      'after',
+      `
+The exit code is 3 if a member has not confirmed that its disk is clean.`,
+    )
+    .action(async (key: string, options: EraseOptions) =>
+      run((await import('./erase.ts')).erase(context(), key, options)),
+    );
+  withExamples(
+    command,
+    `
+lockstep put app/password new
+lockstep erase app/password --yes`,
   );
 }
 

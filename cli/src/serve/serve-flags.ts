@@ -80,6 +80,10 @@ export const serveFlags: readonly (readonly [flag: string, description: string])
     '--archive-bytes <bytes>',
     'memory for earlier values that outlast automatic compaction, at most a quarter of the free quota; 0 keeps none (512 MiB)',
   ],
+  [
+    '--archive-retention-ms <ms>',
+    'how long the archive keeps a value after it was replaced or deleted (no limit)',
+  ],
   ['--hash-check-ms <ms>', 'interval at which members compare hashes (1 minute)'],
   [
     '--cluster-version-max <version>',

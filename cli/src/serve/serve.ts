@@ -78,28 +78,31 @@ async function runUntilStopped<Server extends Running>(
   let reload = (): void => {};
   const forget = onReload(io, () => reload());
   try {
-    const server = await Promise.race([start(), stopped]);
-    // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
-    if (server === 'stop') process.exit(exitCodes.ok);
-    void server.ready.then(optimiseEarly);
-    reload = () => void server.reloadCertificates();
-    const { clientAddress, peerAddress } = server;
-    // `dev` waits for this message.
-    process.send?.({ ready: true, clientAddress, peerAddress });
-    const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
-    void leader.then(() => {
-      systemd.ready();
-      // After the log of the start, so that it stays in view. Programs read the log from the same output.
-      if (io.stdout.isTTY && !stopping.signal.aborted) io.stdout.write(greetingOf(server));
-    });
-    const reason = await Promise.race([stopped, server.failed]);
-    if (reason instanceof Error) {
+    for (;;) {
+      const server = await Promise.race([start(), stopped]);
+      // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
+      if (server === 'stop') process.exit(exitCodes.ok);
+      void server.ready.then(optimiseEarly);
+      reload = () => void server.reloadCertificates();
+      const { clientAddress, peerAddress } = server;
+      // `dev` waits for this message.
+      process.send?.({ ready: true, clientAddress, peerAddress });
+      const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
+      void leader.then(() => {
+        systemd.ready();
+        // After the log of the start, so that it stays in view. Programs read the log from the same output.
+        if (io.stdout.isTTY && !stopping.signal.aborted) io.stdout.write(greetingOf(server));
+      });
+      const reason = await Promise.race([stopped, server.failed]);
+      if (reason === 'stop') {
+        systemd.stopping();
+        await withinTime(kind, server.stop());
+        return exitCodes.ok;
+      }
+      if (reason.name === 'SuccessorError') continue;
       warn(io, `the ${kind} stopped: ${reason.message}`);
       return exitCodes.refused;
     }
-    systemd.stopping();
-    await withinTime(kind, server.stop());
-    return exitCodes.ok;
   } finally {
     release();
     forget();

@@ -1,4 +1,4 @@
-import type { HeartbeatParams } from '@lockstep/client/protocol';
+import { type HeartbeatParams, SeenEpochs } from '@lockstep/client/protocol';
 
 /**
  * One history of a store. A store that lost its data, or was restored from a backup, has a new history: its revisions
@@ -14,8 +14,13 @@ export interface StoreHistory {
 export class StoreIdentity {
   /** The highest revision of the history that the client has seen. */
   seenRevision = 0;
+  /** True if the last heartbeat had a lower revision. */
+  isAhead = false;
   #history: StoreHistory | undefined;
   #formerClusterIds: readonly string[] = [];
+  readonly #epochs = new SeenEpochs();
+  /** The revision up to which the connection has told the epochs. */
+  epochsUntil = 0;
   readonly #onReplaced: () => void;
 
   constructor(onReplaced: () => void) {
@@ -33,6 +38,9 @@ export class StoreIdentity {
     formerClusterIds = [],
     hasLeader,
     mayBeReplaced,
+    epochs,
+    epochsUntil,
+    revision,
   }: HeartbeatParams): string | undefined {
     const known = this.#history;
     const isOtherCluster = known !== undefined && known.clusterId !== clusterId;
@@ -46,17 +54,31 @@ export class StoreIdentity {
     }
     // A member without a leader may have been left behind by its cluster.
     const isComparable = known?.historyId !== undefined && historyId !== undefined && hasLeader;
-    if (isOtherCluster || (isComparable && known.historyId !== historyId)) {
+    const isSetBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
+    if (epochs ?? this.epochsUntil) this.epochsUntil = epochsUntil ?? Infinity;
+    if (isSetBack || isOtherCluster || (isComparable && known.historyId !== historyId)) {
       this.#replace({ clusterId, historyId });
     } else {
       this.#history ??= { clusterId };
       this.#history.historyId ??= historyId;
     }
+    this.#witness(revision);
+    this.isAhead = revision < this.seenRevision;
     return undefined;
   }
 
   noteRevision(revision: number): void {
     if (revision > this.seenRevision) this.seenRevision = revision;
+  }
+
+  /** Like {@link noteRevision}, for a revision that the connection has sent. */
+  received(revision: number): void {
+    this.noteRevision(revision);
+    this.#witness(revision);
+  }
+
+  #witness(revision: number): void {
+    this.#epochs.revision = Math.max(this.#epochs.revision, Math.min(revision, this.epochsUntil));
   }
 
   /** @param seen what {@link seenRevision} was before the linearizable read that returned `revision`. */
@@ -76,7 +98,7 @@ export class StoreIdentity {
 
   #replace(history: StoreHistory): void {
     this.#history = history;
-    this.seenRevision = 0;
+    this.seenRevision = this.#epochs.revision = 0;
     this.#onReplaced();
   }
 }

@@ -142,18 +142,19 @@ export class Wire {
         } else this.requests.reply(id, result, this.#login?.translate(error) ?? error);
       },
       events: (params, bytes) => {
-        this.store.noteRevision(params.revision);
+        this.store.received(params.revision);
         this.watcher.events(params, bytes);
       },
       progress: (params, bytes) => {
-        this.store.noteRevision(params.revision);
+        this.store.received(params.revision);
         this.watcher.progress(params, bytes);
       },
       ended: (params) => this.watcher.ended(params),
       heartbeat: (params) => {
         this.store.check(params);
         if (this.#machine.heartbeat(params.hasLeader)) this.#link.rotate('it has no leader');
-        else if (++this.#beats % beatsPerMemberList === 0) this.#readMembers();
+        else if (++this.#beats % beatsPerMemberList === 0 || this.store.isAhead)
+          this.#readMembers();
       },
     };
   }
@@ -319,6 +320,7 @@ export class Wire {
     });
     if (problem !== undefined) return problem;
     if (typeof greeting?.clusterId !== 'string') return 'its first message has no cluster id';
+    this.store.epochsUntil = 0;
     return this.store.check(greeting);
   }
 
@@ -341,12 +343,13 @@ export class Wire {
   }
 
   /**
-   * Reads the member list. If that fails, the endpoints stay the same. Without a history id, a linearizable revision
-   * below an earlier one shows that the store was replaced.
+   * Reads the member list. If that fails, the endpoints stay the same. A linearizable revision below an earlier one
+   * shows that the store was set back or replaced, also without epochs and history ids.
    */
   #readMembers(): void {
-    const { history, seenRevision } = this.store;
-    const linearizable = history?.historyId === undefined && seenRevision > 0;
+    const { seenRevision } = this.store;
+    const linearizable =
+      this.store.isAhead || (this.store.history?.historyId === undefined && seenRevision > 0);
     const isLearning = this.options.learnEndpoints !== false;
     if (!isLearning && !linearizable) return;
     this.requests.call('cluster.members', linearizable ? { linearizable } : {}).then(
@@ -369,7 +372,7 @@ export class Wire {
   #noteResult(result: unknown): void {
     if (!isObject(result) || !isObject(result.header)) return;
     const { revision } = result.header;
-    if (typeof revision === 'number') this.store.noteRevision(revision);
+    if (typeof revision === 'number') this.store.received(revision);
   }
 }
 

@@ -342,7 +342,7 @@ export class Session implements AsyncDisposable {
    */
   #onReplaced(): void {
     this.#revoke().catch(() => {});
-    this.#onLost('the store was restored from a backup or has lost its data');
+    this.#onLost('the store was restored, was set back, or has lost its data');
   }
 
   #onLost(why: string): void {

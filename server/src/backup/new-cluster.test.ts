@@ -53,14 +53,14 @@ function restored(revisionBump: number, keepsReplies = false): Machine {
 
 test('a restored state names the clusters that it came from, and its history has no id yet', () => {
   const machine = restored(0);
-  assert.deepEqual(machine.history, { id: '', formerClusterIds: ['7'] });
+  assert.deepEqual(machine.history, { id: '', formerClusterIds: ['7'], epochs: [] });
   const origin = { incarnation: 3, sequence: 1 };
   machine.apply(encodeCommand(origin, { type: 'beginHistory' }, undefined, 4), 2);
   const { id } = machine.history;
   assert.notEqual(id, '');
   const again = new NewClusterState([], { clusterId: '8', keepsReplies: false });
   for (const chunk of machine.image().chunks()) again.push(chunk);
-  assert.deepEqual(again.finish(0).history, { id: '', formerClusterIds: ['8', '7'] });
+  assert.deepEqual(again.finish(0).history, { id: '', formerClusterIds: ['8', '7'], epochs: [] });
 });
 
 test('a new cluster has the old keys and leases, but not the old members and their alarms', () => {

@@ -89,6 +89,8 @@ export class NewClusterState {
     // Older versions cannot store the former clusters.
     machine.raiseClusterVersion(historyVersion);
     machine.history = restoredHistory(this.#clusterId, machine.history);
+    // The new cluster has a log of its own.
+    machine.marks = { ...machine.marks, erasedIndex: 0 };
     if (revisionBump === 0) return machine;
     const revision = machine.store.revision + revisionBump;
     if (!Number.isSafeInteger(revision)) {

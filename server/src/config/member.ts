@@ -68,6 +68,7 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   readonly autoCompactionRevisions: number;
   /** 0 keeps no compacted versions. */
   readonly archiveBytes: number;
+  readonly archiveRetentionMs?: number | undefined;
   readonly hashCheckMs: number;
   /** While a member has this limit, the cluster version is not raised above it. */
   readonly clusterVersionMax?: number | undefined;
@@ -109,6 +110,14 @@ export function resolveConfig(
   const ofGateway = upstreamKeys.find((key) => raw[key] !== undefined);
   if (ofGateway !== undefined) {
     problems.push(`${nameOf(ofGateway)} is a setting of a gateway, and a member has no upstream`);
+  }
+  const isLimited =
+    raw.autoCompactionRetentionMs !== undefined || raw.autoCompactionRevisions !== undefined;
+  if (isLimited && raw.archiveBytes === undefined && raw.archiveRetentionMs === undefined) {
+    warnings.push(
+      'beyond the retention of automatic compaction, replaced and deleted values stay in an archive and in backups, without a limit in time: ' +
+        `set ${nameOf('archiveRetentionMs')}, or ${nameOf('archiveBytes')} (0 keeps none)`,
+    );
   }
   const join = joinOf(given, asked);
   const isDiscovered = given.discoverySrv !== undefined;

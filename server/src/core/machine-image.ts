@@ -1,10 +1,11 @@
-import type { Alarm } from '@lockstep/client/protocol';
+import type { Alarm, Epoch } from '@lockstep/client/protocol';
 import { writeAuth } from './auth/auth-codec.ts';
 import type { AuthState } from './auth/auth-state.ts';
 import { Writer } from './base/codec.ts';
 import {
   archiveSince,
   authVersion,
+  epochsSince,
   historyVersion,
   leaseUserSince,
   promotionsSince,
@@ -17,7 +18,7 @@ import type { ClientRecord } from './commands/reply-table.ts';
 import type { LeaseView } from './lease/lease-table.ts';
 import type { LeaseRecord } from './lease/types.ts';
 import { writeMessage } from './messages/log-form.ts';
-import { count, Message, since, text, texts } from './messages/message.ts';
+import { count, list, Message, since, text, texts } from './messages/message.ts';
 import { keyValueMessage } from './messages/requests.ts';
 import type { History } from './model.ts';
 import { type ArchiveContent, archiveMarksMessage } from './mvcc/archive.ts';
@@ -46,6 +47,7 @@ export const sections = {
   history: 10,
   archiveMarks: 11,
   archivePages: 12,
+  marks: 13,
 } as const;
 
 export const leaseMessage: Message<LeaseRecord> = new Message({
@@ -59,7 +61,17 @@ export const leaseMessage: Message<LeaseRecord> = new Message({
 export const historyMessage: Message<History> = new Message({
   id: text(),
   formerClusterIds: texts(),
+  epochs: since(epochsSince, list(0, new Message<Epoch>({ term: count(), revision: count() }))),
 });
+
+export const marksMessage = new Message({
+  /** The time of the latest write, in seconds. */
+  time: count(),
+  /** The log index of the latest erasure. No file may keep an earlier entry or state. */
+  erasedIndex: count(),
+});
+
+export type Marks = Readonly<typeof marksMessage.empty>;
 
 export interface MachineTables {
   readonly clusterVersion: number;
@@ -72,6 +84,7 @@ export interface MachineTables {
   readonly hashCheck: HashCheckView;
   readonly auth: AuthState;
   readonly history: History;
+  readonly marks: Marks;
 }
 
 /** A consistent view of the whole state, read in chunks while the machine continues. */
@@ -120,6 +133,9 @@ export class MachineImage {
         writeMessage(writer, described, item, clusterVersion);
     if (clusterVersion >= historyVersion) {
       yield* listChunks(sections.history, [history], write(historyMessage));
+    }
+    if (clusterVersion >= epochsSince) {
+      yield* listChunks(sections.marks, [this.#tables.marks], write(marksMessage));
     }
     yield* listChunks(sections.leases, leases.records(), write(leaseMessage));
     yield* listChunks(sections.replies, replies, (writer, client) =>

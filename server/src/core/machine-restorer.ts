@@ -7,7 +7,13 @@ import type { Reply } from './commands/reply.ts';
 import { readAlarms, readReply } from './commands/reply-codec.ts';
 import type { ClientRecord } from './commands/reply-table.ts';
 import { Machine } from './machine.ts';
-import { historyMessage, imageFormats, leaseMessage, sections } from './machine-image.ts';
+import {
+  historyMessage,
+  imageFormats,
+  leaseMessage,
+  marksMessage,
+  sections,
+} from './machine-image.ts';
 import { readMessage } from './messages/log-form.ts';
 import { keyValueMessage } from './messages/requests.ts';
 import { archiveMarksMessage } from './mvcc/archive.ts';
@@ -55,6 +61,9 @@ export class MachineRestorer {
         return this.#machine.auth.restore(readAuth(reader, version));
       case sections.history:
         this.#machine.history = readMessage(reader, historyMessage, version);
+        return;
+      case sections.marks:
+        this.#machine.marks = readMessage(reader, marksMessage, version);
         return;
       case sections.base:
         while (!reader.atEnd) store.recordBase(readMessage(reader, keyValueMessage, version));

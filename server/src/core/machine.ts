@@ -9,6 +9,7 @@ import {
   type Build,
   checkSupported,
   clientSharesSince,
+  epochsSince,
   leaseUserSince,
   promotionsSince,
   schemasSince,
@@ -16,7 +17,7 @@ import {
   thisBuild,
 } from './cluster/cluster-version.ts';
 import { HashCheck } from './cluster/hash-check.ts';
-import { newHistory } from './cluster/history.ts';
+import { newHistory, withTerm } from './cluster/history.ts';
 import { type MemberRecord, MemberTable } from './cluster/member-table.ts';
 import { leaseRefusal, mayRead, staleRefusal } from './commands/caller-check.ts';
 import { type Command, type Envelope, needsRoom, type Origin } from './commands/command.ts';
@@ -24,10 +25,11 @@ import { decodeCommand, versionOf } from './commands/command-codec.ts';
 import { type Refusal, type Reply, replyBytes } from './commands/reply.ts';
 import { ReplyTable } from './commands/reply-table.ts';
 import { SchemaGuard } from './commands/schema-guard.ts';
+import { spanAt, spanOf } from './key-spans.ts';
 import { LeaseTable } from './lease/lease-table.ts';
-import { MachineImage, type MachineTables } from './machine-image.ts';
-import { deleteRangeMessage } from './messages/requests.ts';
-import { type KeyValue, noLease, type TxnReply } from './model.ts';
+import { MachineImage, type MachineTables, type Marks, marksMessage } from './machine-image.ts';
+import { deleteRangeMessage, pairsIn } from './messages/requests.ts';
+import { type KeyRange, type KeyValue, noLease, type TxnReply } from './model.ts';
 import { Archive } from './mvcc/archive.ts';
 import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { Pace } from './mvcc/pace.ts';
@@ -70,6 +72,7 @@ export class Machine {
   readonly auth = new AuthTable();
   readonly #schemas = new SchemaGuard(this.store);
   history = newHistory;
+  marks: Marks = marksMessage.empty;
   /** Replaced by the counts of the previous machine when a snapshot is installed. */
   counts = new MachineCounts();
   readonly build: Build;
@@ -101,6 +104,12 @@ export class Machine {
     this.#clusterVersion = version;
   }
 
+  /** Must be called before each entry is applied, with its term. */
+  reachTerm(term: number): void {
+    if (this.#clusterVersion < epochsSince) return;
+    this.history = withTerm(this.history, term, this.store.writtenRevision + 1);
+  }
+
   /**
    * Applies the payload of the `command` entry at `index`.
    * @throws DecodeError if this build does not support the command, ClusterVersionError if it does not support the
@@ -128,6 +137,9 @@ export class Machine {
     const ran = yield* this.#runOnce(envelope, index, pace);
     const { reply, events, revision = this.store.writtenRevision } = ran;
     this.#schemas.written(events);
+    const time = events[0]?.writtenAt ?? 0;
+    if (time > this.marks.time && this.#clusterVersion >= epochsSince)
+      this.marks = { ...this.marks, time };
     return { origin, reply, revision, events };
   }
 
@@ -193,17 +205,33 @@ export class Machine {
         const refused = yield* this.archive.run(this.store, command, pace);
         return { reply: this.#doneUnless(refused), events: nothing };
       }
+      case 'expireArchive':
+        yield* this.archive.expire(command.time, pace);
+        return { reply: { type: 'done' }, events: nothing };
+      case 'erase':
+        yield* this.#erase(command, index, pace);
+        return { reply: { type: 'done' }, events: nothing };
       default:
         return { reply: this.#change(command, envelope, index), events: nothing };
     }
+  }
+
+  /** The proposer has moved the earlier versions from the store to the archive. */
+  *#erase(range: KeyRange, index: number, pace: Pace): Steps<void> {
+    yield* this.archive.erase(range, pace);
+    const spans = [spanOf(range)];
+    const isErased = ({ key }: KeyValue): boolean => spanAt(spans, key) !== undefined;
+    yield* this.replies.keepOnlyRevisions((reply) => pairsIn(reply).some(isErased), pace);
+    this.marks = { ...this.marks, erasedIndex: index };
   }
 
   #originOf({ proposedAt, authInfo }: Envelope): WriteOrigin {
     // At older cluster versions the log has no time, and snapshots have no authors.
     if (proposedAt === 0) return unknownOrigin;
     const user = authInfo?.user ?? '';
+    const writtenAt = Math.max(proposedAt, this.marks.time);
     // The versions of all keys share the string of the user's record.
-    return { writtenAt: proposedAt, author: this.auth.state.user(user)?.name ?? user };
+    return { writtenAt, author: this.auth.state.user(user)?.name ?? user };
   }
 
   *#write(
@@ -239,7 +267,11 @@ export class Machine {
 
   /** A compaction that does not archive leaves no earlier version, so it also frees memory and removes leaked secrets. */
   #discarded(refused: RevisionRefusal | undefined, now: number): Reply {
-    if (refused === undefined) this.archive.clear(this.store, now);
+    if (refused === undefined) {
+      this.archive.clear(this.store, now);
+      // Ends the effect of a clock that was far ahead.
+      this.marks = { ...this.marks, time: Math.min(this.marks.time, now) };
+    }
     return this.#doneUnless(refused);
   }
 
@@ -286,7 +318,17 @@ export class Machine {
   #change(
     command: Exclude<
       Command,
-      { type: 'put' | 'deleteRange' | 'txn' | 'leaseRevoke' | 'leaseExpire' | 'archive' }
+      {
+        type:
+          | 'put'
+          | 'deleteRange'
+          | 'txn'
+          | 'leaseRevoke'
+          | 'leaseExpire'
+          | 'archive'
+          | 'expireArchive'
+          | 'erase';
+      }
     >,
     { origin, authInfo, proposedAt }: Envelope,
     index: number,
@@ -413,6 +455,7 @@ export class Machine {
       hashCheck: this.hashCheck.view(),
       auth: this.auth.state,
       history: this.history,
+      marks: this.marks,
     };
   }
 

@@ -2,7 +2,7 @@
  * The types of the store: keys, requests and replies, watches, users and roles. The core, the `Store` interface and
  * every API use them. Keys and values are byte strings.
  */
-import type { ByteString, LeaseId, WatchEndReason } from '@lockstep/client/protocol';
+import type { ByteString, Epoch, LeaseId, WatchEndReason } from '@lockstep/client/protocol';
 import type { AuthRole, AuthUser } from './messages/auth.ts';
 import type { KeyRange, KeyValue, WatchEvent, WatchRequest } from './messages/requests.ts';
 
@@ -126,6 +126,8 @@ export interface History {
   readonly id: string;
   /** The clusters whose state was restored into this one, the latest first. */
   readonly formerClusterIds: readonly string[];
+  /** The latest terms, oldest first. A store whose disks were set back keeps its id, but continues with another term. */
+  readonly epochs: readonly Epoch[];
 }
 
 /** The combined permissions of a user's roles. */

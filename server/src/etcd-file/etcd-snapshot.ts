@@ -3,8 +3,9 @@ import { ProtoReader } from '../api/etcd/messages/proto-reader.ts';
 import { DecodeError } from '../core/base/codec.ts';
 import { crc32c } from '../core/base/crc32c.ts';
 import { historyVersion } from '../core/cluster/cluster-version.ts';
+import { newHistory } from '../core/cluster/history.ts';
 import type { LeaseRecord } from '../core/lease/types.ts';
-import { MachineImage } from '../core/machine-image.ts';
+import { MachineImage, marksMessage } from '../core/machine-image.ts';
 import { Archive } from '../core/mvcc/archive.ts';
 import { emptyMembership } from '../core/raft/membership.ts';
 import { BackupError } from '../storage/errors.ts';
@@ -56,7 +57,8 @@ export function readEtcdSnapshot(
       auth: storedUsers(database, secret),
       members: membersOf(database, origin),
       ...{ replies: [], alarms: [], hashCheck: { check: 0, reports: [] } },
-      history: { id: '', formerClusterIds: origin.formerClusterIds },
+      history: { ...newHistory, formerClusterIds: origin.formerClusterIds },
+      marks: marksMessage.empty,
     });
     let [hash, chunkBytes] = [0, 0];
     for (const chunk of image.chunks()) {

@@ -97,10 +97,11 @@ export class ApplyLoop {
 
   #start(entry: Entry): void {
     this.#events.starts(entry);
+    const machine = this.#events.machine();
+    machine.reachTerm(entry.term);
     if (entry.kind === 'membership' || entry.payload.length === 0) {
       return this.#events.applied(entry, undefined);
     }
-    const machine = this.#events.machine();
     const pace = machine.pace();
     const steps = machine.applySteps(entry.payload, entry.index, pace);
     this.#command = { entry, pace, steps, result: undefined };

@@ -2,6 +2,7 @@ import type { Alarm } from '@lockstep/client/protocol';
 import type { MemberTable } from '../core/cluster/member-table.ts';
 import type { LostEntries } from '../core/raft/ready.ts';
 import type { Membership } from '../core/raft/types.ts';
+import { clockSentence } from './cluster-time.ts';
 import { lossSentence } from './disk-losses.ts';
 import type { MemberEvent, MemberEventName } from './events.ts';
 
@@ -77,6 +78,12 @@ export class EventReports {
     const { member: ofId, confirmed, present } = lost;
     const of = this.#nameOf(ofId);
     this.#report('entries_lost', lossSentence(lost, of), { of, ofId, confirmed, present });
+  }
+
+  clockDiffers(ofId: string, aheadMs: number): void {
+    const of = this.#nameOf(ofId);
+    const seconds = Math.round(aheadMs / 1000);
+    this.#report('clock_differs', clockSentence(of, aheadMs), { of, ofId, seconds });
   }
 
   snapshotSaved(saved: { index: number; term: number; bytes: number; ms: number }): void {

@@ -72,6 +72,11 @@ export const memberEventKinds = {
     meaning:
       'The state of a member differs from the others, and it stops serving requests: `alarm`, `of`, `ofId`.',
   },
+  clock_differs: {
+    level: 'warn',
+    meaning:
+      'The clock of another member is more than 10 s ahead or behind: `of`, `ofId`, `seconds`.',
+  },
   peer_up: {
     level: 'info',
     meaning: 'Connected to another member: `peer`, `peerId`, `address`.',

@@ -18,6 +18,8 @@ import { type BackgroundEvents, BackgroundTasks } from './background/background-
 import { retainFrom } from './background/log-retention.ts';
 import { BlockingWrites } from './blocking-writes.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
+import { ClusterTime, termAt, termStepMax } from './cluster-time.ts';
+import { DiskErasure } from './disk-erasure.ts';
 import { DiskLosses } from './disk-losses.ts';
 import { EventReports } from './event-reports.ts';
 import { Leadership } from './leadership.ts';
@@ -33,12 +35,8 @@ import { Links, type LinksEvents, removedSentence, wipedSentence } from './peers
 import { type Outcome, Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
 import { RevisionWaits } from './revision-waits.ts';
-import { Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
+import { type SavePoint, Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
 
-/** A term is the time of its election in seconds since this one, or the previous term plus 1. */
-const timeTermsStartMs = Date.UTC(2026, 0);
-/** Each entry has a term, and larger numbers take longer to write and read. A wrong clock must not cause them. */
-const timeTermMax = 2 ** 31 - 1;
 /** A turn returns to the event loop after this time. */
 const turnMsMax = 8;
 /**
@@ -75,6 +73,8 @@ export class Member {
   readonly losses = new DiskLosses();
   readonly blockingWrites = new BlockingWrites();
   readonly #reports: EventReports;
+  readonly #time: ClusterTime;
+  readonly erasure: DiskErasure;
   readonly #turns: Turns;
   readonly #paused: PausedWork;
   readonly #clock: Clock;
@@ -118,9 +118,14 @@ export class Member {
       () => this.#machine.members,
     );
     this.#reports = reports;
+    this.#time = new ClusterTime(this.#clock, {
+      clockDiffers: (id, aheadMs) => reports.clockDiffers(id, aheadMs),
+      voters: () => this.raft.membership.voters,
+      storedSeconds: () => this.#machine.marks.time,
+    });
     this.leadership = new Leadership(this, reports);
     this.raft = new Raft(
-      { ...options.raft, id: options.memberId, seed: options.seed },
+      { termStepMax, ...options.raft, id: options.memberId, seed: options.seed },
       recovered.raft,
     );
     this.applying = new ApplyLoop({
@@ -134,7 +139,7 @@ export class Member {
       machine: () => this.#machine,
       highestForAll: () => this.#highestVersion(),
       onProposedAgain: (count) => reports.proposedAgain(count),
-      seconds: () => Math.max(0, Math.floor(this.#clock.wallMs() / 1000)),
+      seconds: () => this.#time.seconds(),
     });
     // Long enough for a round trip between distant sites, short enough to repeat a lost request soon.
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
@@ -159,6 +164,11 @@ export class Member {
     });
     this.background = new BackgroundTasks(options, this.#backgroundEvents());
     this.snapshots = new Snapshots(saving, this.#snapshotsEvents());
+    this.erasure = new DiskErasure(this.wal, files, {
+      saveSnapshot: () => this.snapshots.saveNow(this.#machine, this.#savePoint()),
+      changed: () => this.wakeUp(),
+      failed: (error) => this.fail(error),
+    });
     this.#conflict = new LogConflict({
       name: options.name,
       memberId: options.memberId,
@@ -207,7 +217,8 @@ export class Member {
       this.wakeUp();
     });
     // A sole voter campaigns at once: no other member can be the leader.
-    if (this.raft.membership.voters.length === 1 && this.#joining.joined) this.raft.campaign();
+    if (this.raft.membership.voters.length === 1 && this.#joining.joined)
+      this.raft.campaign(termAt(this.#time.nowMs()));
     this.wakeUp();
   }
 
@@ -266,6 +277,7 @@ export class Member {
       ...this.links.problems(),
       ...this.background.problems(nameOf),
       ...this.losses.problems(this.#clock.monotonicMs(), nameOf),
+      ...this.#time.problems(nameOf),
     ];
     if (this.wal.warning !== undefined) problems.push(this.wal.warning);
     if (!this.joined) problems.push('waiting for the other members: this member may not vote yet');
@@ -323,11 +335,11 @@ export class Member {
     this.#tickDue = false;
     this.#tick++;
     this.links.tick();
+    this.#time.tick();
     this.blockingWrites.tick();
     this.#reports.logWriteTook(this.wal.takeSlowestMs());
     if (this.#joining.joined) {
-      const seconds = Math.floor((this.#clock.wallMs() - timeTermsStartMs) / 1000);
-      this.raft.tick(Math.min(seconds, timeTermMax));
+      this.raft.tick(termAt(this.#time.nowMs()));
     } else {
       this.#joining.tick();
       if (this.#joining.joined) this.#reports.joined(this.raft.term);
@@ -433,10 +445,14 @@ export class Member {
     this.links.flush();
     const retain = retainFrom(this.raft, this.#appliedIndex, this.options.retention);
     if (retain !== undefined) this.raft.compact(retain - 1);
-    const logBytes = this.wal.appendedBytes;
-    if (this.applying.isWhole) {
-      this.snapshots.considerSaving(this.#machine, { meta: this.position(), logBytes });
-    }
+    if (!this.applying.isWhole) return;
+    if (!this.snapshots.isBusy)
+      this.erasure.step(this.#machine.marks.erasedIndex, this.#appliedIndex);
+    this.snapshots.considerSaving(this.#machine, this.#savePoint());
+  }
+
+  #savePoint(): SavePoint {
+    return { meta: this.position(), logBytes: this.wal.appendedBytes };
   }
 
   /** Sends the applied state to a follower whose next log entry is compacted. */
@@ -480,6 +496,8 @@ export class Member {
   #linksEvents(): LinksEvents {
     return {
       monotonicMs: () => this.#clock.monotonicMs(),
+      wallMs: () => this.#clock.wallMs(),
+      timeTold: (peer, wallMs) => this.#time.told(peer.id, wallMs),
       introduce: () => this.#introduce(),
       members: () => this.machine.members,
       appliedIndex: () => this.appliedIndex,
@@ -591,6 +609,7 @@ export class Member {
       machine: () => this.machine,
       leads: () => this.raft.role === 'leader',
       propose: (command, done) => this.propose(command, done),
+      seconds: () => this.#time.seconds(),
       highestForAll: () => this.#highestVersion(),
       watchProgress: () => this.hub.progressDue(),
       compacted: () => this.hub.compacted(),

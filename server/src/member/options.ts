@@ -26,6 +26,8 @@ export interface MemberOptions {
   readonly autoCompaction: AutoCompactionOptions;
   /** The limit of the archive's memory, if the quota leaves room for it; 0 for no archive. */
   readonly archiveBytes: number;
+  /** For how long the archive keeps a value after it was replaced; 0 without a limit. */
+  readonly archiveRetentionMs: number;
   readonly hashCheckTicks: number;
   readonly events: MemberEvents;
 }

@@ -1,10 +1,11 @@
 import {
   type ByteString,
+  type Epoch,
   type LeaseId,
   type MemberId,
   TableError,
 } from '@lockstep/client/protocol';
-import { writeOriginSince } from '../core/cluster/cluster-version.ts';
+import { erasureSince, writeOriginSince } from '../core/cluster/cluster-version.ts';
 import { type Command, needsRoom } from '../core/commands/command.ts';
 import type { Reply } from '../core/commands/reply.ts';
 import { isReadOnly } from '../core/model.ts';
@@ -217,6 +218,21 @@ export class MemberStore implements Store {
       this.#member.wakeUp();
       return { stamp: this.stamp() };
     },
+    'maintenance.erase': async (range, options) => {
+      await this.#readable();
+      if (this.#member.machine.clusterVersion < erasureSince)
+        throw new TableError('cluster_too_old');
+      // Only the archive can lose single keys, so the past of all keys moves there first.
+      const { revision } = this.stamp();
+      while (this.#member.machine.store.compactRevision < revision) {
+        const command = this.#member.background.compactions.commandFor(revision);
+        await this.#change('done', command, options).catch((error: unknown) => {
+          if (!(error instanceof TableError && error.code === 'compacted')) throw error;
+        });
+      }
+      const { stamp } = await this.#change('done', { type: 'erase', ...range }, options);
+      return { index: this.#member.machine.marks.erasedIndex, stamp };
+    },
     ...storedUserMethods({
       read: async () => {
         await this.#readable();
@@ -370,6 +386,7 @@ export class MemberStore implements Store {
       quotaBytes: options.quotaBytes,
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),
+      isErasing: this.#member.erasure.isPending(machine.marks.erasedIndex),
       unreachable: links
         .down()
         .map(({ id, downTicks }) => ({ memberId: id, forMs: downTicks * options.tickMs })),
@@ -377,6 +394,10 @@ export class MemberStore implements Store {
       clusterVersion: machine.clusterVersion,
       clusterVersions: machine.build.versions,
     };
+  }
+
+  epochs(): readonly Epoch[] {
+    return this.#member.machine.history.epochs;
   }
 
   readings(): StoreReadings {

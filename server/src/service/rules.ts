@@ -112,6 +112,7 @@ export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'maintenance.hash': { kind: 'read', authorise: requireAdministrator },
   'maintenance.hashKv': { kind: 'read', authorise: requireAdministrator },
   'maintenance.defragment': { kind: 'once', authorise: requireAdministrator },
+  'maintenance.erase': { kind: 'change', check: checkRange, authorise: requireAdministrator },
   'auth.status': { kind: 'once', authorise: anyCaller },
   'auth.enable': { kind: 'change', authorise: requireAdministrator, prepare: withSecret },
   'auth.disable': { kind: 'change', authorise: requireAdministrator },

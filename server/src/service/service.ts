@@ -1,4 +1,4 @@
-import { type Header, type RequestSample, TableError } from '@lockstep/client/protocol';
+import { type Epoch, type Header, type RequestSample, TableError } from '@lockstep/client/protocol';
 import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
 import type { Credentials } from '../ports.ts';
 import type {
@@ -186,6 +186,10 @@ export class Service {
 
   status(): StoreStatus {
     return this.#store.status();
+  }
+
+  epochs(): readonly Epoch[] | undefined {
+    return this.#store.epochs?.();
   }
 
   /** Resolves when a quorum has confirmed the leader. @throws TableError (rejects) without a quorum. */

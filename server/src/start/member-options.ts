@@ -118,6 +118,7 @@ export function memberOptions(
       everyTicks: Math.ceil(compactionEveryMs(config) / tickMs),
     },
     archiveBytes: config.archiveBytes,
+    archiveRetentionMs: config.archiveRetentionMs ?? 0,
     hashCheckTicks: Math.ceil(config.hashCheckMs / tickMs),
     events,
   };

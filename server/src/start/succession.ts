@@ -55,3 +55,14 @@ async function successorOf(
     lookUpCluster({ network, clock }, lookup, (_, found) => resolve(found));
   });
 }
+
+/** The member has stopped, and its data directory is now that of its successor. */
+export class SuccessorError extends Error {
+  override readonly name = 'SuccessorError';
+
+  constructor(cause: Error) {
+    super('the cluster has replaced this member: start it once more, and it joins as the new one', {
+      cause,
+    });
+  }
+}

@@ -80,6 +80,10 @@ export const administration: EtcdHandlers<EtcdUser, AdministrationMethod> = {
       stamp,
     };
   },
+  'maintenance.erase': () =>
+    Promise.reject(
+      new TableError('unsupported', 'an etcd cannot erase single keys: compact and defragment it'),
+    ),
   'maintenance.defragment': async (etcd) => {
     const { header } = await etcd.call(Maintenance.method.defragment, {});
     return { stamp: stampOf(header) };

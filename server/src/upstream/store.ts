@@ -1,3 +1,4 @@
+import type { Epoch } from '@lockstep/client/protocol';
 import {
   type Alarm,
   type MemberId,
@@ -282,11 +283,17 @@ export class UpstreamStore implements Store {
     return this.#shared.cluster.stamp;
   }
 
+  epochs(): readonly Epoch[] | undefined {
+    return this.#shared.lockstep?.epochs;
+  }
+
   status(): StoreStatus {
     const { cluster, watches, name, id, alarms, lockstep } = this.#shared;
     const ids = this.#shared.shownIds?.();
     const history =
-      ids === undefined ? lockstep?.history : { id: '', formerClusterIds: ids.formerClusterIds };
+      ids === undefined
+        ? lockstep?.history
+        : { id: '', formerClusterIds: ids.formerClusterIds, epochs: [] };
     const { status, stamp } = cluster;
     const clusterId = ids?.clusterId ?? cluster.clusterId ?? '0';
     const leader = status?.leader ?? '0';
@@ -298,6 +305,7 @@ export class UpstreamStore implements Store {
       ...stamp,
       alarms,
       history,
+      epochsUntil: lockstep?.epochsUntil,
       mayBeReplaced: ids?.mayBeReplaced === true,
       leaderId: leader === '0' ? undefined : leader,
       isLearner: false,

@@ -5,6 +5,34 @@ const member = 'server/src/member';
 
 export const raftBugs: readonly PlantedBug[] = [
   {
+    name: 'term-used-twice',
+    edits: [{ file: `${raft}/state.ts`, find: 'this.options.termStepMax ?? 1', replace: '1' }],
+    effect: 'With a wrong clock, members whose disks were set back use a forgotten term again.',
+    world: 'disks',
+    seeds: 200,
+  },
+  {
+    name: 'vote-counted-against-commit',
+    edits: [{ file: `${raft}/candidate.ts`, find: ' && !this.#lacksCommit(message)', replace: '' }],
+    effect:
+      'A member with writes that the others have lost becomes leader, so that all others stop.',
+    world: 'disks',
+    seeds: 500,
+  },
+  {
+    name: 'epochs-not-compared',
+    edits: [
+      {
+        file: 'client/protocol/epochs.ts',
+        find: 'if (next === undefined) return true;',
+        replace: 'if (told) return true;',
+      },
+    ],
+    effect: 'A client goes on with a store that was set back and has passed its lost revisions.',
+    world: 'disks',
+    seeds: 50,
+  },
+  {
     name: 'election-restriction-dropped',
     edits: [
       {

@@ -56,7 +56,7 @@ export class JsonApi {
   }
 
   heartbeat(): HeartbeatParams {
-    const { clusterId, memberId, revision, leaderId, history, mayBeReplaced } =
+    const { clusterId, memberId, revision, leaderId, history, mayBeReplaced, epochsUntil } =
       this.service.status();
     return {
       clusterId,
@@ -65,6 +65,7 @@ export class JsonApi {
       hasLeader: leaderId !== undefined,
       historyId: history?.id || undefined,
       formerClusterIds: history?.formerClusterIds.length ? history.formerClusterIds : undefined,
+      epochsUntil,
       mayBeReplaced: mayBeReplaced || undefined,
     };
   }

@@ -51,8 +51,14 @@ export const archiveSince = 5;
 /** Introduced the refusal of writes whose schema is not checked. */
 export const schemasSince = 5;
 
+/** Introduced the list of the latest terms, and times that never go back. */
+export const epochsSince = 6;
+
+/** Introduced the commands that erase earlier values. */
+export const erasureSince = 6;
+
 export const thisBuild: Build = {
-  versions: { lowest: 1, highest: writeOriginSince },
+  versions: { lowest: 1, highest: erasureSince },
   firstVersionOf: (command) => {
     const { type } = command;
     if (type === 'txn') return versionOf({ type, request: command });

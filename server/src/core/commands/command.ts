@@ -1,6 +1,7 @@
 import type { Alarm, Once } from '@lockstep/client/protocol';
 import type { LeaseMark } from '../lease/types.ts';
 import {
+  bytes,
   choice,
   count,
   list,
@@ -11,7 +12,7 @@ import {
   texts,
 } from '../messages/message.ts';
 import { deleteRangeMessage, putMessage } from '../messages/requests.ts';
-import type { AuthChange, AuthInfo, LeaseGrantRequest, TxnRequest } from '../model.ts';
+import type { AuthChange, AuthInfo, KeyRange, LeaseGrantRequest, TxnRequest } from '../model.ts';
 import { archiveRequestMessage } from '../mvcc/archive.ts';
 
 /**
@@ -91,6 +92,10 @@ const described = {
   beginHistory: command(19, nothing, 4),
   /** A part of an automatic compaction, which keeps the replaced versions in the archive. */
   archive: command(20, archiveRequestMessage, 5),
+  /** Drops the archived versions that were replaced before a time, in seconds. */
+  expireArchive: command(21, new Message({ time: count() }), 6),
+  /** Drops the archived versions of a range and the stored replies that have its keys, and makes members replace their files. */
+  erase: command(22, new Message<KeyRange>({ key: bytes(), rangeEnd: bytes() }), 6),
 };
 
 type DescribedCommand = {

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import type { Steps } from '../base/steps.ts';
 
 export interface ReplyTableOptions {
   /** Maximum number of registered clients. The client that was idle longest is removed first. Default 10,000. */
@@ -168,6 +169,24 @@ export class ReplyTable<Reply> {
       : { sequence, reply: undefined, revision, bytes: 0 };
     this.#bytes += kept.bytes;
     this.#clients.set(clientId, { ...client, replies: replies.toSpliced(position, 0, kept) });
+  }
+
+  /** Drops the selected replies. Their revisions stay, so that no mutation runs twice. */
+  *keepOnlyRevisions(
+    isSelected: (reply: Reply) => boolean,
+    pace: { visit(): boolean },
+  ): Steps<void> {
+    for (const client of this.view()) {
+      const replies = [...client.replies];
+      for (const [at, kept] of replies.entries()) {
+        if (kept.reply !== undefined && isSelected(kept.reply)) {
+          this.#forget([kept]);
+          replies[at] = { ...kept, reply: undefined, bytes: 0 };
+        }
+        if (pace.visit()) yield;
+      }
+      this.#clients.set(client.clientId, { ...client, replies });
+    }
   }
 
   /** Returns the longest idle client first. */

@@ -78,6 +78,31 @@ export function withReplaced(pages: readonly Page[], writes: readonly Replacemen
   return all;
 }
 
+export type PageEnd = Pick<Page, 'endRevision' | 'endTime'>;
+
+/** Returns the pages without the values that were replaced or deleted before a time, and the end of the last such value. */
+export function replacedSince(
+  pages: readonly Page[],
+  time: number,
+): { readonly left: readonly Page[]; readonly end: PageEnd | undefined } {
+  const first = pages.findIndex(({ endTime }) => endTime >= time);
+  const page = pages[first];
+  if (page === undefined) return { left: [], end: pages.at(-1) };
+  const versions = versionsOf(page);
+  const ending = versions.findLast(
+    ({ writtenAt }, at) => at > 0 && writtenAt < time && !isTombstone(versions[at - 1] as KeyValue),
+  );
+  if (ending === undefined) return { left: pages.slice(first), end: pages[first - 1] };
+  const kept = versions.slice(versions.indexOf(ending) + Number(isTombstone(ending)));
+  writer.reset();
+  for (const version of kept) writeMessage(writer, versionMessage, version, pageVersion);
+  const cut = { ...page, versions: joined(emptyBytes, writer.written()), count: kept.length };
+  return {
+    left: [...(kept.length > 0 ? [cut] : []), ...pages.slice(first + 1)],
+    end: { endRevision: ending.modRevision, endTime: ending.writtenAt },
+  };
+}
+
 /** Returns one flat string. The operator + would keep each part as an object. */
 function joined(start: ByteString, added: Uint8Array): ByteString {
   return [start, decodeLatin1(added, 0, added.length)].join('') as ByteString;

@@ -4,9 +4,11 @@ import { bytes, count, Message, type Of } from '../messages/message.ts';
 import { emptyBytes, type KeyRange, noLease } from '../model.ts';
 import {
   type Page,
+  type PageEnd,
   pageBytes,
   pagesBytes,
   type Replacement,
+  replacedSince,
   withReplaced,
 } from './archive-page.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
@@ -59,13 +61,15 @@ const searchesPerStep = 1 / partDropped;
 /** Copying this many bytes takes about as long as archiving an event. */
 const bytesPerStep = 1024;
 const bytesPerPause = 1024 * bytesPerStep;
+const sliceKeys = 256;
+const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
 
 /**
  * Keeps the versions that automatic compaction takes from the store, so that people can find and restore earlier values.
  * Watches and reads of etcd's API do not use them.
  *
  * The history of a key starts with its first version without a lease, so locks and registrations leave nothing here. Only
- * commands of the log change the archive, and no rule depends on a clock.
+ * commands of the log change the archive.
  */
 export class Archive {
   #keys = newKeyTree<readonly Page[]>();
@@ -169,9 +173,13 @@ export class Archive {
   }
 
   /** Drops a key whose history ends with this page. */
-  #forget(pages: readonly Page[], { key, endRevision, endTime }: Page): void {
+  #forget(pages: readonly Page[], last: Page): void {
+    this.#replace(last.key, pages, []);
+    this.#lost(last);
+  }
+
+  #lost({ endRevision, endTime }: PageEnd): void {
     const marks = this.#marks;
-    this.#replace(key, pages, []);
     marks.completeRevision = Math.max(marks.completeRevision, endRevision);
     marks.completeTime = Math.max(marks.completeTime, endTime);
   }
@@ -187,6 +195,35 @@ export class Archive {
     const change = sign * pagesBytes(pages);
     this.#bytes += change;
     if (pages.at(-1)?.endsDeleted) this.#deletedBytes += change;
+  }
+
+  /** Drops all versions of a range, as if these keys had never been archived. */
+  *erase(range: KeyRange, pace: Pace): Steps<void> {
+    for (const [key, pages] of this.#keysOf(range)) {
+      this.#replace(key, pages, []);
+      if (pace.visit()) yield;
+    }
+  }
+
+  /** Drops the versions that were replaced or deleted before a time. */
+  *expire(time: number, pace: Pace): Steps<void> {
+    for (const [key, pages] of this.#keysOf(allKeys)) {
+      const { left, end } = replacedSince(pages, time);
+      if (end !== undefined) {
+        this.#replace(key, pages, left);
+        this.#lost(end);
+      }
+      if (pace.visit()) yield;
+    }
+  }
+
+  /** The caller may change the archive between two keys. */
+  *#keysOf(range: KeyRange): Generator<readonly [ByteString, readonly Page[]]> {
+    for (let after: ByteString | undefined = emptyBytes; after !== undefined; ) {
+      const slice: (readonly [ByteString, readonly Page[]])[] = [];
+      after = this.walk(range, after, (pages, key) => slice.push([key, pages]) === sliceKeys);
+      yield* slice;
+    }
   }
 
   /**

@@ -61,7 +61,7 @@ export class Candidate implements Role {
         if (message.preVote !== (this.name === 'preCandidate')) return;
         // Ignore a pre-vote that was granted for an earlier term.
         if (message.preVote && message.granted && message.term <= this.#state.term) return;
-        return this.#count(message.from, message.granted);
+        return this.#count(message.from, message.granted && !this.#lacksCommit(message));
       case 'appendRequest':
       case 'heartbeat':
       case 'commitNotice':
@@ -84,6 +84,13 @@ export class Candidate implements Role {
     const { log } = this.#state;
     if (committed === undefined || committed.index <= log.committed) return;
     if (log.matches(committed.index, committed.term)) log.commitTo(committed.index);
+  }
+
+  /** After disks were set back, a log can have a later term and still lack entries that the voter has committed. */
+  #lacksCommit({ committed }: VoteReply): boolean {
+    const { log } = this.#state;
+    if (committed === undefined || committed.index < log.firstIndex) return false;
+    return !log.matches(committed.index, committed.term);
   }
 
   #count(member: MemberId, granted: boolean): void {

@@ -104,9 +104,8 @@ export class Raft {
   }
 
   /**
-   * @param termMin the lowest term of an election that this member starts; it should increase with time. If disks were
-   * set back, the members may have forgotten a term and its leader. The next leader must not use that term again, since
-   * its entries could not be told from those of the forgotten leader.
+   * @param termMin elections of this member have a higher term. If it grows with time, a leader that the others have forgotten
+   * has an older term than theirs, so that it stops, and not they. Safety does not depend on it.
    */
   tick(termMin = 0): void {
     this.#state.termMin = termMin;
@@ -114,7 +113,8 @@ export class Raft {
   }
 
   /** Starts an election without waiting for the election timeout. */
-  campaign(): void {
+  campaign(termMin = this.#state.termMin): void {
+    this.#state.termMin = termMin;
     if (this.#role.name === 'leader' || !this.#state.promotable) return;
     this.#campaign(this.#state.options.preVote ? 'preVote' : 'election', false);
   }

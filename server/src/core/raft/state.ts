@@ -20,6 +20,11 @@ export interface RaftOptions extends FlowLimits {
   /** Minimum ticks without a leader before an election; the timeout is random in [n, 2n) (paper 5.2). */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
+  /**
+   * An election raises the term by a random step of at most this; 1 by default. Members whose disks were set back have forgotten
+   * terms. A new leader must not use one of these again, since its entries could not be told from those of the forgotten leader.
+   */
+  readonly termStepMax?: number | undefined;
   /** Request pre-votes before raising the term, so that a returning member does not depose the leader (thesis 9.6). */
   readonly preVote: boolean;
   /**
@@ -78,6 +83,7 @@ export class RaftState {
   readonly id: MemberId;
   readonly options: RaftOptions;
   readonly random: Random;
+  readonly #termSteps: Random;
   readonly log: RaftLog;
   term: number;
   termMin = 0;
@@ -106,6 +112,7 @@ export class RaftState {
     this.options = options;
     this.id = options.id;
     this.random = new Random(options.seed);
+    this.#termSteps = new Random(~options.seed >>> 0);
     this.log = new RaftLog(recovery.snapshot);
     this.log.append(recovery.entries);
     const commit = Math.max(recovery.hardState.commit, provenCommit(recovery.entries));
@@ -127,11 +134,10 @@ export class RaftState {
     return !this.log.hasUnappliedMembership;
   }
 
-  /** Returns the term of the election that this member starts, see {@link Raft.tick}. */
+  /** Returns the term of the election that this member starts. */
   nextTerm(): number {
-    // A sole voter cannot forget the term of another leader.
-    const isAlone = this.membership.voters.length === 1 && this.membership.outgoing.length === 0;
-    return Math.max(this.term + 1, isAlone ? 0 : this.termMin);
+    const step = 1 + this.#termSteps.below(this.options.termStepMax ?? 1);
+    return Math.max(this.term, this.termMin) + step;
   }
 
   drawElectionTimeout(): number {

@@ -1,6 +1,6 @@
 import type { Alarm } from '@lockstep/client/protocol';
 import type { AuthState } from '../../core/auth/auth-state.ts';
-import { historyVersion } from '../../core/cluster/cluster-version.ts';
+import { erasureSince, historyVersion } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
 import type { Applied, Machine } from '../../core/machine.ts';
 import type { EventReports } from '../event-reports.ts';
@@ -36,13 +36,13 @@ export interface BackgroundEvents extends CompactionEvents {
 export class BackgroundTasks {
   readonly leases: LeaseKeeper;
   readonly quota: Quota;
+  readonly compactions: Compactions;
   /** Waits for the memory below a compacted revision to be freed. */
   readonly sweeps = new RevisionWaits();
   /** Called when roles, users or permissions have changed. */
   readonly authListeners = new Set<() => void>();
   readonly #events: BackgroundEvents;
   readonly #options: MemberOptions;
-  readonly #compactions: Compactions;
   readonly #hashes: HashChecks;
   readonly #progressTicks: number;
   /** Types of commands that are proposed but not applied yet; at most one of each. */
@@ -70,7 +70,7 @@ export class BackgroundTasks {
       ticksPerSecond,
     );
     this.quota = new Quota({ quotaBytes: options.quotaBytes });
-    this.#compactions = new Compactions(options, events);
+    this.compactions = new Compactions(options, events);
     this.#hashes = new HashChecks(
       { memberId: options.memberId, everyTicks: options.hashCheckTicks },
       (command) => this.#once(command),
@@ -84,7 +84,7 @@ export class BackgroundTasks {
     this.leases.tick(leads);
     this.#hashes.tick(leads);
     this.sweeps.expire(++this.#tick);
-    this.#compactions.tick();
+    this.compactions.tick();
     if (leads) this.#checkQuota(stateBytes, alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
     if (leads) this.#raiseClusterVersion();
@@ -225,6 +225,10 @@ export class BackgroundTasks {
         `Its log has the reason; to repair it, run "lockstep member replace ${name}"`
       );
     });
+    if (this.#options.archiveRetentionMs > 0 && this.#clusterVersion < erasureSince)
+      problems.push(
+        `--archive-retention-ms has no effect before cluster version ${erasureSince}: upgrade all members`,
+      );
     const warning = this.quota.warning(stateBytes);
     if (warning !== undefined) problems.push(warning);
     return problems;

@@ -1,15 +1,20 @@
-import { archiveSince } from '../../core/cluster/cluster-version.ts';
+import { archiveSince, erasureSince } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Outcome } from '../proposals.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 
-type CompactionOptions = Pick<MemberOptions, 'autoCompaction' | 'quotaBytes' | 'archiveBytes'>;
+type CompactionOptions = Pick<
+  MemberOptions,
+  'autoCompaction' | 'quotaBytes' | 'archiveBytes' | 'archiveRetentionMs'
+>;
 
 export interface CompactionEvents {
   machine(): Machine;
   leads(): boolean;
+  /** The time of the cluster. */
+  seconds(): number;
   propose(command: Command, done: (outcome: Outcome) => void): void;
 }
 
@@ -24,6 +29,7 @@ export class Compactions {
   /** The revision at which the store should be compacted. */
   #target = 0;
   #isProposed = false;
+  #expiredAt = 0;
 
   constructor(options: CompactionOptions, events: CompactionEvents) {
     this.#options = options;
@@ -46,6 +52,33 @@ export class Compactions {
     });
     this.#target = this.#events.leads() ? Math.max(this.#target, due ?? 0) : 0;
     this.#proposeNext(0);
+    this.#expire();
+  }
+
+  /** Each command visits all keys of the archive, so it runs after each tenth of the retention, and at least once an hour. */
+  #expire(): void {
+    const retention = Math.ceil(this.#options.archiveRetentionMs / 1000);
+    if (retention === 0 || !this.#events.leads()) return;
+    const { archive, clusterVersion } = this.#events.machine();
+    const now = this.#events.seconds();
+    const isDue = Math.abs(now - this.#expiredAt) >= Math.min(retention / 10, 3_600);
+    if (!isDue || archive.bytes === 0 || clusterVersion < erasureSince) return;
+    this.#expiredAt = now;
+    this.#events.propose({ type: 'expireArchive', time: Math.max(0, now - retention) }, () => {});
+  }
+
+  /** Returns the next command of a compaction at a revision. */
+  commandFor(revision: number, stepsMax = stepsMin): Command {
+    const bytesMax = this.#bytesMax;
+    const discards = bytesMax === 0 || this.#events.machine().clusterVersion < archiveSince;
+    const isDue = revision > this.#events.machine().store.compactRevision;
+    return isDue && discards
+      ? { type: 'compact', revision }
+      : { type: 'archive', revision, stepsMax, bytesMax };
+  }
+
+  get #bytesMax(): number {
+    return Math.min(this.#options.archiveBytes, Math.floor(this.#roomBytes / 4));
   }
 
   /** @param written the events since the last command. The next one archives more, or it would never catch up. */
@@ -64,15 +97,8 @@ export class Compactions {
 
   #command(stepsMax: number): Command | undefined {
     if (!this.#events.leads()) return undefined;
-    const { store, archive, clusterVersion } = this.#events.machine();
-    const { archiveBytes } = this.#options;
-    const bytesMax = Math.min(archiveBytes, Math.floor(this.#roomBytes / 4));
-    const revision = this.#target;
-    const isDue = revision > store.compactRevision;
-    if (isDue && (bytesMax === 0 || clusterVersion < archiveSince)) {
-      return { type: 'compact', revision };
-    }
-    if (!isDue && !archive.exceeds(bytesMax)) return undefined;
-    return { type: 'archive', revision, stepsMax, bytesMax };
+    const { store, archive } = this.#events.machine();
+    const isDue = this.#target > store.compactRevision || archive.exceeds(this.#bytesMax);
+    return isDue ? this.commandFor(this.#target, stepsMax) : undefined;
   }
 }

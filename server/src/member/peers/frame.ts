@@ -45,7 +45,7 @@ export type PeerFrame =
   /** Sent by the dialer: its identity, and the member id that it expects at the address. */
   | { readonly type: 'hello'; readonly to: string; readonly self: Introduction }
   /** Sent by the accepting member: its identity, or a refusal, after which the link is closed. */
-  | { readonly type: 'welcome'; readonly self: Introduction }
+  | { readonly type: 'welcome'; readonly self: Introduction; readonly wallMs?: number }
   | {
       readonly type: 'refusal';
       readonly kind: RefusalKind;
@@ -55,7 +55,8 @@ export type PeerFrame =
     }
   /** Sent by the dialer at intervals to detect a dead link, with the number of requests to this member. */
   | { readonly type: 'ping'; readonly requests: RequestTotals | undefined }
-  | { readonly type: 'pong' }
+  /** With the time of the sender, as `welcome`. Members of version 1.0 neither send nor read it. */
+  | { readonly type: 'pong'; readonly wallMs?: number }
   /**
    * Sent by a member with an empty disk to find out whether the cluster knows its id. The reply follows a
    * linearizable read.
@@ -130,6 +131,10 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       break;
     case 'welcome':
       writeIntroduction(writer, frame.self);
+      writeTime(writer, frame);
+      break;
+    case 'pong':
+      writeTime(writer, frame);
       break;
     case 'refusal':
       writer.u8(refusalKinds.indexOf(frame.kind)).text(frame.sentence).flag(frame.fresh);
@@ -168,7 +173,6 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       break;
     case 'inquiry':
     case 'lookup':
-    case 'pong':
       break;
   }
   return writer.finish();
@@ -182,7 +186,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.hello:
       return { type: 'hello', to: reader.text(), self: readIntroduction(reader) };
     case tags.welcome:
-      return { type: 'welcome', self: readIntroduction(reader) };
+      return { type: 'welcome', self: readIntroduction(reader), ...readTime(reader) };
     case tags.refusal: {
       const kind = refusalKinds[reader.u8()];
       if (kind === undefined) throw new DecodeError('unknown kind of refusal');
@@ -193,7 +197,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.ping:
       return { type: 'ping', requests: reader.atEnd ? undefined : readTotals(reader) };
     case tags.pong:
-      return { type: 'pong' };
+      return { type: 'pong', ...readTime(reader) };
     case tags.inquiryReply:
       return {
         type: 'inquiryReply',
@@ -235,6 +239,14 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     default:
       throw new DecodeError(`unknown type of peer frame: ${tag}`);
   }
+}
+
+function writeTime(writer: Writer, { wallMs }: { readonly wallMs?: number }): void {
+  if (wallMs !== undefined) writer.number(Math.max(0, Math.floor(wallMs)));
+}
+
+function readTime(reader: Reader): { readonly wallMs?: number } {
+  return reader.atEnd ? {} : { wallMs: reader.number() };
 }
 
 function writeTotals(writer: Writer, { atMs, counts }: RequestTotals): void {

@@ -15,6 +15,7 @@ export interface Refusal {
 }
 
 export interface IncomingLinkEvents {
+  wallMs(): number;
   introduce(): Introduction;
   /** Called when another member dialed. Returns a refusal, or undefined to accept the link. */
   hello(other: Introduction, to: string): Refusal | undefined;
@@ -91,7 +92,7 @@ export class IncomingLink {
 
   #pinged({ requests }: PeerFrame & { type: 'ping' }): void {
     if (this.#traffic !== undefined) this.#traffic.requests = requests;
-    this.answer({ type: 'pong' });
+    this.answer({ type: 'pong', wallMs: this.#events.wallMs() });
   }
 
   #hello(frame: PeerFrame & { type: 'hello' }): void {
@@ -105,7 +106,7 @@ export class IncomingLink {
     }
     this.#other = frame.self;
     this.#traffic = this.#events.traffic(frame.self.memberId);
-    this.answer({ type: 'welcome', self: this.#events.introduce() });
+    this.answer({ type: 'welcome', self: this.#events.introduce(), wallMs: this.#events.wallMs() });
   }
 
   answer(frame: PeerFrame): void {

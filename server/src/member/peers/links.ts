@@ -12,6 +12,8 @@ const incomingLinksMax = 64;
 
 export interface LinksEvents {
   monotonicMs(): number;
+  wallMs(): number;
+  timeTold(peer: Peer, wallMs: number): void;
   introduce(): Introduction;
   members(): MemberTable;
   appliedIndex(): number;
@@ -65,6 +67,7 @@ export class Links {
   open(): void {
     this.#network.accept((link) => {
       const incoming = new IncomingLink(link, {
+        wallMs: () => this.#events.wallMs(),
         introduce: () => this.#events.introduce(),
         hello: (other, to) => {
           const refusal = this.#refusalOf(other, to);
@@ -138,6 +141,7 @@ export class Links {
       addresses: () => this.#addressesOf(memberId),
       introduce: () => this.#events.introduce(),
       requestTotals: () => this.requestTotals?.(),
+      timeTold: (peer, wallMs) => this.#events.timeTold(peer, wallMs),
       welcomed: (peer, other) => {
         this.#introductions.set(peer.id, other);
         return this.#problem(other)?.sentence;

@@ -24,6 +24,7 @@ export interface PeerEvents {
   /** Called when the other member accepted the link. Returns a reason to refuse it, or undefined. */
   welcomed(peer: Peer, other: Introduction): string | undefined;
   refused(peer: Peer, refusal: PeerFrame & { type: 'refusal' }): void;
+  timeTold(peer: Peer, wallMs: number): void;
   up(peer: Peer): void;
   down(peer: Peer): void;
   /** Called once if the link has been down for long. */
@@ -51,6 +52,7 @@ export class Peer {
   #downTicks = 0;
   #silentTicks = 0;
   #pingedAtMs: number | undefined;
+  #greetedAtMs = 0;
   #lastQueued = 0;
   /** Why the last link failed or was refused; '' if the link is up. */
   problem = '';
@@ -98,10 +100,17 @@ export class Peer {
     this.send({ type: 'ping', requests: this.#events.requestTotals() });
   }
 
-  #ponged(): void {
+  #ponged(wallMs: number | undefined): void {
     if (this.#pingedAtMs === undefined) return;
     this.traffic.roundTrip.observe((this.#events.monotonicMs() - this.#pingedAtMs) / 1000);
+    this.#timeTold(wallMs, this.#pingedAtMs);
     this.#pingedAtMs = undefined;
+  }
+
+  /** A time that was long under way would make the clock of the other member look slow. */
+  #timeTold(wallMs: number | undefined, askedAtMs: number): void {
+    if (wallMs !== undefined && this.#events.monotonicMs() - askedAtMs < 2_000)
+      this.#events.timeTold(this, wallMs);
   }
 
   /** Dials at the next tick, without the pause after failures. Call it when the peer is known to be running. */
@@ -131,6 +140,7 @@ export class Peer {
   }
 
   #opened(link: PeerLink): void {
+    this.#greetedAtMs = this.#events.monotonicMs();
     this.#send(link, { type: 'hello', to: this.id, self: this.#events.introduce() });
   }
 
@@ -151,13 +161,14 @@ export class Peer {
       this.disconnect(frame.sentence);
       return this.#events.refused(this, frame);
     }
-    if (frame.type === 'pong') return this.#ponged();
+    if (frame.type === 'pong') return this.#ponged(frame.wallMs);
     if (frame.type !== 'welcome') return this.#events.answer(this, frame);
     const problem = this.#events.welcomed(this, frame.self);
     if (problem !== undefined) return this.disconnect(problem);
     this.#state = 'up';
     this.#redialPause = 1;
     this.problem = '';
+    this.#timeTold(frame.wallMs, this.#greetedAtMs);
     this.#events.up(this);
   }
 

@@ -44,6 +44,12 @@ export interface SnapshotsEvents {
   wake(): void;
 }
 
+export interface SavePoint {
+  readonly meta: SnapshotMeta;
+  /** See {@link Wal.appendedBytes}. */
+  readonly logBytes: number;
+}
+
 export interface SavedSnapshot {
   readonly meta: SnapshotMeta;
   /** The log can be truncated up to and including this index. */
@@ -123,12 +129,19 @@ export class Snapshots {
    * Starts a snapshot if the log has grown by the size of the last snapshot. This keeps the disk cost per
    * write constant. After a start, a snapshot waits until the log is applied, so that it covers the log.
    */
-  considerSaving(machine: Machine, now: { meta: SnapshotMeta; logBytes: number }): void {
-    if (this.#saving !== undefined || this.#received !== undefined) return;
-    if (now.meta.index < this.#recoveredIndex) return;
+  considerSaving(machine: Machine, now: SavePoint): void {
+    if (this.isBusy || now.meta.index < this.#recoveredIndex) return;
     const grown = now.logBytes - this.#logBytesAt;
     const enough = Math.max(this.#logBytesMin, this.#lastBytes);
-    if (grown < Math.min(enough, this.#logBytesMax)) return;
+    if (grown >= Math.min(enough, this.#logBytesMax)) this.saveNow(machine, now);
+  }
+
+  get isBusy(): boolean {
+    return this.#saving !== undefined || this.#received !== undefined;
+  }
+
+  /** Must not be called while {@link isBusy}. */
+  saveNow(machine: Machine, now: SavePoint): void {
     this.#logBytesAt = now.logBytes;
     const image = machine.image();
     const sinceMs = this.#events.monotonicMs();

@@ -63,8 +63,23 @@ export class SnapshotFiles {
    * if the newer one is damaged. 0 if there is no older snapshot.
    */
   get oldestIndex(): number {
-    const older = this.#valid[snapshotsKept - 1];
-    return older === undefined ? 0 : (parseSnapshotName(older)?.index ?? 0);
+    return indexOf(this.#valid[snapshotsKept - 1]);
+  }
+
+  get newestIndex(): number {
+    return indexOf(this.#valid[0]);
+  }
+
+  /** Returns whether a file has the state from before an index. */
+  holdsBefore(index: number): boolean {
+    return [...this.#valid, ...this.#invalid].some((name) => indexOf(name) < index);
+  }
+
+  /** Deletes all snapshots but the newest. */
+  removeOlder(done: Done): void {
+    const removed = [...this.#valid.splice(1), ...this.#invalid.splice(0)];
+    if (removed.length === 0) done();
+    else this.#disk.removeAll(removed, done);
   }
 
   create(meta: SnapshotMeta): SnapshotWriter {
@@ -81,6 +96,10 @@ export class SnapshotFiles {
     if (removed.length === 0) done();
     else this.#disk.removeAll(removed, done);
   }
+}
+
+function indexOf(name = ''): number {
+  return parseSnapshotName(name)?.index ?? 0;
 }
 
 function readThrough(snapshot: SnapshotReader): void {

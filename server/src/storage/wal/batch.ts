@@ -34,7 +34,10 @@ export class Batch implements FrameTarget {
   readonly onDurable: (() => void)[] = [];
   /** The last log entry after this batch. It may have a lower index than other entries of the batch. */
   last: LogPoint;
+  /** See {@link SegmentInfo}. */
+  indexMin = Infinity;
   indexMax = 0;
+  startsSegment = false;
   hardState: HardState | undefined;
   #end = firstFrameAt;
 
@@ -57,6 +60,7 @@ export class Batch implements FrameTarget {
     this.#end = writeEntry(this, this.#end, entry, seed);
     this.last = { index: entry.index, term: entry.term };
     if (entry.index > this.indexMax) this.indexMax = entry.index;
+    if (entry.index < this.indexMin) this.indexMin = entry.index;
   }
 
   addHardState(state: HardState, seed: number): void {
@@ -69,6 +73,7 @@ export class Batch implements FrameTarget {
     this.#reserve(frameBytes(0));
     this.#end = writeReset(this, this.#end, base, seed);
     this.last = base;
+    this.indexMin = 0;
   }
 
   /** Returns the bytes to write at `position`. They include the segment header if the offset is 0. */

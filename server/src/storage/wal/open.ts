@@ -51,7 +51,7 @@ export function createWal(
       identity,
       { ...options, onFailure },
       {
-        active: { sequence, indexMax: 0, file, size: file.size(), end: 0 },
+        active: { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 },
         older: [],
         prepared: undefined,
         hardState: noState,
@@ -161,8 +161,8 @@ function repair(disk: Disk, recovery: Recovery, done: Done) {
 
 function lastSegmentOf(recovery: Recovery) {
   const { sequence, offset } = recovery.end;
-  const indexMax = recovery.segments[recovery.segments.length - 1]?.indexMax ?? 0;
-  return { sequence, indexMax, end: offset };
+  const { indexMin = Infinity, indexMax = 0 } = recovery.segments.at(-1) ?? {};
+  return { sequence, indexMin, indexMax, end: offset };
 }
 
 function preparedOf(disk: Disk, recovery: Recovery) {

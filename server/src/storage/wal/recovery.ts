@@ -23,6 +23,8 @@ import {
 
 export interface SegmentInfo {
   readonly sequence: number;
+  /** The lowest entry index in the segment; 0 if a snapshot has replaced entries, Infinity if there are none. */
+  indexMin: number;
   /** The highest entry index in the segment; 0 if there are no entries. */
   indexMax: number;
 }
@@ -177,12 +179,14 @@ class LogReader {
   }
 
   #scan(bytes: Uint8Array, sequence: number): { end: number; clean: boolean } {
-    const info: SegmentInfo = { sequence, indexMax: 0 };
+    const info: SegmentInfo = { sequence, indexMin: Infinity, indexMax: 0 };
     this.#segments.push(info);
     return scanSegment({ bytes, sequence, seed: this.#seed }, (frame, offset) => {
       this.#apply(frame, { sequence, offset });
       const isEntry = frame.kind === recordKind.command || frame.kind === recordKind.membership;
       if (isEntry && frame.index > info.indexMax) info.indexMax = frame.index;
+      if (isEntry) info.indexMin = Math.min(info.indexMin, frame.index);
+      else if (frame.kind === recordKind.reset) info.indexMin = 0;
     });
   }
 

@@ -192,8 +192,36 @@ export class Wal {
     this.#startNext(blockingMsMax);
   }
 
+  /** Returns whether a file has an entry up to `index`, or will get one. */
+  holds(index: number): boolean {
+    const parts = [...this.#older, this.#active, ...this.#queue];
+    return parts.some(({ indexMin }) => indexMin <= index);
+  }
+
+  /**
+   * Prepares the release of all entries up to `index`, for which the log continues in a new segment.
+   * @param ready called when that segment is durable, if the result is undefined.
+   * @returns the index that must be passed to {@link release}.
+   */
+  closeUpTo(index: number, ready: () => void): number | undefined {
+    const open = [this.#active, ...this.#queue];
+    const isStarting = this.#durable.sequence < this.#active.sequence;
+    if (isStarting || this.#queue.some(({ startsSegment }) => startsSegment)) return undefined;
+    if (open.some(({ indexMin }) => indexMin <= index)) {
+      const batch = new Batch(this.#last, this.#spares.pop());
+      batch.startsSegment = true;
+      batch.onDurable.push(ready);
+      this.#queue.push(batch);
+      this.#startNext();
+      return undefined;
+    }
+    const last = this.#older.findLastIndex(({ indexMin }) => indexMin <= index);
+    return Math.max(index, ...this.#older.slice(0, last + 1).map(({ indexMax }) => indexMax));
+  }
+
   /** Deletes the segments that contain only entries up to `index`. */
   release(index: number, done: () => void = () => {}): void {
+    if (this.#isClosed) return;
     let count = 0;
     for (const { sequence, indexMax } of this.#older) {
       // The hard state in this segment is still needed until the header of the next segment, which contains it, is
@@ -237,7 +265,7 @@ export class Wal {
     const batch = this.#queue[0];
     if (batch === undefined || this.#inFlight !== undefined || this.#failure !== undefined) return;
     const { end, size } = this.#active;
-    const fits = end + batch.length <= size || end <= segmentHeaderBytes;
+    const fits = (end + batch.length <= size && !batch.startsSegment) || end <= segmentHeaderBytes;
     if (!fits && !this.#startSegment()) return;
     this.#queue.shift();
     this.#inFlight = batch;
@@ -266,6 +294,7 @@ export class Wal {
     this.#appendedBytes += bytes.length;
     this.#written = batch.last;
     this.#hardState = batch.hardState ?? this.#hardState;
+    active.indexMin = Math.min(active.indexMin, batch.indexMin);
     active.indexMax = Math.max(active.indexMax, batch.indexMax);
     active.end = offset + bytes.length;
     active.size = Math.max(active.size, active.end);
@@ -326,8 +355,11 @@ export class Wal {
     this.#preparedTwice = false;
     const { file, sequence } = prepared;
     this.#active.file.close();
-    this.#older.push({ sequence: this.#active.sequence, indexMax: this.#active.indexMax });
-    this.#active = { sequence, indexMax: 0, file, size: file.size(), end: 0 };
+    const { sequence: full, indexMin, indexMax } = this.#active;
+    this.#older.push({ sequence: full, indexMin, indexMax });
+    // Entries after the last one were replaced, and no snapshot has to wait for them.
+    for (const one of this.#older) one.indexMax = Math.min(one.indexMax, this.#written.index);
+    this.#active = { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 };
     this.#filler.prepare(next + 1);
     return true;
   }

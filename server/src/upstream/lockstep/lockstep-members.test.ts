@@ -146,7 +146,7 @@ test('the gateway learns the history, and that another one has replaced it', asy
   const replaced = new Promise<void>((resolve) => {
     const { members, put } = open(t, [member], { replaced: resolve });
     void put().then(() => {
-      assert.deepEqual(members.history, { id: '5', formerClusterIds: ['6'] });
+      assert.deepEqual(members.history, { id: '5', formerClusterIds: ['6'], epochs: [] });
       member.beat({ historyId: '9' });
     });
   });
@@ -203,4 +203,22 @@ test('a response waits until the client has room', async (t) => {
   await members.call('lease.list', {}, undefined, room);
   await members.call('kv.put', { key: 'a', value: '1' }, undefined, room);
   assert.deepEqual(events, ['true false', 'true true']);
+});
+
+test('the gateway notices members that were set back, and tells how far it knows their terms', async (t) => {
+  const first = { term: 10, revision: 2 };
+  const member = await ScriptedMember.start(t, 'a', {
+    historyId: '5',
+    revision: 9,
+    epochs: [first],
+  });
+  let replaced = () => {};
+  const noticed = new Promise<void>((resolve) => {
+    replaced = resolve;
+  });
+  const { members, put } = open(t, [member], { replaced });
+  await put();
+  assert.deepEqual([members.epochs, members.epochsUntil], [[first], 9]);
+  member.beat({ revision: 20, epochs: [first, { term: 20, revision: 9 }] });
+  await noticed;
 });

@@ -1,11 +1,13 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import {
+  type Epoch,
   type HeartbeatParams,
   isIdempotent,
   type MemberHealth,
   type MemberId,
   type ParamsOf,
   type ResultOf,
+  SeenEpochs,
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
@@ -46,6 +48,8 @@ export class LockstepMembers {
   readonly #requests: MemberRequests;
   readonly #connection: MemberConnection;
   #heartbeat: HeartbeatParams | undefined;
+  readonly #seen = new SeenEpochs();
+  #epochs: readonly Epoch[] = [];
 
   constructor(options: LockstepMembersOptions) {
     this.#options = options;
@@ -59,7 +63,18 @@ export class LockstepMembers {
   /** Undefined until a member has reported the history; released members do not. */
   get history(): History | undefined {
     const { historyId: id = '', formerClusterIds = [] } = this.#heartbeat ?? {};
-    return id === '' && formerClusterIds.length === 0 ? undefined : { id, formerClusterIds };
+    return id === '' && formerClusterIds.length === 0
+      ? undefined
+      : { id, formerClusterIds, epochs: this.#epochs };
+  }
+
+  get epochs(): readonly Epoch[] {
+    return this.#epochs;
+  }
+
+  /** Revisions also arrive over other connections, so a later one may belong to a term that is not known yet. */
+  get epochsUntil(): number | undefined {
+    return this.#epochs.length === 0 ? undefined : this.#heartbeat?.revision;
   }
 
   #note(heartbeat: HeartbeatParams): void {
@@ -67,8 +82,11 @@ export class LockstepMembers {
     const { historyId, hasLeader } = heartbeat;
     // A member without a leader may have been left behind by its cluster.
     const isComparable = known !== undefined && historyId !== undefined && hasLeader;
-    if (isComparable && historyId !== known) this.#options.replaced();
-    else this.#heartbeat = { ...heartbeat, historyId: known ?? historyId };
+    const isSetBack = !this.#seen.continueWith(heartbeat.epochs ?? []);
+    if (isSetBack || (isComparable && historyId !== known)) return this.#options.replaced();
+    this.#heartbeat = { ...heartbeat, historyId: known ?? historyId };
+    this.#epochs = heartbeat.epochs ?? this.#epochs;
+    this.#seen.revision = Math.max(this.#seen.revision, heartbeat.revision);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { type StatusResult, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
+import { requestRange } from '../keys.ts';
 import type { MethodGroup } from './method.ts';
 
 export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'> {
@@ -40,6 +41,10 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       const { stamp, ...reply } = await store.run('maintenance.hashKv', { revision });
       return { header: service.header(stamp), ...reply };
     },
+    'maintenance.erase': async (params, store) => {
+      const { index, stamp } = await store.run('maintenance.erase', requestRange(params));
+      return { header: service.header(stamp), index };
+    },
     'maintenance.defragment': async (_params, store) => {
       const { stamp } = await store.run('maintenance.defragment', {});
       return { header: service.header(stamp) };
@@ -69,6 +74,7 @@ function statusResult(service: Service): StatusResult {
     quotaBytes: status.quotaBytes,
     alarms: status.alarms,
     errors: status.errors,
+    isErasing: status.isErasing || undefined,
     unreachable: status.unreachable?.length === 0 ? undefined : status.unreachable,
     clusterVersion: status.clusterVersion,
     clusterVersions: status.clusterVersions,

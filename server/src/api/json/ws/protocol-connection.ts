@@ -2,6 +2,7 @@ import {
   type ByteString,
   type ClientCall,
   type ConnectionMethodName,
+  type Epoch,
   formatError,
   formatNotification,
   formatResult,
@@ -65,6 +66,7 @@ export class ProtocolConnection {
   /** Bytes of responses that are being built. */
   #grantedBytes = 0;
   #watches: ConnectionWatches | undefined;
+  #toldEpochs: readonly Epoch[] | undefined;
   #running = 0;
   #starting = false;
   #reading = true;
@@ -105,7 +107,22 @@ export class ProtocolConnection {
   }
 
   heartbeat(frame: string): void {
-    if (!this.#closed && !this.#finished && this.#outlet.isWritable()) this.#outlet.send(frame);
+    if (!this.#closed && !this.#finished && this.#outlet.isWritable() && !this.#tellEpochs())
+      this.#outlet.send(frame);
+  }
+
+  /** Sends a heartbeat if the epochs have changed, so that the client knows the term of each revision that follows [W-16]. */
+  #tellEpochs(): boolean {
+    const epochs = this.#api.service.epochs();
+    if (epochs === this.#toldEpochs || !epochs?.length) return false;
+    this.#toldEpochs = epochs;
+    this.#outlet.send(formatNotification('heartbeat', { ...this.#api.heartbeat(), epochs }));
+    return true;
+  }
+
+  #send(text: string, values?: readonly ByteString[]): void {
+    this.#tellEpochs();
+    this.#outlet.send(text, values);
   }
 
   /**
@@ -229,9 +246,9 @@ export class ProtocolConnection {
     this.#watches ??= this.#api.openWatches({
       comparesHistory: true,
       ready: () => this.#outlet.isWritable() && this.#api.unread.hasRoom(this.#resumeWatches),
-      events: (watchIds, _revision, body) => this.#outlet.send(formatWatchEvents(watchIds, body)),
+      events: (watchIds, _revision, body) => this.#send(formatWatchEvents(watchIds, body)),
       progress: (watchIds, revision) =>
-        this.#outlet.send(formatNotification('watch.progress', { watchIds, revision })),
+        this.#send(formatNotification('watch.progress', { watchIds, revision })),
       ended: (watchId, { reason, resumeRevision, compactRevision }) => {
         const end: WatchEndParams = { watchId, reason, resumeRevision };
         this.#outlet.send(
@@ -252,14 +269,14 @@ export class ProtocolConnection {
 
   #answerJson(call: ClientCall, json: string, values?: readonly ByteString[]): void {
     if (call.id !== undefined && !this.#closed) {
-      this.#outlet.send(formatResultJson(call.id, json), values?.length ? values : undefined);
+      this.#send(formatResultJson(call.id, json), values?.length ? values : undefined);
     }
     this.#done();
   }
 
   #reply(call: ClientCall, result: ResultOf<UnaryMethodName | ConnectionMethodName>): void {
     if (call.id === undefined || this.#closed) return;
-    this.#outlet.send(formatResult(call.id, result));
+    this.#send(formatResult(call.id, result));
   }
 
   #refuse(call: ClientCall, error: unknown): void {

@@ -1,0 +1,21 @@
+import type { Epoch } from './watch-model.ts';
+
+/** Notices a store that was set back, also after it has passed the revisions that it had lost [W-16]. */
+export class SeenEpochs {
+  /** The highest revision that was seen together with its epoch. */
+  revision = 0;
+  #known: readonly Epoch[] = [];
+
+  /** Returns false if another leader has written, or will write, a revision that was seen. */
+  continueWith(told: readonly Epoch[]): boolean {
+    const known = this.#known;
+    const shared = told.findLastIndex(({ term }) => known.some((one) => one.term === term));
+    const next = told[shared + 1];
+    // The member may be behind.
+    if (next === undefined) return true;
+    this.#known = told;
+    if (known.length === 0 || (shared >= 0 && next.revision > this.revision)) return true;
+    this.revision = 0;
+    return false;
+  }
+}

@@ -1,0 +1,99 @@
+import type { Clock } from '../ports.ts';
+
+/** Each second has this many terms, of which an election takes one at random. */
+export const termStepMax = 2 ** 16;
+const termsStartMs = Date.UTC(2026, 0);
+/** Keeps terms below the limit of `message-check.ts`, whatever a clock says. */
+const termSecondsMax = 2 ** 31;
+/** Clocks that are closer count as equal. */
+const toleranceMs = 10_000;
+
+export function termAt(wallMs: number): number {
+  return termStepMax * Math.min(Math.floor((wallMs - termsStartMs) / 1000), termSecondsMax);
+}
+
+export interface TimeHost {
+  voters(): readonly string[];
+  /** The time of the latest write. */
+  storedSeconds(): number;
+  clockDiffers(memberId: string, aheadMs: number): void;
+}
+
+/** The time that a majority of the members has reached, so that one wrong clock does not date writes. */
+export class ClusterTime {
+  readonly #clock: Clock;
+  readonly #host: TimeHost;
+  /** For each other member: its wall clock minus the monotonic clock of this one. */
+  readonly #offsetsMs = new Map<string, number>();
+  readonly #reported = new Set<string>();
+  /** The same for the time of the cluster. */
+  #shiftMs = 0;
+
+  constructor(clock: Clock, host: TimeHost) {
+    this.#clock = clock;
+    this.#host = host;
+  }
+
+  told(memberId: string, wallMs: number): void {
+    this.#offsetsMs.set(memberId, wallMs - this.#clock.monotonicMs());
+    this.tick();
+  }
+
+  /** Does not follow a step of the own clock before the next tick has compared it. */
+  nowMs(): number {
+    return this.#offsetsMs.size === 0
+      ? this.#clock.wallMs()
+      : this.#clock.monotonicMs() + this.#shiftMs;
+  }
+
+  seconds(): number {
+    return Math.max(0, Math.floor(this.nowMs() / 1000));
+  }
+
+  tick(): void {
+    const voters = this.#host.voters();
+    for (const id of this.#offsetsMs.keys()) if (!voters.includes(id)) this.#offsetsMs.delete(id);
+    const own = this.#clock.wallMs() - this.#clock.monotonicMs();
+    const latestFirst = [own, ...this.#offsetsMs.values()].sort((one, other) => other - one);
+    const reached = latestFirst[Math.floor(latestFirst.length / 2)] ?? own;
+    this.#shiftMs = Math.abs(reached - own) > toleranceMs ? reached : own;
+    const differing = this.#differing();
+    for (const id of this.#reported) if (!differing.has(id)) this.#reported.delete(id);
+    for (const [id, aheadMs] of differing) {
+      if (!this.#reported.has(id)) this.#host.clockDiffers(id, aheadMs);
+      this.#reported.add(id);
+    }
+  }
+
+  /** Returns by how much the clocks of other members are ahead of the own one, if they differ. */
+  #differing(): Map<string, number> {
+    const own = this.#clock.wallMs() - this.#clock.monotonicMs();
+    const all = [...this.#offsetsMs].map(([id, offsetMs]) => [id, offsetMs - own] as const);
+    return new Map(all.filter(([, aheadMs]) => Math.abs(aheadMs) > toleranceMs));
+  }
+
+  problems(nameOf: (memberId: string) => string): string[] {
+    const problems = [...this.#differing()].map(([id, aheadMs]) =>
+      clockSentence(nameOf(id), aheadMs),
+    );
+    const storedMs = 1000 * this.#host.storedSeconds();
+    if (storedMs - this.nowMs() <= 6 * toleranceMs) return problems;
+    return [
+      ...problems,
+      `an earlier write is dated ${span(storedMs - this.nowMs())} ahead of the clocks, so new writes get its time and "revert --at" misses them: ` +
+        'correct the clocks. If they are right now, "lockstep compact" discards the history with these times',
+    ];
+  }
+}
+
+export function clockSentence(name: string, aheadMs: number): string {
+  return `the clock of ${name} is ${span(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of this member: synchronise the clocks`;
+}
+
+function span(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  if (seconds < 2 * 3_600) return `${seconds} s`;
+  return seconds < 2 * 86_400
+    ? `${Math.round(seconds / 3_600)} hours`
+    : `${Math.round(seconds / 86_400)} days`;
+}

@@ -1,0 +1,48 @@
+import type { SnapshotFiles } from '../storage/snapshots/snapshot-files.ts';
+import type { Wal } from '../storage/wal/wal.ts';
+
+export interface ErasureEvents {
+  saveSnapshot(): void;
+  /** Called when the next step is possible. */
+  changed(): void;
+  failed(error: Error): void;
+}
+
+/**
+ * Deletes the files that may hold erased values: the log continues in a new segment, a snapshot covers the older segments, then
+ * these and the older snapshots go. Each step follows from the files, so the work continues after a crash.
+ */
+export class DiskErasure {
+  readonly #wal: Wal;
+  readonly #files: SnapshotFiles;
+  readonly #events: ErasureEvents;
+  #isRemoving = false;
+
+  constructor(wal: Wal, files: SnapshotFiles, events: ErasureEvents) {
+    this.#wal = wal;
+    this.#files = files;
+    this.#events = events;
+  }
+
+  /** @param index the log index of the latest erasure; 0 if there was none. */
+  isPending(index: number): boolean {
+    return (
+      index > 0 && (this.#isRemoving || this.#files.holdsBefore(index) || this.#wal.holds(index))
+    );
+  }
+
+  /** Must not be called while a snapshot is saved or received. */
+  step(index: number, appliedIndex: number): void {
+    if (this.#isRemoving || !this.isPending(index)) return;
+    const needed = this.#wal.closeUpTo(index, this.#events.changed);
+    if (needed === undefined || appliedIndex < needed) return;
+    if (this.#files.newestIndex < needed) return this.#events.saveSnapshot();
+    this.#isRemoving = true;
+    this.#files.removeOlder((error) => {
+      if (error !== undefined) return this.#events.failed(error);
+      this.#wal.release(needed, () => {
+        this.#isRemoving = false;
+      });
+    });
+  }
+}
