@@ -251,7 +251,7 @@ export const modules: readonly ModuleRule[] = [
     modules: ['api/http2', 'etcd wire', 'system clock'],
     types: ['ports'],
     libraries: ['@bufbuild/protobuf'],
-    node: ['net', 'tls'],
+    node: ['net', 'tls', 'v8'],
     nodeTypes: ['stream'],
   },
   // Copies the keys of one cluster to another over etcd's API.
@@ -281,7 +281,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'wiring',
     files: ['server/src/start/member-options.ts'],
-    modules: ['config', 'member'],
+    modules: ['config', 'member', 'protocol'],
     types: ['ports'],
   },
   {

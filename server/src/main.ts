@@ -30,7 +30,7 @@ import { type Closers, closeAll, openClientPort, serveClients } from './start/cl
 import { type DataHost, type OpenedData, openData } from './start/data.ts';
 import { enableAuth } from './start/enable-auth.ts';
 import { type Log, type Logger, logOver, openLog } from './start/log.ts';
-import { memberOptions } from './start/member-options.ts';
+import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
 import { prepareSuccessor, SuccessorError } from './start/succession.ts';
 import { version } from './version.ts';
@@ -176,6 +176,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   closers.push(() => schemaJudge.close());
   const service = new Service({
     schemaJudge,
+    limits: requestLimitsOf(config),
     store: new MemberStore(running),
     version,
     credentials,

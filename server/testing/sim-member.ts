@@ -7,7 +7,12 @@ import { Member } from '../src/member/member.ts';
 import { handOver } from '../src/member/membership/hand-over.ts';
 import { MemberStore } from '../src/member/store.ts';
 import { Service } from '../src/service/service.ts';
-import { bootstrapOptions, findPlace, memberOptions } from '../src/start/member-options.ts';
+import {
+  bootstrapOptions,
+  findPlace,
+  memberOptions,
+  requestLimitsOf,
+} from '../src/start/member-options.ts';
 import { version } from '../src/version.ts';
 import type { ClientNetwork } from './client-network.ts';
 import type { ReplyFilter } from './replies.ts';
@@ -177,7 +182,13 @@ export class SimMember {
     );
     const { wallMs, front } = this.#world;
     const onInternalError = (thrown: unknown): void => internalError(this.name, thrown);
-    const own = new Service({ store: new MemberStore(member), version, wallMs, onInternalError });
+    const own = new Service({
+      store: new MemberStore(member),
+      version,
+      wallMs,
+      onInternalError,
+      limits: requestLimitsOf(this.#config),
+    });
     const service = front?.(own, { clock, wallMs, onInternalError }) ?? own;
     const trace = (line: string): void => this.#trace(line);
     const api = new SimApi({ member: this.name, api: new JsonApi(service), clock, loses, trace });

@@ -84,6 +84,8 @@ export const serveFlags: readonly (readonly [flag: string, description: string])
     '--archive-retention-ms <ms>',
     'how long the archive keeps a value after it was replaced or deleted (no limit)',
   ],
+  ['--max-request-bytes <bytes>', 'size of a put or a transaction, up to 10 MiB (1.5 MiB)'],
+  ['--max-txn-ops <count>', 'operations in a transaction, up to 10240 (128)'],
   ['--hash-check-ms <ms>', 'interval at which members compare hashes (1 minute)'],
   [
     '--cluster-version-max <version>',

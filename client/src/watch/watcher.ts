@@ -362,9 +362,8 @@ export class Watcher {
   #listFailed(subscription: Subscription, error: unknown): void {
     subscription.listing = undefined;
     enterState(subscription, 'stopped');
-    const again = error instanceof LockstepError && error.retryable;
     // The next listing skips the keys in `known`, which were delivered already.
-    if (again || error instanceof CompactedError) this.#retryLater(subscription);
+    if (this.#mayRetry(error) || error instanceof CompactedError) this.#retryLater(subscription);
     else this.#fail(subscription, error);
   }
 
@@ -383,11 +382,17 @@ export class Watcher {
       const { compactRevision } = error;
       // The compacted revision itself can still be watched.
       this.#compacted(subscription, new WatchCompactedError(compactRevision, compactRevision));
-    } else if (error instanceof LockstepError && error.retryable) {
+    } else if (this.#mayRetry(error)) {
       // The member may have started the watch despite the timeout.
       if (error.code === 'deadline_exceeded') this.#cancelAtMember(watchId);
       this.#retryLater(subscription);
     } else this.#fail(subscription, error);
+  }
+
+  /** Leaves a member whose data is corrupt, if there is another one. */
+  #mayRetry(error: unknown): error is LockstepError {
+    if (!(error instanceof LockstepError)) return false;
+    return error.retryable || (error.code === 'corrupt' && this.#link.rotate(error.message));
   }
 
   #retryLater(subscription: Subscription): void {

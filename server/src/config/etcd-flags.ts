@@ -39,6 +39,8 @@ export const etcdSharedFlags = [
   'discovery-srv-name',
   'auto-compaction-mode',
   'log-level',
+  'max-request-bytes',
+  'max-txn-ops',
   'cert-file',
   'key-file',
   'client-cert-auth',
@@ -62,8 +64,6 @@ export const etcdSharedFlags = [
 
 /** Flags that support only one value or a limited range. */
 export const etcdFixedFlags = [
-  'max-txn-ops',
-  'max-request-bytes',
   'strict-reconfig-check',
   'pre-vote',
   'initial-election-tick-advance',

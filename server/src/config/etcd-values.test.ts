@@ -142,23 +142,8 @@ const golden: readonly (readonly [name: string, value: string, outcome: string])
   ['auto-compaction-mode', 'periodic', '{"autoCompactionMode":"periodic"}'],
   ['log-level', 'debug', '{"logLevel":"debug"}'],
   ['log-level', 'dpanic', '{"logLevel":"fatal"}'],
-  ['max-txn-ops', '128', '{}'],
-  [
-    'max-txn-ops',
-    '64',
-    '{} warns: --max-txn-ops is 64, but the limit is always 128 operations in a transaction',
-  ],
-  [
-    'max-txn-ops',
-    '1024',
-    '{} warns: --max-txn-ops is 1024, but the limit is always 128 operations in a transaction',
-  ],
-  ['max-request-bytes', '1572864', '{}'],
-  [
-    'max-request-bytes',
-    '10485760',
-    '{} warns: --max-request-bytes is 10485760, but the limit is always 1572864 bytes in a request',
-  ],
+  ['max-txn-ops', '1024', '{"maxTxnOps":"1024"}'],
+  ['max-request-bytes', '10485760', '{"maxRequestBytes":"10485760"}'],
   ['strict-reconfig-check', 'true', '{}'],
   [
     'strict-reconfig-check',

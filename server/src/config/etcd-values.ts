@@ -1,5 +1,3 @@
-/** Translates the value of each flag of `etcd` to settings of a member, a warning or a problem. */
-import { limits } from '@lockstep/client/protocol';
 import {
   type etcdFixedFlags,
   etcdIdleFlags,
@@ -32,6 +30,8 @@ const shared: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>> = {
   'discovery-srv-name': 'discoverySrvName',
   'auto-compaction-mode': 'autoCompactionMode',
   'log-level': 'logLevel',
+  'max-request-bytes': 'maxRequestBytes',
+  'max-txn-ops': 'maxTxnOps',
   'cert-file': 'certFile',
   'key-file': 'keyFile',
   'client-cert-auth': 'clientCertAuth',
@@ -80,8 +80,6 @@ const settings: Readonly<Record<(typeof etcdSettingFlags)[number], Reader>> = {
 };
 
 const fixed: Readonly<Record<(typeof etcdFixedFlags)[number], Reader>> = {
-  'max-txn-ops': limited(limits.txnOperationsMax, 'operations in a transaction'),
-  'max-request-bytes': limited(limits.requestBytesMax, 'bytes in a request'),
   'strict-reconfig-check': always(
     true,
     'membership changes that would lose the quorum are always refused',
@@ -251,15 +249,6 @@ function corruptCheck(value: string): Meaning {
   if (ms > 0) return { set: { hashCheckMs: ms } };
   return {
     warning: 'has no effect: members always compare their states at intervals, see --hash-check-ms',
-  };
-}
-
-function limited(limit: number, what: string): Reader {
-  return (value) => {
-    if (!/^\d+$/.test(value)) return { problem: `is "${value}"; use a whole number` };
-    return Number(value) === limit
-      ? {}
-      : { warning: `is ${value}, but the limit is always ${limit} ${what}` };
   };
 }
 

@@ -1,4 +1,5 @@
 /** The configuration of a member. */
+import { limits } from '@lockstep/client/protocol';
 import { schemeProblems, secureMetrics } from './address-schemes.ts';
 import { hostPart, isWildcard, portOf, reachable, wildcardProblem } from './advertised.ts';
 import type { AuthConfig } from './auth-token.ts';
@@ -69,6 +70,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   /** 0 keeps no compacted versions. */
   readonly archiveBytes: number;
   readonly archiveRetentionMs?: number | undefined;
+  readonly maxRequestBytes?: number | undefined;
+  readonly maxTxnOps?: number | undefined;
   readonly hashCheckMs: number;
   /** While a member has this limit, the cluster version is not raised above it. */
   readonly clusterVersionMax?: number | undefined;
@@ -155,9 +158,28 @@ export function resolveConfig(
     metricsTls: secureMetrics(raw),
     autoCompactionMode: keepsAll(given) ? 'off' : given.autoCompactionMode,
     ...sizesOf(given, heapBytesMax, asked),
+    ...limitWithin('maxRequestBytes', given, [limits.requestBytesMax, 10 * 1024 * 1024], asked),
+    ...limitWithin('maxTxnOps', given, [limits.txnOperationsMax, limits.largeTxnWritesMax], asked),
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
   };
+}
+
+/** The clients of Lockstep count on the default. A value outside the range is no error, because etcd's files may have one. */
+function limitWithin(
+  key: 'maxRequestBytes' | 'maxTxnOps',
+  given: Pick<MemberConfig, typeof key>,
+  [least, most]: readonly [number, number],
+  { warnings, nameOf }: Found,
+): Pick<MemberConfig, typeof key> {
+  const value = given[key];
+  if (value === undefined) return {};
+  const used = Math.max(least, Math.min(value, most));
+  if (used !== value)
+    warnings.push(
+      `${nameOf(key)} is ${value}, but the limit is ${used}: it can be ${least} to ${most}`,
+    );
+  return { [key]: used };
 }
 
 /** Returns the sizes that depend on the memory. Only the quota is reduced if it is given. */

@@ -93,6 +93,8 @@ export const schema = z.object({
     .default(defaults.autoCompactionRetentionMs),
   autoCompactionRevisions: wholeNumber(0, 2 ** 50).default(defaults.autoCompactionRevisions),
   archiveBytes: bytes(0).default(defaults.archiveBytes),
+  maxRequestBytes: bytes(0).optional(),
+  maxTxnOps: wholeNumber(0, 2 ** 31).optional(),
   archiveRetentionMs: milliseconds(1_000, 2 ** 45).optional(),
   hashCheckMs: milliseconds(1_000, 2 ** 40).default(defaults.hashCheckMs),
   clusterVersionMax: wholeNumber(1, 255).optional(),

@@ -10,7 +10,11 @@ import { withPrefix } from './messages.ts';
 export interface UnaryCallOptions {
   readonly timeoutMs: number;
   readonly answerBytesMax: number;
+  /** The large responses of reads that are being received. Together they may have `answerBytesMax`, too. */
+  readonly reads?: { bytes: number } | undefined;
 }
+
+const largeBytes = 1024 * 1024;
 
 /**
  * Sends an encoded request and resolves with the encoded response.
@@ -21,10 +25,11 @@ export function callUnary(
   connection: ClientConnection,
   block: Buffer,
   message: Uint8Array,
-  { timeoutMs, answerBytesMax }: UnaryCallOptions,
+  options: UnaryCallOptions,
 ): Promise<Buffer> {
+  const { timeoutMs } = options;
   return new Promise((resolve, reject) => {
-    const call = new UnaryCall(resolve, reject, answerBytesMax);
+    const call = new UnaryCall(resolve, reject, options);
     const stream = connection.open(block, call);
     call.stopTimer = connection.clock.every(timeoutMs, () => {
       const sentence = `no answer within ${timeoutMs} ms`;
@@ -40,16 +45,19 @@ class UnaryCall implements StreamListener {
   readonly #reject: (error: GrpcError) => void;
   readonly #reader: MessageReader;
   readonly #status = new CallStatus();
+  readonly #options: UnaryCallOptions;
   #answer: Buffer | undefined;
+  #readBytes = 0;
 
   constructor(
     resolve: (answer: Buffer) => void,
     reject: (error: GrpcError) => void,
-    answerBytesMax: number,
+    options: UnaryCallOptions,
   ) {
+    this.#options = options;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#reader = new MessageReader(answerBytesMax);
+    this.#reader = new MessageReader(options.answerBytesMax);
   }
 
   headers(headers: ResponseHeaders): void {
@@ -57,12 +65,25 @@ class UnaryCall implements StreamListener {
   }
 
   data(bytes: Buffer, stream: ClientStream): void {
-    // Copied, because the reader reuses its buffer.
-    for (const message of this.#messagesIn(bytes)) this.#answer = Buffer.from(message);
+    const isBegun = this.#reader.held > 0;
+    // The connection reuses the buffer of `bytes`.
+    for (const message of this.#messagesIn(bytes))
+      this.#answer = isBegun ? message : Buffer.from(message);
+    this.#count(this.#reader.expected);
     stream.consumed(bytes.length);
   }
 
-  #messagesIn(bytes: Buffer): readonly Uint8Array[] {
+  /** @throws GrpcError, which ends the call, if other large responses take the memory. */
+  #count(bytes: number): void {
+    const { reads, answerBytesMax } = this.#options;
+    if (reads === undefined || this.#readBytes > 0 || bytes < largeBytes) return;
+    if (reads.bytes + bytes > answerBytesMax)
+      throw new GrpcError(grpcCodes.resourceExhausted, 'etcdserver: too many requests');
+    this.#readBytes = bytes;
+    reads.bytes += bytes;
+  }
+
+  #messagesIn(bytes: Buffer): readonly Buffer[] {
     try {
       return this.#reader.push(bytes);
     } catch (error) {
@@ -73,6 +94,7 @@ class UnaryCall implements StreamListener {
 
   closed(failure: GrpcError | undefined): void {
     this.stopTimer?.();
+    if (this.#options.reads !== undefined) this.#options.reads.bytes -= this.#readBytes;
     const error = failure ?? this.#status.error;
     if (error !== undefined) this.#reject(error);
     else if (this.#answer !== undefined) this.#resolve(this.#answer);

@@ -1,5 +1,9 @@
 import type { ErrorCode, Once } from '@lockstep/client/protocol';
-import { authVersion, writeOriginSince } from '../core/cluster/cluster-version.ts';
+import {
+  authVersion,
+  largeValuesSince,
+  writeOriginSince,
+} from '../core/cluster/cluster-version.ts';
 import type { Command, Origin } from '../core/commands/command.ts';
 import { encodeCommand } from '../core/commands/command-codec.ts';
 import type { Reply } from '../core/commands/reply.ts';
@@ -9,6 +13,9 @@ import type { DropReason } from '../core/raft/message.ts';
 import { firstNumberOf } from './incarnation.ts';
 import type { MemberOptions } from './options.ts';
 import { SequenceQueue } from './sequence-queue.ts';
+
+/** Members of version 1.0 cannot read a snapshot with a larger value. */
+const releasedBytesMax = 7 * 1024 * 1024;
 
 /** The outcome of a proposal. After an `ambiguous` error code, the command may have been applied or may still be. */
 export type Outcome =
@@ -143,6 +150,10 @@ export class Proposals {
       this.#seconds(),
       checkedRevision,
     );
+    if (payload.length > releasedBytesMax && clusterVersion < largeValuesSince) {
+      this.failed++;
+      return done({ ok: false, code: 'cluster_too_old' });
+    }
     if (this.#waiting.size > 0 && this.#bytes + payload.length > this.#bytesMax) {
       this.failed++;
       return done({ ok: false, code: 'too_many_requests' });

@@ -16,6 +16,7 @@ import type {
 import type { Access } from './access.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
+import type { RequestLimits } from './checks.ts';
 import { type Rule, rules } from './rules.ts';
 import { type CheckedWrites, needsCheck } from './schemas/checked-writes.ts';
 
@@ -24,6 +25,7 @@ export interface AuthorisedStoreSetup {
   readonly access: Access;
   readonly authentication: Authenticator;
   readonly checkedWrites: CheckedWrites;
+  readonly limits: RequestLimits;
 }
 
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
@@ -64,7 +66,7 @@ export class AuthorisedStore {
     let caller = this.#caller;
     let prepared = request;
     if (rule.kind === 'confirmed') await this.#confirmAdministrator();
-    rule.check?.(request);
+    rule.check?.(request, this.#setup.limits);
     const kind = typeof rule.kind === 'function' ? rule.kind(request) : rule.kind;
     if (rule.prepare !== undefined && authentication.secrets !== undefined) {
       rule.authorise(caller, request, this.#store);

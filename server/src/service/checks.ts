@@ -13,6 +13,17 @@ import type {
 } from '../store.ts';
 import { checkKeys } from './duplicate-keys.ts';
 
+/** The limits of a put or a transaction, as etcd's `--max-request-bytes` and `--max-txn-ops`. */
+export interface RequestLimits {
+  readonly bytesMax: number;
+  readonly operationsMax: number;
+}
+
+export const usualLimits: RequestLimits = {
+  bytesMax: limits.requestBytesMax,
+  operationsMax: limits.txnOperationsMax,
+};
+
 /** Well above any real revision, and exact as a JSON number. */
 const advanceMax = 2 ** 52;
 
@@ -51,9 +62,9 @@ function checkPut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest, p
 }
 
 /** Checks a put that is a request of its own. @throws TableError also `request_too_large`. */
-export function checkWholePut(put: PutRequest): void {
+export function checkWholePut(put: PutRequest, { bytesMax } = usualLimits): void {
   checkPut(put);
-  checkSize(put.key.length + put.value.length, 'key and value');
+  checkSize(put.key.length + put.value.length, bytesMax, 'key and value');
 }
 
 function emptyKey(path: string, hint = ''): TableError {
@@ -98,33 +109,36 @@ export function checkPeerAddress({ peerAddress: address }: { readonly peerAddres
 }
 
 /** @throws TableError `request_too_large`. */
-function checkSize(bytes: number, what: string): void {
-  if (bytes <= limits.requestBytesMax) return;
+function checkSize(bytes: number, bytesMax: number, what: string): void {
+  if (bytes <= bytesMax) return;
   throw new TableError(
     'request_too_large',
-    `etcdserver: request is too large; ${what} have ${bytes} bytes; a request may have ${limits.requestBytesMax}`,
+    `etcdserver: request is too large; ${what} have ${bytes} bytes; a request may have ${bytesMax}`,
   );
 }
 
 /** @throws TableError `too_many_operations`, `duplicate_key`, `request_too_large`, and the errors of its operations. */
-export function checkTxn(request: TxnRequest): void {
-  if (request.isLarge) return checkLargeTxn(request);
-  checkLevel(request, limits.txnOperationsMax, '');
+export function checkTxn(request: TxnRequest, allowed = usualLimits): void {
+  if (request.isLarge) return checkLargeTxn(request, allowed);
+  const { operationsMax, bytesMax } = allowed;
+  checkLevel(request, { operationsMax, left: operationsMax, depth: 0 }, '');
   const all = countOperations(request);
-  if (all > limits.txnAllOperationsMax) {
+  const allMax = Math.max(limits.txnAllOperationsMax, 3 * operationsMax);
+  if (all > allMax) {
     throw new TableError(
       'too_many_operations',
-      `etcdserver: too many operations in txn request; it has ${all} with all nested transactions; the maximum is ${limits.txnAllOperationsMax}`,
+      `etcdserver: too many operations in txn request; it has ${all} with all nested transactions; the maximum is ${allMax}`,
     );
   }
   checkKeys(request);
-  checkSize(txnBytes(request), 'keys and values');
+  checkSize(txnBytes(request), bytesMax, 'keys and values');
 }
 
 /** Each write takes a bounded time, and the size of a message bounds their bytes. */
-function checkLargeTxn(request: TxnRequest): void {
+function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
+  const budget = { operationsMax: allowed.operationsMax, left: allowed.operationsMax, depth: 0 };
   const { success, failure } = request;
-  checkLevel({ ...request, success: [] }, limits.txnOperationsMax, '');
+  checkLevel({ ...request, success: [] }, budget, '');
   if (success.length > limits.largeTxnWritesMax) {
     throw new TableError(
       'too_many_operations',
@@ -144,27 +158,34 @@ function checkLargeTxn(request: TxnRequest): void {
     );
   }
   success.forEach((operation, at) => {
-    checkOperation(operation, 0, `success[${at}]`);
-    if (operation.type === 'put') checkWholePut(operation.request);
+    checkOperation(operation, budget, `success[${at}]`);
+    if (operation.type === 'put') checkWholePut(operation.request, allowed);
   });
   checkKeys(request);
 }
 
-/** @param budget remaining operations. The longest list of each nesting level is subtracted (as in etcd). */
+interface Budget {
+  readonly operationsMax: number;
+  /** The longest list of each nesting level is subtracted (as in etcd). */
+  readonly left: number;
+  readonly depth: number;
+}
+
 function checkLevel(
   { compares, success, failure }: TxnRequest,
-  budget: number,
+  budget: Budget,
   path: string,
 ): void {
   const operations = Math.max(compares.length, success.length, failure.length);
-  if (operations > budget) {
+  // The log cannot hold a deeper transaction, whatever the limit of operations is.
+  if (operations > budget.left || budget.depth > limits.txnOperationsMax) {
     throw new TableError(
       'too_many_operations',
-      `etcdserver: too many operations in txn request; the maximum is ${limits.txnOperationsMax}: ` +
+      `etcdserver: too many operations in txn request; the maximum is ${budget.operationsMax}: ` +
         'each level counts with the longest of its lists compare, success and failure',
     );
   }
-  const left = budget - operations;
+  const left = { ...budget, left: budget.left - operations, depth: budget.depth + 1 };
   compares.forEach(({ key }, at) => {
     if (key.length === 0) throw emptyKey(`${path}compare[${at}].`);
   });
@@ -176,7 +197,7 @@ function checkLevel(
   });
 }
 
-function checkOperation(operation: TxnOperation, budget: number, path: string): void {
+function checkOperation(operation: TxnOperation, budget: Budget, path: string): void {
   switch (operation.type) {
     case 'put':
       return checkPut(operation.request, `${path}.put.`);

@@ -25,6 +25,7 @@ import {
   checkRange,
   checkTxn,
   checkWholePut,
+  type RequestLimits,
 } from './checks.ts';
 import {
   authoriseDelete,
@@ -47,7 +48,7 @@ export type Kind = 'read' | 'change' | 'confirmed' | 'once';
 export interface Rule<Name extends StoreMethod> {
   readonly kind: Kind | ((request: RequestOf<Name>) => Kind);
   /** Validates the request before the caller is authorised. @throws TableError */
-  readonly check?: (request: RequestOf<Name>) => void;
+  readonly check?: (request: RequestOf<Name>, allowed: RequestLimits) => void;
   /** @throws TableError if the caller lacks a permission that the request needs. */
   readonly authorise: (caller: Caller, request: RequestOf<Name>, store: Store) => void;
   /**
@@ -64,12 +65,12 @@ export interface Rule<Name extends StoreMethod> {
 
 /** Who may run each method of the store, and what is checked before. */
 export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
-  'kv.range': { kind: 'read', check: checkRange, authorise: authoriseRead },
-  'kv.scan': { kind: 'read', check: checkRange, authorise: authoriseRead },
-  'kv.history': { kind: 'read', check: checkRange, authorise: authoriseRead },
-  'kv.recall': { kind: 'read', check: checkRange, authorise: authoriseRead },
+  'kv.range': { kind: 'read', check: checkKey, authorise: authoriseRead },
+  'kv.scan': { kind: 'read', check: checkKey, authorise: authoriseRead },
+  'kv.history': { kind: 'read', check: checkKey, authorise: authoriseRead },
+  'kv.recall': { kind: 'read', check: checkKey, authorise: authoriseRead },
   'kv.put': { kind: 'change', check: checkWholePut, authorise: authoriseLeasedPut },
-  'kv.deleteRange': { kind: 'change', check: checkRange, authorise: authoriseDelete },
+  'kv.deleteRange': { kind: 'change', check: checkKey, authorise: authoriseDelete },
   'kv.txn': {
     // A transaction without writes is not proposed.
     kind: (request) => (isReadOnly(request) ? 'read' : 'change'),
@@ -112,7 +113,7 @@ export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'maintenance.hash': { kind: 'read', authorise: requireAdministrator },
   'maintenance.hashKv': { kind: 'read', authorise: requireAdministrator },
   'maintenance.defragment': { kind: 'once', authorise: requireAdministrator },
-  'maintenance.erase': { kind: 'change', check: checkRange, authorise: requireAdministrator },
+  'maintenance.erase': { kind: 'change', check: checkKey, authorise: requireAdministrator },
   'auth.status': { kind: 'once', authorise: anyCaller },
   'auth.enable': { kind: 'change', authorise: requireAdministrator, prepare: withSecret },
   'auth.disable': { kind: 'change', authorise: requireAdministrator },
@@ -138,6 +139,10 @@ export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'auth.roleGet': { kind: 'read', authorise: authoriseRoleRead },
   'auth.roleList': { kind: 'read', authorise: requireAdministrator },
 };
+
+function checkKey(range: KeyRange): void {
+  checkRange(range);
+}
 
 /** For requests that need an authenticated caller but no permission. */
 function anyCaller(): void {}

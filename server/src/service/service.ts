@@ -18,6 +18,7 @@ import { Authentication } from './auth/authentication.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
 import { anyone, type Caller, withoutExpiry } from './caller.ts';
+import { type RequestLimits, usualLimits } from './checks.ts';
 import { type Counted, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
 import { CheckedWrites } from './schemas/checked-writes.ts';
@@ -37,6 +38,9 @@ export interface ServiceOptions {
   /** By default, callers are identified by the users in the store and `credentials`. */
   readonly authentication?: Authenticator;
   readonly schemaJudge?: SchemaJudge;
+  readonly limits?: RequestLimits;
+  /** True for a gateway, whose replies take memory of their own until they are sent. */
+  readonly ownsReplies?: boolean;
   /** Refuses all requests until {@link Service.enableAuthIfNew} has succeeded. */
   readonly needsAuth?: boolean;
   /** Clock for status and token expiry, in milliseconds since 1970; `Date.now()` by default. */
@@ -63,6 +67,8 @@ export class Service {
   readonly authentication: Authenticator;
   readonly wallMs: () => number;
   readonly requests: RequestCounts;
+  readonly limits: RequestLimits;
+  readonly ownsReplies: boolean;
   readonly #store: Store;
   readonly #access: Access;
   readonly #setup: AuthorisedStoreSetup;
@@ -78,12 +84,15 @@ export class Service {
     const { store, credentials, wallMs = Date.now } = options;
     this.version = options.version;
     this.wallMs = wallMs;
+    this.limits = options.limits ?? usualLimits;
+    this.ownsReplies = options.ownsReplies ?? false;
     this.authentication =
       options.authentication ?? new Authentication({ store, credentials, wallMs });
     this.#store = store;
     this.#access = new Access(store, wallMs, options.needsAuth);
     this.#setup = {
       store,
+      limits: this.limits,
       access: this.#access,
       authentication: this.authentication,
       checkedWrites: new CheckedWrites(store, () => this.requests.now(), options.schemaJudge),

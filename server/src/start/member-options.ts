@@ -1,3 +1,4 @@
+import { limits } from '@lockstep/client/protocol';
 import type { MemberConfig } from '../config/config.ts';
 import { type BootstrapOptions, existingMember, type Recovered } from '../member/bootstrap.ts';
 import type { MemberEvents } from '../member/events.ts';
@@ -121,6 +122,16 @@ export function memberOptions(
     archiveRetentionMs: config.archiveRetentionMs ?? 0,
     hashCheckTicks: Math.ceil(config.hashCheckMs / tickMs),
     events,
+  };
+}
+
+export function requestLimitsOf({ maxRequestBytes, maxTxnOps }: MemberConfig): {
+  readonly bytesMax: number;
+  readonly operationsMax: number;
+} {
+  return {
+    bytesMax: maxRequestBytes ?? limits.requestBytesMax,
+    operationsMax: maxTxnOps ?? limits.txnOperationsMax,
   };
 }
 

@@ -141,6 +141,9 @@ export async function openUpstreamService(
       store,
       version,
       authentication,
+      // The cluster has the limits. These only protect the gateway, and are far above what etcd advises.
+      limits: { bytesMax: 32 * 1024 * 1024, operationsMax: 100_000 },
+      ownsReplies: true,
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
       onInternalError: (error) => reports.internalError(error),

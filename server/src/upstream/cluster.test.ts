@@ -122,9 +122,7 @@ test('errors of administrators have the code of other errors', async (t) => {
   }
 });
 
-test('a response above the limit is no reason to repeat the request', async (t) => {
-  const cluster = await clusterOf(t, { bytes: 40 * 1024 * 1024 });
-  await assert.rejects(cluster.call(KV.method.range, {}, undefined), { code: 'answer_too_large' });
+test('a request above the limit of the cluster is not repeated', async (t) => {
   const text = 'grpc: received message larger than max (3000000 vs. 2097152)';
   const other = await clusterOf(t, { code: grpcCodes.resourceExhausted, text });
   await assert.rejects(other.call(KV.method.put, {}, undefined), { code: 'request_too_large' });

@@ -107,7 +107,17 @@ export class PlainStore implements Pick<Store, 'run'>, EtcdUser {
   ): Promise<Stamped<ReplyTo<Type>>> {
     const type: Type = operation.type;
     const message = encodeOperation(operation, serializable);
-    const answer = await this.#calls.callEncoded(KV.method[type], message, this.#user);
+    const answer = await this.#calls
+      .callEncoded(KV.method[type], message, this.#user)
+      .catch((error: unknown) => {
+        if (!(error instanceof TableError) || error.code !== 'answer_too_large') throw error;
+        const cause =
+          'response does not fit in the heap of the gateway: raise --max-old-space-size in NODE_OPTIONS';
+        const isRead = isReadOnly({ compares: [], success: [operation], failure: [] });
+        throw isRead
+          ? new TableError(error.code, `the ${cause}`)
+          : new TableError('reply_evicted', `the request has run, but its ${cause}`);
+      });
     const reply = decodeReply(type, answer);
     this.#calls.note(reply.stamp);
     return reply;

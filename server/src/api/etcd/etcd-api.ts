@@ -10,7 +10,7 @@ import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
 import type { Call, Method } from './grpc/method.ts';
 import { GrpcError, grpcErrorOf } from './grpc/status.ts';
-import { messageBytesMax } from './messages/message-size.ts';
+import { messageBytesFor } from './messages/message-size.ts';
 
 export interface EtcdApiOptions {
   readonly service: Service;
@@ -64,7 +64,11 @@ export class EtcdApi {
       requestMs,
       requestBytesMax: unfinishedBytesMax,
       unfinished,
-      setup: { callerOf, requestBytesMax: messageBytesMax, failure, admit, counts },
+      setup: {
+        ...{ callerOf, failure, admit, counts },
+        requestBytesMax: messageBytesFor(service.limits.bytesMax),
+        waitingReplies: service.ownsReplies ? { bytes: 0 } : undefined,
+      },
       commonNameOf,
       other,
     });

@@ -57,6 +57,9 @@ export const epochsSince = 6;
 /** Introduced the commands that erase earlier values. */
 export const erasureSince = 6;
 
+/** Introduced chunks of snapshots of up to 16 MiB. */
+export const largeValuesSince = 6;
+
 export const thisBuild: Build = {
   versions: { lowest: 1, highest: erasureSince },
   firstVersionOf: (command) => {

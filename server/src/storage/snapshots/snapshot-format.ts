@@ -8,7 +8,7 @@
 export const snapshotKind = { header: 1, chunk: 2, trailer: 3 } as const;
 
 /** Enough for the largest chunk of an image, which ends with 256 recorded replies of 16 KiB to one client. */
-export const chunkBytesMax = 8 * 1024 * 1024;
+export const chunkBytesMax = 16 * 1024 * 1024;
 /** Enough for the membership of any realistic cluster. */
 export const headerBytesMax = 1024 * 1024;
 /** The chain covers the first bytes of each frame, which are its checksum. */

@@ -164,21 +164,6 @@ test('receipts are hidden from all ranges, and their keys are refused', async ()
   }
 });
 
-test('a transaction may have 125 operations beside its receipt', async () => {
-  const { first, once } = await setUp();
-  const txn = (count: number): TxnRequest => ({
-    compares: [],
-    success: Array.from({ length: count }, (_, at) => ({ type: 'put', request: put(`${at}`) })),
-    failure: [],
-  });
-  await first.run('kv.txn', txn(125), { once: once(1) });
-  await assert.rejects(first.run('kv.txn', txn(126), { once: once(2) }), {
-    code: 'too_many_operations',
-    message: /the maximum is 125/,
-  });
-  await first.run('kv.txn', txn(128));
-});
-
 test('requests without a number are single requests of the store', async () => {
   const { store, first } = await setUp();
   const { calls } = store;

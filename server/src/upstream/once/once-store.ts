@@ -1,4 +1,4 @@
-import { type ByteString, limits, type Once, TableError } from '@lockstep/client/protocol';
+import { type ByteString, type Once, TableError } from '@lockstep/client/protocol';
 import type {
   KeyValue,
   ReplyOf,
@@ -30,9 +30,6 @@ export { receiptPrefix, userRange } from './user-keys.ts';
 /** The values of the receipt of a transaction: the branch that ran. */
 const succeededValue = 's' as ByteString;
 const failedValue = 'f' as ByteString;
-
-/** The transaction around that of the user has two conditions, and the branch has the receipt. */
-const operationsMax = limits.txnOperationsMax - 2;
 
 /**
  * Adds exactly-once writes to a store that ignores `once`. A numbered write and its receipt are one transaction, so that
@@ -139,8 +136,9 @@ export class OnceStore implements Pick<Store, 'run'> {
       success: withReceipt(txn.success, once, succeededValue),
       failure: withReceipt(txn.failure, once, failedValue),
     };
-    checkOperations(recorded);
-    const outcome = await this.#writes.run(once, [{ type: 'txn', request: recorded }]);
+    const outcome = await this.#writes
+      .run(once, [{ type: 'txn', request: recorded }])
+      .catch(explainOperations);
     const { stamp } = outcome;
     if (outcome.isFirst) {
       const { succeeded, results } = replyOf(outcome.results[0], 'txn');
@@ -170,22 +168,14 @@ function withReceipt(
   return hasReceipt(branch) ? [...branch, receiptPut(once, value)] : branch;
 }
 
-/** @throws TableError `too_many_operations`. */
-function checkOperations(request: TxnRequest): void {
-  if (operationsOf(request) <= operationsMax) return;
+/** The transaction around that of the user has two conditions, and the branch has the receipt. */
+function explainOperations(error: unknown): never {
+  if (!(error instanceof TableError) || error.code !== 'too_many_operations') throw error;
   throw new TableError(
-    'too_many_operations',
-    `etcdserver: too many operations in txn request; through a gateway, the maximum is ${operationsMax - 1}, ` +
-      'because the record of the transaction needs the other operations that etcd permits',
+    error.code,
+    'etcdserver: too many operations in txn request; through a gateway, the maximum is 3 less than --max-txn-ops of etcd (by default 125), ' +
+      'because the record of the transaction needs these',
   );
-}
-
-/** Counts as etcd does: the longest list of each level, added up along the deepest path. */
-function operationsOf({ compares, success, failure }: TxnRequest): number {
-  const nested = [...success, ...failure].map((operation) =>
-    operation.type === 'txn' ? operationsOf(operation.request) : 0,
-  );
-  return Math.max(compares.length, success.length, failure.length) + Math.max(0, ...nested);
 }
 
 type TypedReply<Type extends TxnOperationReply['type']> = Extract<

@@ -146,7 +146,8 @@ export class EtcdGateway {
       failure: this.#failure,
       counts: this.#options.counts,
       unread: this.#options.unsent,
-      jsonBytesMax: limits.frameBytesMax,
+      // Values are in base64.
+      jsonBytesMax: Math.max(limits.frameBytesMax, 2 * this.#options.service.limits.bytesMax),
       unfinished: this.#options.unfinished,
     };
   }

@@ -84,6 +84,7 @@ export class GrpcServer {
       first: new FirstStream(http2, socket, begunAt, firstRequestMs),
       keepalive: new Keepalive(http2, socket, silenceMs),
       sendQuota: new SendQuota({ bytesMax: answerBytesMax, all: unsent }),
+      smallQuota: new SendQuota({ bytesMax: answerBytesMax, all: unsent }),
       receiveQuota: new ReceiveQuota({ bytesMax: requestBytesMax, all: unfinished }),
     };
     this.#connections.add(connection);
@@ -94,10 +95,10 @@ export class GrpcServer {
   sweep(stallMs: number): void {
     const now = performance.now();
     const { requestMs } = this.#options;
-    for (const { http2, first, keepalive, sendQuota } of this.#connections) {
+    for (const { http2, first, keepalive, sendQuota, smallQuota } of this.#connections) {
       http2.sweep(now, stallMs);
       first.sweep();
-      if (sendQuota.stalledMs(now) >= stallMs) http2.cut();
+      if (Math.max(sendQuota.stalledMs(now), smallQuota.stalledMs(now)) >= stallMs) http2.cut();
       else keepalive.sweep();
     }
     for (const call of this.#calls.list()) call.sweep(now, requestMs);

@@ -16,6 +16,11 @@ export class MessageReader {
     return this.#begun.length;
   }
 
+  /** The size of the incomplete message, once its prefix has arrived. */
+  get expected(): number {
+    return this.held < prefixBytes ? 0 : this.#begun.all.readUInt32BE(1);
+  }
+
   /**
    * Returns the complete messages; each is valid until the next call.
    * @throws GrpcError `unimplemented` if a message is compressed, `resourceExhausted` if a message is too large.

@@ -1,4 +1,5 @@
 import { TableError } from '@lockstep/client/protocol';
+import { largeBytes } from '../../unread-bytes.ts';
 import { encodeAnswer } from './codec.ts';
 import { Encoded } from './encoded.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
@@ -11,6 +12,9 @@ const pieceBytes = 256 * 1024;
 export class UnaryCall extends GrpcCall {
   /** Writes the response; set while the response waits for the quota. */
   #waiting: (() => void) | undefined;
+  #quota = this.host.smallQuota;
+  /** Its part of `waitingReplies`. */
+  #keptBytes = 0;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
     this.takeOne(method, (request) => {
@@ -27,17 +31,33 @@ export class UnaryCall extends GrpcCall {
   protected override flush(): void {}
 
   protected override release(): void {
-    if (this.#waiting !== undefined) this.host.sendQuota.forget(this.#waiting);
+    if (this.#waiting !== undefined) this.#quota.forget(this.#waiting);
     this.#waiting = undefined;
+    this.#keep(0);
+  }
+
+  #keep(bytes: number): void {
+    const { waitingReplies } = this.host.setup;
+    if (waitingReplies !== undefined) waitingReplies.bytes += bytes - this.#keptBytes;
+    this.#keptBytes = bytes;
   }
 
   #answer(method: Method, answer: unknown): void {
     if (this.isOver) return;
-    const { sendQuota } = this.host;
+    const { sendQuota, setup } = this.host;
+    const bytes = answer instanceof Encoded ? answer.size : 0;
+    const kept = setup.waitingReplies?.bytes ?? 0;
+    const isFull =
+      !sendQuota.isOpen ||
+      (bytes >= largeBytes && kept > 0 && kept + bytes > sendQuota.all.bytesMax);
     // Other methods have small responses, or have already changed keys, so that the client must not repeat the call.
-    if (method.name === 'Range' && !sendQuota.isOpen) {
+    if (method.name === 'Range' && isFull) {
       this.fail(new TableError('too_many_requests'));
       return;
+    }
+    if (bytes >= largeBytes) {
+      this.#quota = sendQuota;
+      this.#keep(bytes);
     }
     if (answer instanceof Encoded && answer.inTurns !== undefined) {
       this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
@@ -50,7 +70,7 @@ export class UnaryCall extends GrpcCall {
   }
 
   #send(method: Method, answer: unknown): void {
-    const { sendQuota } = this.host;
+    const sendQuota = this.#quota;
     if (sendQuota.isFree) {
       this.#write(method, answer);
       return;
@@ -69,7 +89,7 @@ export class UnaryCall extends GrpcCall {
   }
 
   async #writeLarge(method: Method, answer: Encoded): Promise<void> {
-    const { sendQuota } = this.host;
+    const sendQuota = this.#quota;
     // Other responses of the connection must not be encoded meanwhile.
     sendQuota.hold(answer.size, performance.now());
     try {
@@ -92,7 +112,8 @@ export class UnaryCall extends GrpcCall {
     }
     this.over(grpcCodes.ok);
     this.host.setup.counts.sentBytes += frame.length;
-    const { sendQuota } = this.host;
+    this.#keep(0);
+    const sendQuota = this.#quota;
     sendQuota.hold(frame.length, performance.now());
     this.stream.respond(responseHead);
     this.stream.writePieces(frame, pieceBytes, (taken) =>

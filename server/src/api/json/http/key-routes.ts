@@ -6,7 +6,6 @@ import {
   type Compare,
   type DeleteRangeResult,
   emptyBytes,
-  limits,
   type PutResult,
   parseParams,
   type RangeResult,
@@ -81,7 +80,9 @@ export class KeyRoutes {
 
   async #put({ request, response, key, query, context }: KeyCall): Promise<void> {
     const options = queryParams(query, 'kv.put', putNames);
-    const value = bytesFromArray(await readBody(request, limits.requestBytesMax, this.#unfinished));
+    const value = bytesFromArray(
+      await readBody(request, this.#api.service.limits.bytesMax, this.#unfinished),
+    );
     const put = parseParams('kv.put', { ...options, key, value: wireFromBytes(value) });
     if (!isConditional(request.headers)) {
       sendJson(response, 200, await this.#api.call('kv.put', put, context));
