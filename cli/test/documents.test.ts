@@ -1,6 +1,6 @@
 /** Commands that read and write a folder as a document. Their laws are in test/system/configuration. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -131,4 +131,60 @@ test('a large change whose response is lost has its revision all the same', asyn
   member.cut();
   const { stdout, stderr } = await importing;
   assert.match(`${stdout}`.slice(-100), /written at revision 2;/, stderr);
+});
+
+test('a value of a .env file that begins with "#" is refused, because readers differ', async (t) => {
+  const { pipe } = await start(t);
+  assert.match(
+    (await pipe('env', 'A= # empty\nCOLOR=#fff\n', 'a', '--yes')).stderr,
+    /line 2: put quotes/,
+  );
+});
+
+test('an import says when it makes a name both a value and a section', async (t) => {
+  const { pipe } = await start(t);
+  await pipe('json', '{"db": "url"}', 'a', '--yes');
+  assert.match(
+    (await pipe('json', '{"db": {"host": "h"}}', 'a', '--yes')).stderr,
+    /no place for a\/db/,
+  );
+});
+
+test('undoing a change also undoes its types, and none of a later change', async (t) => {
+  const { run, pipe } = await start(t);
+  const load = async (text) =>
+    /revision (\d+)/.exec(`${(await pipe('json', text, 'v', '--yes')).stdout}`)[1];
+  await load('{"pin": "1234", "n": 1}');
+  const change = await load('{"pin": 1234, "n": 2}');
+  await load('{"new": 1}');
+  await run('revert', 'v/', '--change', change, '--yes');
+  assert.deepEqual(JSON.parse(`${(await run('export', 'v')).stdout}`), {
+    pin: '1234',
+    n: 1,
+    new: 1,
+  });
+  const second = await load('{"n": 2}');
+  await load('{"n": "2"}');
+  assert.match(
+    (await run('revert', 'v/', '--change', second, '--yes')).stderr,
+    /changed again: v\/n/,
+  );
+});
+
+test('undoing a change of several revisions keeps what others wrote between them', async (t) => {
+  const { member, run } = await start(t);
+  for (const key of ['a', 'hotfix', 'b']) member.put(`l/${key}`, '1');
+  await run('revert', 'l/', '--change', '2,4', '--yes');
+  assert.deepEqual(JSON.parse(`${(await run('export', 'l')).stdout}`), { hotfix: 1 });
+});
+
+test('a file of an imported directory can become a directory', async (t) => {
+  const { folder, run } = await start(t);
+  writeFileSync(join(folder, 'tls'), 'off');
+  await run('import', folder, 'g', '--yes');
+  rmSync(join(folder, 'tls'));
+  mkdirSync(join(folder, 'tls'));
+  writeFileSync(join(folder, 'tls/cert'), 'pem');
+  await run('import', folder, 'g', '--delete', '--yes');
+  assert.deepEqual(JSON.parse(`${(await run('export', 'g')).stdout}`), { tls: { cert: 'pem' } });
 });

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, LiveDocument } from '@lockstep/client';
 import { connect, startMember } from '../../test/support/clients.ts';
-import { lockstep } from '../../test/support/command.ts';
+import { lockstep, startLockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
 
 async function start(t) {
@@ -20,7 +25,7 @@ async function start(t) {
     await live.waitFor((await client.range('any')).header.revision);
     return live.value;
   };
-  return { client, run, load, settled };
+  return { client, env, run, load, settled };
 }
 
 test('a live document is what was imported, and changes once for each import', async (t) => {
@@ -65,6 +70,42 @@ test('defaults fill in what the folder lacks, with their own types', async (t) =
   await assert.rejects(LiveDocument.open(client, { prefix: 'web/' }), /needs a folder/);
 });
 
+test('files and programs read the same document, also with defaults and after a change of only a type', async (t) => {
+  const { client, env, load, settled } = await start(t);
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-live-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, 'out.json');
+  await load('common', { db: { pw: '123', v: '1.10' } });
+  await load('all', { web: { db: {}, on: 'false' } });
+  const live = await LiveDocument.open(client, 'all/web', { defaults: 'common' });
+  const files = startLockstep(
+    ['files', 'all/web', path, '--format', 'json', '--defaults', 'common'],
+    { env },
+  );
+  t.after(() => {
+    files.stop('SIGINT');
+    return files.done;
+  });
+  await files.seen('wrote');
+  for (const [web, expected] of [
+    [
+      { db: {}, on: 'false' },
+      { db: { pw: '123', v: '1.10' }, on: 'false' },
+    ],
+    [
+      { db: {}, on: false },
+      { db: { pw: '123', v: '1.10' }, on: false },
+    ],
+    [{ db: { pw: 5 } }, { db: { pw: 5, v: '1.10' } }],
+    [{ db: null }, { db: null }],
+  ]) {
+    await load('all', { web });
+    assert.deepEqual(await settled(live), expected);
+    while (!isDeepStrictEqual(JSON.parse(readFileSync(path, 'utf8')), expected))
+      await setTimeout(10);
+  }
+});
+
 describe('with users', () => {
   const member = new CommandedMember();
 
@@ -86,7 +127,12 @@ describe('with users', () => {
       auth: { name: 'app', password: 'secret' },
     });
     t.after(() => limited.close());
+    const warned = t.mock.method(process, 'emitWarning', () => {});
     const live = await LiveDocument.open(limited, 'c/app');
+    const doubt =
+      /whether c\/app\/a and other values are text, .* may not read c\/.lockstep-document/;
+    assert.match(warned.mock.calls[0].arguments[0], doubt);
+    assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
   });
 });

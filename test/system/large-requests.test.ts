@@ -6,7 +6,7 @@ import { KV } from '../../server/src/api/etcd/gen/rpc_pb.ts';
 import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
 import { Deployment } from '../support/deployment.ts';
 import { noEtcd as skip } from '../support/etcd-process.ts';
-import { planGateways, startGateways } from '../support/gateways.ts';
+import { GatewayProcess, planGateways, startGateways } from '../support/gateways.ts';
 import { until } from '../support/processes.ts';
 import { smallFiles, startCluster } from '../support/real-cluster.ts';
 

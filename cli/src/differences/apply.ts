@@ -119,16 +119,24 @@ function description(plan: Plan): string {
 
 async function write({ io, output }: Context, client: Client, plan: Plan): Promise<void> {
   const writing = new GuardedWrite(client, plan);
+  const stopping = new AbortController();
+  // Stops between two transactions, so that the message below is true.
+  const release =
+    plan.transactions.length > 1
+      ? io.onStop((signal) => stopping.abort(new Error(`stopped by ${signal}`)))
+      : undefined;
   try {
-    await writing.run();
+    await writing.run(stopping.signal);
   } catch (error) {
     const rest = 'run the command again to see what is left';
     warn(io, `${writing.written} of ${keyCount(plan.changes.length)} were written; ${rest}`);
     throw error;
+  } finally {
+    release?.();
   }
   const { written, revisions } = writing;
   const [first = 1, revision = first] = [revisions[0], revisions.at(-1)];
-  const change = first === revision ? `${first}` : `${first}-${revision}`;
+  const change = revisionList(revisions);
   const undo = plan.comparison.selectors
     .filter((one) => 'prefix' in one || describedFolder(one.key) === undefined)
     .map((one) => `lockstep revert ${revertOperands(one)} --change ${change}`)
@@ -139,6 +147,17 @@ async function write({ io, output }: Context, client: Client, plan: Plan): Promi
       ? json({ written, revision, previousRevision: first - 1 })
       : `written at revision ${revision}; to undo: ${undo}\n`,
   );
+}
+
+/** Returns for example "5-7,9". */
+function revisionList(revisions: readonly number[]): string {
+  const runs: number[][] = [];
+  for (const revision of revisions) {
+    const run = runs.at(-1);
+    if (run?.at(-1) === revision - 1) run[1] = revision;
+    else runs.push([revision]);
+  }
+  return runs.map((run) => run.join('-')).join(',');
 }
 
 export function revertOperands(range: Range): string {

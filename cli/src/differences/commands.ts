@@ -165,7 +165,7 @@ function addRevert({ program, context, run }: Cli): void {
     )
     .option(
       '--change <revision>',
-      'undo only the change with this revision, or revisions such as 7-9',
+      'undo only the change with this revision, or revisions such as 7-9,12',
     )
     .option('--exact', 'select only the key PREFIX')
     .option(

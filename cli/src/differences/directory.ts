@@ -84,8 +84,10 @@ export class Directory implements Target {
     );
   }
 
-  /** Returns why a key without a file must not be deleted: it cannot have a file here, or the file would be skipped. */
-  keepReason(key: Uint8Array): string | undefined {
+  /** Returns why a key without a file must not be deleted: it cannot have a file here, or the file would be skipped.
+   * @param stored the keys of the store without the prefix, and their folders with a final "/". A key that had its place there has given way.
+   */
+  keepReason(key: Uint8Array, stored: ReadonlySet<string>): string | undefined {
     const path = textOf(key)?.slice(this.#prefix.length);
     const fault = nameFault(path);
     if (path === undefined || fault !== undefined) return fault;
@@ -93,8 +95,9 @@ export class Directory implements Target {
     const isSkipped = [...parents, path].some((one) => this.#skipped.includes(one));
     if (isSkipped || path.split('/').some((name) => this.#skips(name)))
       return 'files of this name are skipped';
-    if (this.#directories.has(path)) return 'there is a directory of this name';
-    const blocking = parents.find((one) => this.#files.has(one));
+    if (this.#directories.has(path) && stored.has(`${path}/`))
+      return 'there is a directory of this name';
+    const blocking = parents.find((one) => this.#files.has(one) && stored.has(one));
     return blocking === undefined ? undefined : `"${blocking}" is a file`;
   }
 

@@ -37,7 +37,9 @@ export async function exportFolder(
   if (before?.isFile() === false)
     throw new UsageError(`${file} is not a regular file; without a file, the document is printed`);
   const prefix = folderPrefix(given);
-  const { values, outer } = await withClient(context, (client) => readFolder(client, { prefix }));
+  const { values, outer, doubt } = await withClient(context, (client) =>
+    readFolder(client, { prefix }),
+  );
   if (!values.some(isValue))
     throw new UsageError(`no key without a lease begins with "${printableText(prefix)}"`);
   const { files, problems } = renderedFile('', values, { format, upcase, nested: true, outer });
@@ -49,6 +51,7 @@ export async function exportFolder(
       before,
       mode: before?.mode ?? 0o600,
     });
+  if (doubt !== undefined && format !== 'env') warn(io, doubt);
   for (const problem of problems) warn(io, problem);
   return problems.length === 0 ? exitCodes.ok : exitCodes.refused;
 }

@@ -1,10 +1,10 @@
 import { createReadStream, statSync } from 'node:fs';
-import { DocumentError, folderPrefix } from '@lockstep/client/internal';
+import { DocumentError, folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { listed } from '@lockstep/editing';
 import { type DocumentFormat, formatOf } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
-import { printable, printableText } from '../output/printable.ts';
+import { printable, printableText, textOf } from '../output/printable.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { warn } from '../shell/io.ts';
@@ -116,17 +116,24 @@ async function importDirectory(
   if (deletes && directory.fileCount === 0) {
     throw deletesAll(path, 'files');
   }
-  return apply(context, options, (_, note) => ({
-    selectors: [{ prefix }],
-    target: directory,
-    includes: ({ type, current }) => {
-      if (type !== 'delete') return true;
-      if (!deletes || current.lease !== noLease) return false;
-      const reason = directory.keepReason(current.keyBytes);
-      if (reason !== undefined) note(`kept ${printable(current.keyBytes)}: ${reason}`);
-      return reason === undefined;
-    },
-  }));
+  return apply(context, options, async (client, note) => {
+    const stored = new Set<string>();
+    for await (const { keyBytes } of deletes ? client.scan({ prefix }, { keysOnly: true }) : []) {
+      const name = textOf(keyBytes)?.slice(prefix.length) ?? '';
+      for (const one of [name, ...foldersAbove(name)]) stored.add(one);
+    }
+    return {
+      selectors: [{ prefix }],
+      target: directory,
+      includes: ({ type, current }) => {
+        if (type !== 'delete') return true;
+        if (!deletes || current.lease !== noLease) return false;
+        const reason = directory.keepReason(current.keyBytes, stored);
+        if (reason !== undefined) note(`kept ${printable(current.keyBytes)}: ${reason}`);
+        return reason === undefined;
+      },
+    };
+  });
 }
 
 function deletesAll(path: string, what: string): UsageError {

@@ -25,7 +25,7 @@ export async function revert(
   options: RevertOptions,
 ): Promise<number> {
   checkApplyOptions(context, 'revert', options);
-  const { moment, until } = momentOf(options);
+  const { moment, until, isOwn } = momentOf(options);
   const { exact = false, partial: isPartial = false } = options;
   try {
     return await apply(context, options, async (client, note) => {
@@ -34,6 +34,7 @@ export async function revert(
         selector,
         moment,
         until,
+        isOwn,
         isPartial,
         note,
       });
@@ -51,15 +52,28 @@ export async function revert(
 function momentOf({ rev, at, change }: RevertOptions): {
   readonly moment: number | Date;
   readonly until?: number;
+  readonly isOwn?: ((revision: number) => boolean) | undefined;
 } {
   if ([rev, at, change].filter((one) => one !== undefined).length !== 1) {
     throw new UsageError('set one of --rev, --at and --change');
   }
   if (at !== undefined) return { moment: pastTime(at, '--at', new Date()) };
   if (change === undefined) return { moment: wholeNumber(rev, '--rev', 1) };
-  const [, first = change, last = first] = /^(\d+)-(\d+)$/.exec(change) ?? [];
-  const moment = wholeNumber(first, '--change', 2) - 1;
-  return { moment, until: wholeNumber(last, 'the end of --change', moment + 1) };
+  let least = 2;
+  const runs = change.split(',').map((run) => {
+    const [, from = run, to = from] = /^(\d+)-(\d+)$/.exec(run) ?? [];
+    const first = wholeNumber(from, '--change', least);
+    const last = wholeNumber(to, 'the end of --change', first);
+    least = last + 1;
+    return { first, last };
+  });
+  const isOwn = (revision: number): boolean =>
+    runs.some(({ first, last }) => first <= revision && revision <= last);
+  return {
+    moment: (runs[0]?.first ?? 2) - 1,
+    until: least - 1,
+    isOwn: runs.length > 1 ? isOwn : undefined,
+  };
 }
 
 /** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the start of keys. */

@@ -1,7 +1,15 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type Client, LiveCache, LockstepError } from '@lockstep/client';
-import { folderPrefix, reservedStart, shapeName } from '@lockstep/client/internal';
+import { type Client, type LiveCache, LockstepError } from '@lockstep/client';
+import {
+  doubtOfTypes,
+  type FollowedFolders,
+  folderPrefix,
+  foldersAbove,
+  followFolders,
+  outerIn,
+  reservedStart,
+} from '@lockstep/client/internal';
 import { type Layout, type NamedValue, namedValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import type { Shape } from '@lockstep/editing/write';
@@ -9,7 +17,7 @@ import { HookCommand } from '../hook/hook-command.ts';
 import { type HookOptions, type HookPolicy, hookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
 import { json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
+import { printableText, textOf } from '../output/printable.ts';
 import { signalCode } from '../shell/child-process.ts';
 import type { Context } from '../shell/context.ts';
 import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';
@@ -40,13 +48,15 @@ interface Job {
   readonly files: WrittenFiles;
   /** The path of the only file, with --format. */
   readonly file: string | undefined;
-  layout(values: readonly NamedValue[], shapes: OtherShapes): Layout;
+  /** Whether the files have types. */
+  readonly withShapes: boolean;
+  layout(own: Folder, defaults: Folder | undefined): Layout;
 }
 
-/** The descriptions of the folders above the prefix, and of the document whose values are the defaults. */
-interface OtherShapes {
-  readonly outer?: Shape | undefined;
-  readonly defaults?: Shape | undefined;
+interface Folder {
+  readonly values: readonly NamedValue[];
+  /** What the shapes of the folders above say about the keys. */
+  readonly outer: Shape | undefined;
 }
 
 /** `files PREFIX PATH [-- CMD...]`: keeps files equal to the keys with a prefix. */
@@ -89,11 +99,12 @@ export async function files(
     record,
     file: file === undefined ? undefined : join(directory, file),
     files: new WrittenFiles({ ...destination, hasCommand: command !== undefined }),
-    layout: (values, shapes) => {
+    withShapes: format === 'json' || format === 'yaml',
+    layout: ({ values, outer }, defaults) => {
       if (format === undefined || file === undefined || rendering === undefined) {
-        return filePerKey(values);
+        return filePerKey([...values, ...unshadowed(defaults?.values ?? [], values)]);
       }
-      return rendering.renderedFile(file, values, { format, upcase, nested, ...shapes });
+      return rendering.renderedFile(file, values, { format, upcase, nested, outer, defaults });
     },
   };
   let stoppedBy: StopSignal | undefined;
@@ -145,7 +156,7 @@ async function follow(
   job: Job,
   signal: AbortSignal,
 ): Promise<number> {
-  const cache = await openCache(context, client, job, signal);
+  const { cache, hidden } = await openCache(context, client, job, signal);
   const queue = new RunQueue<undefined>({ ...job.policy, retries: true });
   const stop = (): void => queue.end();
   signal.addEventListener('abort', stop, { once: true });
@@ -153,16 +164,12 @@ async function follow(
     for await (const _ of cache.changes({ signal })) await queue.add('', undefined);
   })().finally(stop);
   following.catch(() => {}); // Awaited below.
-  const progress: Progress = { problems: [], revision: undefined };
-  const shapes = new ShapeReader(client, job, signal);
+  const progress: Progress = { problems: [], revision: undefined, hadOwnKeys: false };
   try {
-    await warnOfEmptyPrefix(context, client, job);
+    warnAtStart(context, { cache, hidden }, job);
     let run: Run<undefined> | undefined = { key: '', item: undefined, bytes: 0, failures: 0 };
     for (; run !== undefined; run = await queue.take()) {
-      const { exitCode, failures, canRetry } = await update(context, cache, job, {
-        progress,
-        shapes: await shapes.read(),
-      });
+      const { exitCode, failures, canRetry } = await update(context, cache, job, progress);
       if (signal.aborted) return exitCodes.ok;
       if (job.once && !(canRetry && exitCode === exitCodes.commandFailed)) {
         for (const failure of failures) warn(context.io, failure);
@@ -183,12 +190,12 @@ async function follow(
 async function openCache(
   context: Context,
   client: Client,
-  { prefix, once, defaults }: Job,
+  { prefix, once, defaults, withShapes }: Job,
   signal: AbortSignal,
-): Promise<LiveCache> {
+): Promise<FollowedFolders> {
   for (let hasReported = false; ; hasReported = true) {
     try {
-      return await LiveCache.open(client, { prefix }, { signal, defaults });
+      return await followFolders(client, [prefix, defaults], { signal, withShapes });
     } catch (error) {
       const isAway = error instanceof LockstepError && error.code === 'unavailable';
       if (signal.aborted || !isAway) throw error;
@@ -204,52 +211,41 @@ async function openCache(
   }
 }
 
-/** With defaults, the files have content although one of the two prefixes is mistyped. */
-async function warnOfEmptyPrefix(
+function warnAtStart(
   { io }: Context,
-  client: Client,
+  { cache, hidden }: FollowedFolders,
   { prefix, defaults }: Job,
-): Promise<void> {
-  for (const one of defaults === undefined ? [] : [prefix, defaults]) {
-    const { count } = await client
-      .range({ prefix: one }, { countOnly: true, serializable: true })
-      .catch(() => ({ count: 1 }));
-    if (count === 0)
+): void {
+  for (const one of defaults === undefined ? [prefix] : [prefix, defaults]) {
+    const { values, outer } = folderIn(cache, one);
+    // With defaults, the files have content although one of the two prefixes is mistyped.
+    if (values.length === 0 && defaults !== undefined)
       warn(
         io,
         `no key begins with "${one}", so ${one === prefix ? 'only the defaults are' : 'no default is'} written`,
       );
+    const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
+    const doubt = doubtOfTypes(one, { values: texts, outer }, hidden);
+    if (doubt !== undefined) warn(io, printableText(doubt));
   }
 }
 
-/** Reads the shapes that the cache lacks. That of the prefix takes the place of the one of the defaults there. */
-class ShapeReader {
-  readonly #client: Client;
-  readonly #job: Job;
-  readonly #signal: AbortSignal;
-  #last: OtherShapes = {};
+function folderIn(cache: LiveCache, folder: string): Folder {
+  const start = Buffer.from(folder);
+  const own = [...cache.entries()].filter(({ keyBytes }) =>
+    start.equals(keyBytes.subarray(0, start.length)),
+  );
+  return { values: own.map((kv) => namedValue(kv, folder)), outer: outerIn(cache, folder) };
+}
 
-  constructor(client: Client, job: Job, signal: AbortSignal) {
-    this.#client = client;
-    this.#job = job;
-    this.#signal = signal;
-  }
-
-  async read(): Promise<OtherShapes> {
-    const { file, prefix, defaults } = this.#job;
-    // Without a member, the files are written from the cache.
-    if (file === undefined || !this.#client.isConnected) return this.#last;
-    const { outerShape, shapeOf } = await import('@lockstep/editing/write');
-    const get = (key: string) =>
-      this.#client.get(key, { serializable: true, signal: this.#signal });
-    const readAll = async (): Promise<OtherShapes> => ({
-      outer: await outerShape(async (key) => (await get(key))?.valueBytes, prefix),
-      defaults:
-        defaults === undefined ? undefined : shapeOf((await get(defaults + shapeName))?.value),
-    });
-    this.#last = await readAll().catch(() => this.#last);
-    return this.#last;
-  }
+/** Returns the defaults whose place no own file or directory has. */
+function unshadowed(defaults: readonly NamedValue[], own: readonly NamedValue[]): NamedValue[] {
+  const asFolders = own.map(({ name }) => `${name}/`);
+  const [files, directories] = [new Set(asFolders), new Set(asFolders.flatMap(foldersAbove))];
+  return defaults.filter(
+    ({ name }) =>
+      !directories.has(`${name}/`) && !foldersAbove(`${name}/.`).some((one) => files.has(one)),
+  );
 }
 
 interface Progress {
@@ -257,6 +253,8 @@ interface Progress {
   problems: readonly string[];
   /** The revision of the last update; undefined before the first. */
   revision: number | undefined;
+  /** Whether that update had other keys than defaults. */
+  hadOwnKeys: boolean;
 }
 
 /**
@@ -265,11 +263,17 @@ interface Progress {
  */
 async function hasLostKeys(
   cache: LiveCache,
+  [own, defaults]: readonly [Folder, Folder | undefined],
   { record, file }: Job,
-  { revision }: Progress,
+  progress: Progress,
 ): Promise<boolean> {
-  if (cache.size > 0) return false;
-  if (revision !== undefined) return cache.revision < revision;
+  const hasDefaults = Boolean(defaults?.values.length);
+  if (own.values.length > 0 || (hasDefaults && !progress.hadOwnKeys)) return false;
+  if (progress.revision !== undefined) {
+    // The keys stay lost when writes of other keys pass the old revision.
+    if (cache.revision < progress.revision) progress.revision = Infinity;
+    return progress.revision === Infinity;
+  }
   if (file === undefined) return record.files.length > 0 && cache.revision < record.revision;
   const content = await readFile(file, 'utf8').catch(() => '');
   return !['', '{}'].includes(content.trim());
@@ -286,25 +290,26 @@ async function update(
   context: Context,
   cache: LiveCache,
   job: Job,
-  { progress, shapes }: { readonly progress: Progress; readonly shapes: OtherShapes },
+  progress: Progress,
 ): Promise<Outcome> {
   const { io, output } = context;
   const { prefix, record, command, policy } = job;
-  const isLost = await hasLostKeys(cache, job, progress);
+  const own = folderIn(cache, prefix);
+  const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults);
+  const { revision } = cache;
+  const isLost = await hasLostKeys(cache, [own, defaults], job, progress);
   const { files, problems } = isLost
     ? { files: undefined, problems: [`no key begins with "${prefix}"; the files stay as they are`] }
-    : job.layout(
-        [...cache.entries()].map((kv) => namedValue(kv, prefix)),
-        shapes,
-      );
+    : job.layout(own, defaults);
   for (const problem of problems) if (!progress.problems.includes(problem)) warn(io, problem);
   progress.problems = problems;
   if (files === undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
-  if (cache.size === 0 && progress.revision === undefined) {
+  if (own.values.length === 0 && defaults === undefined && progress.revision === undefined) {
     warn(io, `no key begins with "${prefix}"`);
   }
-  progress.revision = cache.revision;
-  const { written: names, deleted, failures } = await job.files.update(files, cache.revision);
+  progress.revision = revision;
+  progress.hadOwnKeys = own.values.length > 0;
+  const { written: names, deleted, failures } = await job.files.update(files, revision);
   if (output === 'json') {
     if (names.length + deleted.length > 0) await print(io, json({ written: names, deleted }));
   } else {

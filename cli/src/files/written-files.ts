@@ -42,8 +42,9 @@ export class WrittenFiles {
   /** @param revision the revision of the store that has these files. */
   async update(files: ReadonlyMap<string, Uint8Array>, revision: number): Promise<Update> {
     const { record, hasCommand, directory, deletesFiles } = this.#destination;
+    // It may have been deleted since the last update.
+    await mkdir(directory, { recursive: true });
     if (this.#root === undefined) {
-      await mkdir(directory, { recursive: true });
       this.#root = await realpath(directory);
       const directories = new Set([
         this.#root,

@@ -1,23 +1,13 @@
 import { noLease } from '@lockstep/client/protocol';
-import { type LiveCache, openCache } from '../cache.ts';
+import type { LiveCache } from '../cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
-import { DeniedError, invalid } from '../errors.ts';
+import { invalid } from '../errors.ts';
 import { checkedClient } from '../for-recipes.ts';
-import type { KeyValue } from '../key-value.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
-import {
-  type DocumentObject,
-  type DocumentValue,
-  folderPrefix,
-  foldersAbove,
-  isObject,
-  isReserved,
-  jsonText,
-  shapeName,
-} from './document.ts';
-import { documentOf } from './document-keys.ts';
-import { describedBy, shapeOf } from './shape.ts';
+import { warn } from '../option-warnings.ts';
+import { folderPrefix, isReserved, jsonText } from './document.ts';
+import { doubtOfTypes, followFolders, type Layer, layeredDocument, outerIn } from './layers.ts';
 
 export interface DocumentOptions extends CallOptions {
   /** A second folder, whose document has the values that the first one lacks. */
@@ -61,13 +51,17 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const { defaults, ...call } = checkedOptions(what, given, optionRules);
     if (typeof folder !== 'string') throw invalid(`${what} needs a folder, such as 'config/web/'`);
     const prefix = folderPrefix(folder);
-    const others = defaults === undefined ? [] : [folderPrefix(defaults)];
-    if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
-      throw invalid(`the folder and defaults ("${defaults}") select the same keys`);
-    const shapes = await readableShapes(client, [prefix, ...others].flatMap(foldersAbove), call);
-    const more = [...others.map((other) => ({ prefix: other })), ...shapes];
-    const cache = await openCache(client, [{ prefix }, ...more], call, (kv) => kv);
-    return new LiveDocument(cache, [prefix, ...others]);
+    const others = defaults === undefined ? undefined : folderPrefix(defaults);
+    const { cache, hidden } = await followFolders(client, [prefix, others], {
+      ...call,
+      withShapes: true,
+    });
+    const folders = others === undefined ? [prefix] : [prefix, others];
+    for (const one of folders) {
+      const doubt = doubtOfTypes(one, layerIn(cache, one, []), hidden);
+      if (doubt !== undefined) warn(`${what} ${doubt}`);
+    }
+    return new LiveDocument(cache, folders);
   }
 
   private constructor(cache: LiveCache, folders: readonly string[]) {
@@ -117,10 +111,11 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   #current(): Content<Value> {
     if (this.#content !== undefined && !this.#isOutdated) return this.#content;
-    const kvs = [...this.#cache.entries()].filter(({ lease }) => lease === noLease);
     const omitted: string[] = [];
-    const documents = this.#folders.map((folder) => documentIn(kvs, folder, omitted));
-    const text = jsonText(documents.reduce<DocumentValue>(withDefaults, new Map()));
+    const [own, defaults] = this.#folders.map((folder) => layerIn(this.#cache, folder, omitted));
+    const { document, displaced } = layeredDocument(own as Layer, defaults);
+    for (const name of displaced) omitted.push(this.#folders[0] + name);
+    const text = jsonText(document);
     const value: Value =
       text === this.#content?.text
         ? this.#content.value
@@ -131,47 +126,14 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   }
 }
 
-/** Returns the keys of the shapes of these folders that the user may read. */
-async function readableShapes(
-  client: Client,
-  folders: readonly string[],
-  options: CallOptions,
-): Promise<string[]> {
-  const found = [...new Set(folders)].map(async (folder) => {
-    try {
-      await client.range(folder + shapeName, { ...options, countOnly: true });
-      return [folder + shapeName];
-    } catch (error) {
-      if (error instanceof DeniedError) return [];
-      throw error;
-    }
-  });
-  return (await Promise.all(found)).flat();
-}
-
-function documentIn(kvs: readonly KeyValue[], folder: string, omitted: string[]): DocumentObject {
-  const texts = new Map<string, string>();
-  for (const { wireKey: key, wireValue: value } of kvs) {
-    if (typeof key !== 'string' || isReserved(key)) continue;
-    if (typeof value === 'string') texts.set(key, value);
-    else if (key.startsWith(folder)) omitted.push(key);
+function layerIn(cache: LiveCache, folder: string, omitted: string[]): Layer {
+  const values: [string, string][] = [];
+  for (const { wireKey: key, wireValue: value, lease } of cache.entries()) {
+    if (typeof key !== 'string' || !key.startsWith(folder) || isReserved(key) || lease !== noLease)
+      continue;
+    if (typeof value === 'string') values.push([key.slice(folder.length), value]);
+    else omitted.push(key);
   }
-  const above = foldersAbove(folder).flatMap((one) => {
-    const shape = shapeOf(texts.get(one + shapeName));
-    return shape === undefined ? [] : [[one, shape] as const];
-  });
-  const own = [...texts.keys()].filter((key) => key.startsWith(folder)).sort();
-  const { document, displaced } = documentOf(
-    new Map(own.map((key) => [key.slice(folder.length), texts.get(key) ?? ''])),
-    describedBy(new Map(above), folder),
-  );
-  for (const name of displaced) omitted.push(folder + name);
-  return document;
-}
-
-function withDefaults(value: DocumentValue, defaults: DocumentValue): DocumentValue {
-  if (!isObject(value) || !isObject(defaults)) return value;
-  const all = new Map(defaults);
-  for (const [name, own] of value) all.set(name, withDefaults(own, defaults.get(name) ?? 'null'));
-  return all;
+  values.sort(([one], [other]) => (one < other ? -1 : 1));
+  return { values: new Map(values), outer: outerIn(cache, folder) };
 }

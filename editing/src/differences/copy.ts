@@ -1,6 +1,7 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
 import {
   changedKinds,
+  deniedAmong,
   describedBy,
   describedFolder,
   foldersAbove,
@@ -72,9 +73,28 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       return false;
     },
   };
+  await noteUnknownTypes(client, exact ? `${from}.` : from, source, note);
   const shapes = await shapesAfter(client, request, { source, revision, selector: selectorOf(to) });
   const schemas = exact ? [] : await schemasAfter(client, request, count === 0);
   return withValues(comparison, new Map([...shapes, ...schemas]));
+}
+
+async function noteUnknownTypes(
+  client: Client,
+  inside: string,
+  source: StoredKeys,
+  note: CopyRequest['note'],
+): Promise<void> {
+  const folders = foldersAbove(inside).slice(1);
+  const hidden = await deniedAmong(
+    client,
+    folders.map((folder) => folder + shapeName),
+  );
+  if (hidden.length === 0 || (await shapesAmong(source.pairs())).size > 0) return;
+  if ((await shapesAbove(currentKey(client), inside)).size > 0) return;
+  note(
+    `text that looks like a number may become one, because this user may not read ${printableText(hidden.at(-1) ?? '')}: grant the right to read that key`,
+  );
 }
 
 /** Returns the shapes that the target needs, by their keys. */
@@ -144,6 +164,10 @@ async function schemasAfter(
       ({ kvs }) => kvs,
       (error: unknown) => {
         if (!(error instanceof DeniedError)) throw error;
+        if (folder === from && isNew)
+          note(
+            `if ${printableText(from)} has a schema, it is not set for ${printableText(to)}, because this user may not read it`,
+          );
         return [];
       },
     );

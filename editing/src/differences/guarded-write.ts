@@ -172,10 +172,11 @@ export class GuardedWrite {
   }
 
   /** @throws Error that names the keys that have changed; any error of a write. */
-  async run(): Promise<void> {
+  async run(signal?: AbortSignal): Promise<void> {
     // The condition for a range does not notice deletions.
     await this.#verify(0);
     for (const changes of this.#plan.transactions) {
+      signal?.throwIfAborted();
       const values = await newValues(changes, this.#plan.comparison.target);
       const success = changes.map((change, at) => writeOf(change, values[at]));
       const revision = await this.#write(changes, success);

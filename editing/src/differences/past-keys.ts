@@ -4,9 +4,16 @@ import {
   KeyHistory,
   type KeyValue,
   type PastChunk,
+  type WatchEvent,
   type WatchSelector,
 } from '@lockstep/client';
-import { describedFolder, foldersAbove, shapeName } from '@lockstep/client/internal';
+import {
+  describedFolder,
+  foldersAbove,
+  shapeName,
+  typeOf,
+  valueIn,
+} from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
@@ -30,6 +37,7 @@ import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
   Kinds,
+  type ReadKey,
   retypedBy,
   type Shapes,
   shapesAbove,
@@ -42,6 +50,8 @@ export interface RevertRequest {
   readonly moment: number | Date;
   /** Undo only what was changed from the moment until this revision. */
   readonly until?: number | undefined;
+  /** Selects the revisions of the change, if others lie between them. */
+  readonly isOwn?: ((revision: number) => boolean) | undefined;
   /** Whether to reset the known keys if the store no longer knows all. */
   readonly isPartial: boolean;
   /** Called with a sentence for each key that stays as it is, and for keys that may be missing. */
@@ -60,14 +70,20 @@ export async function revertComparison(
   const { revision } = (await client.range(selector, { countOnly: true })).header;
   const target = new PastKeys(new KeyHistory(client), request);
   const now = new StoredKeys(client, { selector, revision });
-  const undone =
-    until === undefined
-      ? undefined
-      : await keysToUndo(
-          target,
-          new PastKeys(new KeyHistory(client), { ...request, moment: until }),
-          now,
-        );
+  // The shapes above the range are not reset, and neither is a shape with later changes.
+  const inside = 'key' in selector ? `${selector.key}.` : selector.prefix;
+  const home = 'key' in selector ? (foldersAbove(inside).at(-1) ?? '') : selector.prefix;
+  let undone: Set<ByteString> | undefined;
+  if (until !== undefined) {
+    const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
+    const from = 'key' in selector ? '' : home;
+    undone = await keysToUndo(
+      await withTypes(target, (key) => target.earlierValue(key), inside, from),
+      await withTypes(changed, (key) => changed.earlierValue(key), inside, from),
+      await withTypes(now, currentKey(client, revision), inside, from),
+      await keysOfOthers(client, request),
+    );
+  }
   const isWanted = (key: Uint8Array): boolean => undone?.has(bytesFromArray(key)) !== false;
   const comparison: Comparison<StoredPair> = {
     selectors: [selector],
@@ -82,9 +98,6 @@ export async function revertComparison(
     },
     includes: (one) => isWanted(keyIn(one)) && target.includes(one),
   };
-  // The shapes above the range are not reset, and neither is a shape with later changes.
-  const inside = 'key' in selector ? `${selector.key}.` : selector.prefix;
-  const home = 'key' in selector ? (foldersAbove(inside).at(-1) ?? '') : selector.prefix;
   const past = await shapesAmong(target.pairs());
   const shapes: Shapes = await shapesAbove(currentKey(client, revision), inside);
   for (const [source, isReset] of [
@@ -112,9 +125,7 @@ export async function revertComparison(
 }
 
 /** Yields the keys and values that can be part of a document. */
-async function* textsOf(
-  target: Pick<Target<StoredPair>, 'pairs'>,
-): AsyncGenerator<readonly [string, string]> {
+async function* textsOf(target: Pairs): AsyncGenerator<readonly [string, string]> {
   for await (const pair of target.pairs()) {
     const [key, text] = [textOf(pair.key), textOf(pair.value)];
     if (
@@ -127,18 +138,67 @@ async function* textsOf(
   }
 }
 
+type Pairs = Pick<Target<StoredPair>, 'pairs'>;
+
+/** Returns the pairs with the type after each value, so that a change of only the type is a difference. */
+async function withTypes(keys: Pairs, read: ReadKey, inside: string, home: string): Promise<Pairs> {
+  const kinds = new Kinds(
+    new Map([...(await shapesAbove(read, inside)), ...(await shapesAmong(keys.pairs()))]),
+  );
+  return {
+    async *pairs() {
+      for await (const pair of keys.pairs()) {
+        const [key, text] = [textOf(pair.key), textOf(pair.value)];
+        if (key === undefined || text === undefined) yield pair;
+        else
+          yield {
+            ...pair,
+            value: bytesOfText(`${text} ${typeOf(valueIn(text, kinds.of(key, home)))}`),
+          };
+      }
+    },
+  };
+}
+
+/** Returns the keys that other clients have written between the revisions of a change. */
+async function keysOfOthers(
+  client: Client,
+  { selector, moment, until = 0, isOwn }: RevertRequest,
+): Promise<Set<ByteString>> {
+  const keys = new Set<ByteString>();
+  let before: WatchEvent | undefined;
+  for (let more = isOwn !== undefined; more; ) {
+    const page = await new KeyHistory(client).changes(selector, {
+      before,
+      keysOnly: true,
+      limit: 100_000,
+    });
+    for (const { revision, kv } of page.events)
+      if (revision > Number(moment) && revision <= until && !isOwn?.(revision))
+        keys.add(bytesFromArray(kv.keyBytes));
+    before = page.events.at(-1);
+    more = page.more && (before?.revision ?? 0) > Number(moment);
+  }
+  return keys;
+}
+
 /** Returns the keys that a change has written. @throws Error if one was changed again. */
 async function keysToUndo(
-  before: PastKeys,
-  after: PastKeys,
-  now: StoredKeys,
+  before: Pairs,
+  after: Pairs,
+  now: Pairs,
+  ofOthers: ReadonlySet<ByteString>,
 ): Promise<Set<ByteString>> {
   const isEqual = (one?: Uint8Array, other?: Uint8Array): boolean =>
     one && other ? compareBytes(one, other) === 0 : one === other;
   const changed = new Map<ByteString, readonly [Uint8Array | undefined, Uint8Array | undefined]>();
   for await (const [old, recent] of sideBySide(before.pairs(), ({ key }) => key, after.pairs())) {
     const { key, lease } = old ?? (recent as StoredPair);
-    if (lease === noLease && !isEqual(old?.value, recent?.value))
+    if (
+      lease === noLease &&
+      !ofOthers.has(bytesFromArray(key)) &&
+      !isEqual(old?.value, recent?.value)
+    )
       changed.set(bytesFromArray(key), [old?.value, recent?.value]);
   }
   const current = new Map<ByteString, Uint8Array>();

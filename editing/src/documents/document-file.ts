@@ -3,6 +3,7 @@ import {
   DocumentError,
   describedBy,
   describedFolder,
+  documentOf,
   foldersAbove,
   isReserved,
   shapeName,
@@ -12,8 +13,9 @@ import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { type Comparison, withValues } from '../differences/difference.ts';
 import { valueBytesMax } from '../differences/guarded-write.ts';
+import { listed } from '../differences/listed.ts';
 import { currentKey, Kinds, retypedBy, shapesAbove } from '../differences/stored-shapes.ts';
-import { printable, textOf } from '../printable.ts';
+import { printable, printableText, textOf } from '../printable.ts';
 import { changeTo, type DocumentChange } from './document-change.ts';
 import type { DocumentFormat } from './formats.ts';
 import { type FileContent, readDocument } from './read-document.ts';
@@ -71,6 +73,19 @@ export class DocumentFile {
       throw new DocumentError(
         `the value of ${printable(key)} has ${value.length} bytes; a value can have ${valueBytesMax(key)}`,
       );
+    }
+    if (!deletes) {
+      const after = new Map(
+        [...values, ...change.values].filter(([name]) => !change.merged.has(name)),
+      );
+      const lost = documentOf(after).displaced.filter((name) => !change.unseen.has(name));
+      if (lost.length > 0)
+        note(
+          `an export will have no place for ${listed(
+            lost.map((name) => printableText(prefix + name)),
+            ', ',
+          )}, because a name is then both a value and a section: add --delete`,
+        );
     }
     const folders = foldersOf([...change.values.keys(), ...change.unseen, ...binary]);
     const comparison: Comparison = {

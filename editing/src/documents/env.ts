@@ -28,7 +28,7 @@ export function readEnv(text: string): ReadDocument {
     const quote = /^["'`]/.exec(rest)?.[0];
     let value: string;
     if (quote === undefined) {
-      if (/\S#/.test(rest))
+      if (/\S#/.test(line.slice(before.length - 1)))
         throw fail('put quotes around the value: a shell and Node read its "#" differently');
       value = withoutBlanks(rest.replace(/#.*/s, ''));
     } else {

@@ -1,13 +1,22 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import { isReserved, type Shape } from '@lockstep/client/internal';
+import {
+  deniedAmong,
+  doubtOfTypes,
+  foldersAbove,
+  isReserved,
+  type Shape,
+  shapeName,
+} from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { currentKey, outerShape } from '../differences/stored-shapes.ts';
-import { textOf } from '../printable.ts';
+import { printableText, textOf } from '../printable.ts';
 import { type NamedValue, namedValue } from './named-value.ts';
 
 export interface ExportedFolder {
   readonly values: readonly NamedValue[];
   readonly outer: Shape | undefined;
+  /** A warning if the user may not read the types. */
+  readonly doubt: string | undefined;
 }
 
 export interface ExportRequest {
@@ -28,5 +37,23 @@ export async function readFolder(
     if (kv.lease === noLease && !isReserved(textOf(kv.keyBytes) ?? '') && takes(kv))
       values.push(namedValue(kv, prefix));
   }
-  return { values, outer: await outerShape(currentKey(client, scan.revision), prefix) };
+  const outer = await outerShape(currentKey(client, scan.revision), prefix);
+  return { values, outer, doubt: await doubtAbout(client, prefix, values, outer) };
+}
+
+async function doubtAbout(
+  client: Client,
+  prefix: string,
+  values: readonly Pick<NamedValue, 'name' | 'value'>[],
+  outer: Shape | undefined,
+): Promise<string | undefined> {
+  const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
+  const denied = await deniedAmong(
+    client,
+    foldersAbove(prefix)
+      .slice(1)
+      .map((folder) => folder + shapeName),
+  );
+  const doubt = doubtOfTypes(prefix, { values: texts, outer }, denied);
+  return doubt && printableText(doubt);
 }

@@ -1,9 +1,6 @@
 import {
-  documentOf,
-  emptyShape,
-  joined,
   jsonText,
-  kindsIn,
+  layeredDocument,
   type Shape,
   shapeName,
   shapeOf,
@@ -11,16 +8,22 @@ import {
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
 import { isInterpreted } from './env.ts';
+import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, type NamedValue } from './named-value.ts';
 import { yamlString, yamlText } from './yaml-text.ts';
 
-export { outerShape } from '../differences/stored-shapes.ts';
-export { type ExportedFolder, readFolder } from './exported-folder.ts';
-export { type Shape, shapeOf };
+export { type ExportedFolder, readFolder, type Shape, shapeOf };
+
+interface Writable {
+  readonly pairs: readonly Pair[];
+  readonly problems: readonly string[];
+}
 
 interface Pair {
   readonly key: Uint8Array;
+  /** The key without its folder. */
+  readonly order: Uint8Array;
   readonly name: string;
   readonly value: string;
 }
@@ -33,8 +36,8 @@ export interface FileOptions {
   readonly nested: boolean;
   /** What the shapes of the folders above say about the keys. */
   readonly outer?: Shape | undefined;
-  /** The shape of the document whose values are the defaults. */
-  readonly defaults?: Shape | undefined;
+  /** The keys for the names that the others lack. */
+  readonly defaults?: Pick<ExportedFolder, 'values' | 'outer'> | undefined;
 }
 
 /** A value or name that the format cannot hold. */
@@ -47,53 +50,54 @@ export function renderedFile(
   options: FileOptions,
 ): Layout {
   const { format, nested, outer, defaults } = options;
-  const isDescribed = outer !== undefined || values.some(({ name }) => name === shapeName);
+  const all = [...values, ...(defaults?.values ?? [])];
+  const isDescribed =
+    (outer ?? defaults?.outer) !== undefined || all.some(({ name }) => name === shapeName);
   const isDocument = format !== 'env' && (nested || isDescribed);
-  const wanted = isDocument ? values : values.filter(isValue);
-  const { pairs, problems } = writablePairs(wanted, options);
+  const [own, below] = [values, defaults?.values ?? []].map((some) =>
+    writablePairs(isDocument ? some : some.filter(isValue), options),
+  ) as [Writable, Writable];
+  const problems = [...own.problems, ...below.problems];
   let text: string;
-  if (!isDocument) text = flatText(pairs, format);
-  else {
-    const all = new Map(pairs.map(({ name, value }) => [name, value]));
-    const { document, shape, displaced } = documentOf(
-      all,
-      outer === undefined ? defaults : joined(defaults, outer),
+  if (!isDocument) {
+    const names = new Set(own.pairs.map(({ name }) => name));
+    const pairs = [...own.pairs, ...below.pairs.filter(({ name }) => !names.has(name))];
+    text = flatText(
+      pairs.sort((one, other) => compareBytes(one.order, other.order)),
+      format,
+    );
+  } else {
+    const valuesOf = ({ pairs }: Writable): Map<string, string> =>
+      new Map(pairs.map(({ name, value }) => [name, value]));
+    const { document, shape, displaced } = layeredDocument(
+      { values: valuesOf(own), outer },
+      defaults && { values: valuesOf(below), outer: defaults.outer },
     );
     text =
       format === 'json'
         ? `${jsonText(document, shape.indent)}\n`
         : yamlText(document, shape.plainNames);
-    // A default gives way to a value or a folder of the same name.
-    const overridden = kindsIn(defaults ?? emptyShape);
-    problems.push(
-      ...displaced
-        .filter((name) => !overridden.has(name))
-        .map(
-          (name) => `cannot write ${name}: another key has its place, or it is nested too deeply`,
-        ),
-    );
+    for (const name of displaced)
+      problems.push(`cannot write ${name}: another key has its place, or it is nested too deeply`);
   }
   return { files: new Map([[file, bytesOfText(text)]]), problems };
 }
 
 /** Of two keys with the same name in the file, the one that was created first keeps its place. */
-function writablePairs(
-  values: readonly NamedValue[],
-  { format, upcase }: FileOptions,
-): { readonly pairs: readonly Pair[]; readonly problems: string[] } {
+function writablePairs(values: readonly NamedValue[], { format, upcase }: FileOptions): Writable {
   const problems: string[] = [];
   const pairs = new Map<string, Pair>();
   const isFlat = format === 'env';
   for (const named of values.toSorted(byAge)) {
     try {
-      const { key, name, value } = textPair(named);
+      const { key, order, name, value } = textPair(named);
       const written = isFlat ? variableName(name, upcase) : name;
       if (isFlat) envText(value);
       const other = pairs.get(written);
       if (other !== undefined) {
         throw new FormatError(`${printable(other.key)} is written as ${written}, too`);
       }
-      pairs.set(written, { key, name: written, value });
+      pairs.set(written, { key, order, name: written, value });
     } catch (error) {
       if (!(error instanceof FormatError)) throw error;
       problems.push(`cannot write ${printable(named.key)} to the file: ${error.message}`);
@@ -107,7 +111,7 @@ function textPair({ key, name, value }: NamedValue): Pair {
   const text = textOf(value);
   if (name === undefined) throw new FormatError('the key is not valid UTF-8');
   if (text === undefined) throw new FormatError('the value is not valid UTF-8');
-  return { key, name, value: text };
+  return { key, order: bytesOfText(name), name, value: text };
 }
 
 function flatText(pairs: readonly Pair[], format: DocumentFormat): string {
