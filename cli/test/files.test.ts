@@ -15,6 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
@@ -189,6 +190,30 @@ test('files stay if the store has lost its data, and are deleted with the last k
   }
   member.delete({ key: 'config/a' });
   assert.equal((await run(home, '--once')).stdout.toString(), 'deleted a\n');
+});
+
+test('after the store has lost its data, defaults do not take the place of the own values', async (t) => {
+  const { member, home, follow } = await start(t);
+  const empty = await FakeMember.start();
+  t.after(() => empty.stop());
+  member.put('common/db', 'localhost');
+  for (const value of ['1', '2', 'prod']) member.put('config/db', value);
+  empty.put('common/db', 'localhost');
+  const running = follow(
+    home,
+    '--defaults',
+    'common/',
+    '--endpoints',
+    `${member.address},${empty.address}`,
+  );
+  await running.seen('wrote db');
+  await member.stop();
+  await running.said('the files stay as they are');
+  for (let count = 0; count < 9; count++) empty.put('common/db', 'localhost');
+  await setTimeout(200);
+  assert.equal(read(home, 'db'), 'prod');
+  empty.put('config/new', '');
+  await running.seen('wrote new');
 });
 
 test('a file with --format leaves out a key that it cannot hold, until the key is mended', async (t) => {

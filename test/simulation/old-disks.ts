@@ -17,6 +17,7 @@ const losses = ['directory set back', 'end of the log erased'] as const;
 const situations = [
   'a clock was wrong',
   'all disks were set back',
+  'a whole term was forgotten',
   'a client returned after the lost revisions were used again',
 ] as const;
 type Loss = (typeof losses)[number];
@@ -150,7 +151,12 @@ class Scene {
     await this.#write(1 + random.below(20));
     const follower = await Follower.start(cluster);
     const isAll = cluster.members.length === 1 || random.oneIn(4);
-    const before = isAll ? await this.#setBackAll(follower) : await this.#setBackOne(follower);
+    const isForgotten = !isAll && cluster.members.length === 3 && random.oneIn(3);
+    const before = await (isAll
+      ? this.#setBackAll(follower)
+      : isForgotten
+        ? this.#forgetLeader(follower)
+        : this.#setBackOne(follower));
     await this.#check(before, follower);
     return this.#reached;
   }
@@ -190,6 +196,30 @@ class Scene {
     }
     follower.isAway = false;
     return { written, mayBeLost: true };
+  }
+
+  /** Two members elect a leader and write. One of them forgets this, and does the same with the third. */
+  async #forgetLeader(follower: Follower): Promise<Before> {
+    const cluster = this.#cluster;
+    this.#count('a whole term was forgotten');
+    const names = cluster.members.map(({ name }) => name);
+    const [holder = '', victim = '', away = ''] = shuffled(names, this.#random);
+    const count = 1 + this.#random.below(3);
+    const lead = async (other: string): Promise<void> => {
+      for (const name of [victim, other]) cluster.restart(name);
+      await cluster.advance(8_000);
+      await this.#write(count);
+    };
+    await cluster.advance(1_000);
+    for (const name of names) cluster.kill(name);
+    const takeBack = this.#remember(victim, 'directory set back');
+    await lead(holder);
+    await follower.lock();
+    for (const name of names) cluster.kill(name);
+    takeBack();
+    await lead(away);
+    cluster.restart(holder);
+    return { written: this.#written, mayBeLost: true };
   }
 
   async #setBackOne(follower: Follower): Promise<Before> {
