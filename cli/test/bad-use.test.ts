@@ -81,6 +81,10 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['-w table', '"schema list" does not support --output table; use simple or json'],
   ],
   'schema delete': [['', "missing required argument 'prefix'"]],
+  erase: [
+    ['', "missing required argument 'key'"],
+    ['a', 'nothing was erased; this cannot be undone, so add --yes'],
+  ],
   history: [
     ['', "missing required argument 'key'"],
     ['a --limit 0', '--limit is "0"; it must be a whole number, 1 or more'],

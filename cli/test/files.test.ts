@@ -15,11 +15,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
+import { turn } from '../../test/support/turn.ts';
 
 interface Rig {
   readonly member: FakeMember;
@@ -210,10 +210,13 @@ test('after the store has lost its data, defaults do not take the place of the o
   await member.stop();
   await running.said('the files stay as they are');
   for (let count = 0; count < 9; count++) empty.put('common/db', 'localhost');
-  await setTimeout(200);
+  await turn();
   assert.equal(read(home, 'db'), 'prod');
+  empty.put('config/db', 'prod');
   empty.put('config/new', '');
   await running.seen('wrote new');
+  running.stop('SIGINT');
+  assert.equal(`${(await running.done).stdout}`, 'wrote db\nwrote new\n');
 });
 
 test('a file with --format leaves out a key that it cannot hold, until the key is mended', async (t) => {

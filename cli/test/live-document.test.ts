@@ -3,9 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { Auth, Client, LiveDocument } from '@lockstep/client';
+import { Auth, Client, LiveDocument, pause } from '@lockstep/client';
 import { connect, startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
@@ -102,7 +101,7 @@ test('files and programs read the same document, also with defaults and after a 
     await load('all', { web });
     assert.deepEqual(await settled(live), expected);
     while (!isDeepStrictEqual(JSON.parse(readFileSync(path, 'utf8')), expected))
-      await setTimeout(10);
+      await pause(client.clock, 10);
   }
 });
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
-import { Maintenance, op } from '@lockstep/client';
+import { Maintenance, op, pause } from '@lockstep/client';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
 
 describe('the schemas of a member', () => {
@@ -9,7 +8,8 @@ describe('the schemas of a member', () => {
   const patient = { timeoutMs: 120_000 };
   const set = async (prefix, schema) => {
     // A new cluster enforces schemas once it has raised its version.
-    while ((await new Maintenance(member.client).status()).clusterVersion < 5) await setTimeout(20);
+    while ((await new Maintenance(member.client).status()).clusterVersion < 5)
+      await pause(member.client.clock, 20);
     await member.client.put(`.lockstep-schema/${prefix}`, JSON.stringify(schema), patient);
   };
 

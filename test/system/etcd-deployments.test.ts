@@ -92,6 +92,7 @@ const deployments: Readonly<Record<string, Deployment>> = {
       ...{ ETCD_QUOTA_BACKEND_BYTES: '4294967296', ETCD_SNAPSHOT_COUNT: '50000' },
     },
     warnings: [
+      /beyond the retention of automatic compaction, .* stay in an archive/,
       /ETCD_SNAPSHOT_COUNT has/,
       /ETCD_QUOTA_BACKEND_BYTES is 4294967296, but the quota is/,
     ],
@@ -155,6 +156,7 @@ tls-min-version: 'TLS1.2'
 tls-max-version: 'TLS1.3'
 `,
     warnings: [
+      /beyond the retention of automatic compaction, .* stay in an archive/,
       ...['strict-reconfig-check', 'log-outputs', 'snapshot-count', 'max-snapshots', 'max-wals'],
       ...['proxy-failure-wait', 'proxy-refresh-interval', 'proxy-dial-timeout'],
       ...['proxy-write-timeout', 'proxy-read-timeout', 'logger', 'enable-pprof'],

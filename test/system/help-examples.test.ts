@@ -222,9 +222,9 @@ describe('the examples of the help texts', () => {
       child.kill('SIGINT');
     }
     assert.equal(await exit, '0', describe());
-    // Ctrl-C may also interrupt the command that a watch runs. An agent warns of this cluster, which has no users.
+    // Ctrl-C may also interrupt the command that a watch runs. An agent warns of this cluster, which has no users and one host.
     const complaint =
-      /lockstep: (?!the store has no users|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
+      /lockstep: (?!the store has no users|this host runs 3 of the 3 voters|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
     assert.doesNotMatch(output, complaint, describe());
   }
 });

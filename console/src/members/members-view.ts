@@ -85,7 +85,7 @@ function own(status: StatusResult): TemplateResult {
         ${row('Version', status.version)}
         ${row('Cluster version', String(status.clusterVersion ?? 1))}
         ${row('Role', status.isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower')}
-        ${row('Term', countText(status.raftTerm))}
+        ${row('Term', String(status.raftTerm))}
         ${row('Revision', countText(status.header.revision))}
         ${row('Compacted', status.compactRevision <= 0 ? 'nothing yet' : `below ${countText(status.compactRevision)}`)}
         ${row('Log index', countText(status.raftIndex))}

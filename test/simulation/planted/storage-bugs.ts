@@ -111,8 +111,8 @@ export const storageBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${member}/member.ts`,
-        find: '{ meta: this.position(), logBytes }',
-        replace: '{ meta: { ...this.position(), index: this.#appliedIndex - 1 }, logBytes }',
+        find: '{ meta: this.position(), logBytes:',
+        replace: '{ meta: { ...this.position(), index: this.#appliedIndex - 1 }, logBytes:',
       },
     ],
     effect: 'A snapshot has an index that is too low by one, so its last entry is applied again.',
