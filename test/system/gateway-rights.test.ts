@@ -39,6 +39,27 @@ test('the numbers of writes belong to one user at all gateways', { skip }, async
   assert.deepEqual([read.reply.kvs[0].value, read.reply.kvs[0].version], ['important', 1]);
 });
 
+test('a numbered transaction needs the rights for all its keys', { skip }, async (t) => {
+  const { endpoints, client } = await startWithUsers(t, {});
+  const [address = ''] = endpoints;
+  await client.put('secret', 'important');
+  const { clientId } = (await call(address, 'client.register', {}, ada)).reply;
+  const own = { put: { key: 'config/a', value: 'x' } };
+  const txns = [
+    { success: [{ put: { key: 'secret', value: 'x' } }] },
+    { success: [own, { range: { key: 'secret' } }] },
+    { success: [own], failure: [{ deleteRange: { key: 'secret' } }] },
+    { compare: [{ key: 'secret', target: 'version', operator: '=', operand: 1 }], success: [own] },
+    { success: [own] },
+  ];
+  const codes = [];
+  for (const [at, txn] of txns.entries()) {
+    const once = { clientId, sequence: at + 1, ackedBelow: 1 };
+    codes.push((await call(address, 'kv.txn', { ...txn, once }, ada)).code);
+  }
+  assert.deepEqual(codes, [...Array(4).fill('permission_denied'), undefined]);
+});
+
 test('callers without rights are refused before anything else happens', { skip }, async (t) => {
   const { endpoints, client } = await startWithUsers(t, {});
   const [address = ''] = endpoints;
