@@ -29,6 +29,16 @@ test('snapshot schedule --once saves a backup and deletes the oldest of its own 
   assert.deepEqual(new Uint8Array(readFileSync(join(into, saved))), await backupOf(store));
 });
 
+test('snapshot schedule keeps the new backup, also beside files that a wrong clock has dated', async (t) => {
+  const { into, schedule } = await prepared(t);
+  const ahead = 'lockstep-2999-01-01T00-00-00Z.snap';
+  writeFileSync(join(into, ahead), '');
+  const { stdout } = await lockstep([...schedule, '--once', '--keep', '2']);
+  const [kept, saved = '', ...rest] = readdirSync(into).sort();
+  assert.deepEqual([kept, rest], [old[1], others]);
+  assert.ok(`${stdout}`.split('\n')[0].includes(saved), `${stdout}`);
+});
+
 test('snapshot schedule deletes nothing if a backup fails', async (t) => {
   const { store, into, schedule } = await prepared(t);
   store.snapshots.parts = [(await backupOf(store)).subarray(0, -1)];

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { access, constants, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pRetry from 'p-retry';
 import { json, refuseTable } from '../output/format.ts';
@@ -45,7 +45,7 @@ export async function snapshotSchedule(
     const loggedIn = { ...context, auth: await withPassword(io, context.auth) };
     const backup = async (): Promise<void> => {
       const saved = await saveVerified(loggedIn, directory, { ...options, signal });
-      const deleted = await deleteOld(directory, keep);
+      const deleted = await deleteOld(directory, keep, saved.file);
       const lines = deleted.map((file) => `Deleted ${file}\n`).join('');
       await print(
         io,
@@ -107,9 +107,15 @@ async function verify({ file, hash }: SavedSnapshot): Promise<void> {
   throw new Error(`${file} has the hash ${hashes}; check the disk`);
 }
 
-/** Deletes all backups of this command except the newest ones. Returns the deleted files. */
-async function deleteOld(directory: string, keep: number): Promise<string[]> {
-  const old = (await ownFiles(directory)).slice(0, -keep).map((name) => join(directory, name));
+/** Keeps the new backup, whatever the clock says, and the newest of the others. Returns the deleted files. */
+async function deleteOld(directory: string, keep: number, saved: string): Promise<string[]> {
+  const others = (await ownFiles(directory)).filter((name) => name !== basename(saved));
+  // A name from the future says nothing about the age of its file.
+  const isAhead = (name: string): number => Number(name > basename(saved));
+  others.sort((one, other) => isAhead(other) - isAhead(one));
+  const old = others
+    .slice(0, Math.max(0, others.length - keep + 1))
+    .map((name) => join(directory, name));
   for (const file of old) await rm(file, { force: true });
   return old;
 }
