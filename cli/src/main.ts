@@ -4,7 +4,7 @@ import { buildProgram } from './program.ts';
 import { withTwoDashes } from './serve/go-flags.ts';
 import { helpCommandOf, pathOf } from './shell/commands.ts';
 import { describeFailure, exitCodes, UsageError } from './shell/failure.ts';
-import { type Io, processIo, warn } from './shell/io.ts';
+import { goesOnWithoutReader, type Io, processIo, warn } from './shell/io.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
@@ -49,6 +49,7 @@ function withServeFlags(args: readonly string[], { commands }: Command): string[
 export async function runProcess(): Promise<void> {
   // Exit normally when the reader closes the pipe, as in `lockstep get ... | head -1`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE' && goesOnWithoutReader()) return;
     if (error.code === 'EPIPE') process.exit(process.exitCode ?? exitCodes.ok);
     warn(processIo, `the output is incomplete: ${error.message}`);
     process.exit(exitCodes.refused);

@@ -50,6 +50,7 @@ export function apply(
   options: ApplyOptions,
   compare: (client: Client, note: (sentence: string) => void) => Comparison | Promise<Comparison>,
 ): Promise<number> {
+  context.io.outlastReader?.();
   const noted = new Set<string>();
   // A range may be read more than once.
   const note = (sentence: string): void => {

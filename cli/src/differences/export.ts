@@ -45,6 +45,7 @@ export async function exportFolder(
   const { files, problems } = renderedFile('', values, { format, upcase, nested: true, outer });
   const content = files.get('') ?? new Uint8Array();
   if (file === undefined) await print(io, content);
+  else if (before !== undefined && problems.length > 0) warn(io, `${file} stays as it is`);
   // A new file may hold secrets.
   else
     await replaceFile(before === undefined ? resolve(file) : realpathSync(file), content, {

@@ -27,6 +27,17 @@ export interface Io {
    * for a slow reader, and exits when the reader closes the pipe.
    */
   dropUnwritable(): void;
+  /** Call it in a command whose work or exit code matters. It then goes on when the reader closes the pipe. */
+  outlastReader?(): void;
+}
+
+let outlastsReader = false;
+let nowhere: OutputStream | undefined;
+
+/** Called when the reader has closed the pipe. Returns whether the command goes on. */
+export function goesOnWithoutReader(): boolean {
+  if (outlastsReader) nowhere ??= new Writable({ write: (_chunk, _encoding, done) => done() });
+  return outlastsReader;
 }
 
 let unattended: { readonly stdout: OutputStream; readonly stderr: OutputStream } | undefined;
@@ -37,7 +48,7 @@ export const processIo: Io = {
     return process.stdin;
   },
   get stdout() {
-    return unattended?.stdout ?? process.stdout;
+    return nowhere ?? unattended?.stdout ?? process.stdout;
   },
   get stderr() {
     return unattended?.stderr ?? process.stderr;
@@ -48,6 +59,9 @@ export const processIo: Io = {
     return () => {
       for (const signal of signals) process.off(signal, run);
     };
+  },
+  outlastReader() {
+    outlastsReader = true;
   },
   dropUnwritable() {
     if (unattended !== undefined) return;
@@ -83,7 +97,9 @@ function streamTo(output: ProcessOutput, { isTTY, columns, rows }: OutputStream)
 /** Writes to standard output, and waits for `drain` if the buffer is full. */
 export async function print(io: Io, chunk: string | Uint8Array): Promise<void> {
   if (chunk.length === 0 || io.stdout.write(chunk)) return;
-  await once(io.stdout, 'drain');
+  await once(io.stdout, 'drain').catch((error: unknown) => {
+    if (nowhere === undefined) throw error;
+  });
 }
 
 export function warn(io: Io, line: string): void {

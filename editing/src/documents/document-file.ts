@@ -1,6 +1,7 @@
 import type { Client } from '@lockstep/client';
 import {
   DocumentError,
+  deniedAmong,
   describedBy,
   describedFolder,
   documentOf,
@@ -74,6 +75,18 @@ export class DocumentFile {
         `the value of ${printable(key)} has ${value.length} bytes; a value can have ${valueBytesMax(key)}`,
       );
     }
+    if (change.values.has(shapeName) && !values.has(shapeName) && above.size === 0) {
+      const hidden = await deniedAmong(
+        client,
+        foldersAbove(prefix)
+          .slice(1)
+          .map((folder) => folder + shapeName),
+      );
+      for (const key of hidden.slice(-1))
+        note(
+          `this user may not read ${printableText(key)}: if that exists, readers of the larger document keep its types for these keys`,
+        );
+    }
     if (!deletes) {
       const after = new Map(
         [...values, ...change.values].filter(([name]) => !change.merged.has(name)),
@@ -84,7 +97,7 @@ export class DocumentFile {
           `an export will have no place for ${listed(
             lost.map((name) => printableText(prefix + name)),
             ', ',
-          )}, because a name is then both a value and a section: add --delete`,
+          )}, because a name is then both a value and a section: add --delete, or afterwards delete one of the two keys`,
         );
     }
     const folders = foldersOf([...change.values.keys(), ...change.unseen, ...binary]);

@@ -96,7 +96,7 @@ class YamlReader {
     const { contents } = this.#document;
     const value = this.#value(contents, 0);
     const isEmpty = contents === null || (isScalar(contents) && contents.source === '');
-    const words = `readers of YAML take these words differently, so they are stored as text, and exported to YAML as they are: ${listed(this.#words, ', ')}`;
+    const words = `readers of YAML take words without quotes differently, so they are stored as text, and exported to YAML as they are: ${listed(this.#words, ', ')}`;
     return {
       value: isEmpty ? new Map() : value,
       notes: [
@@ -148,7 +148,8 @@ class YamlReader {
     const { value, source = '' } = node;
     // A file that names its version leaves no doubt.
     if (this.#isBare(node) && !this.#document.directives.yaml.explicit && isWord(source)) {
-      this.#words.push(`${source} (line ${this.#lineOf(node)})`);
+      // The word may be a secret.
+      this.#words.push(`line ${this.#lineOf(node)}`);
       return new Word(source);
     }
     if (typeof value === 'string') return JSON.stringify(value);
