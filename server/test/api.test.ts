@@ -84,6 +84,7 @@ test('[W-22] every method with a selector refuses an empty key', async (t) => {
     'kv.history': {},
     'kv.recall': { revision: 1 },
     'kv.deleteRange': {},
+    'maintenance.erase': {},
     'watch.create': {},
     'auth.roleGrantPermission': { role: 'a', permission: 'read' },
     'auth.roleRevokePermission': { role: 'a' },

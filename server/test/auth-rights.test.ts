@@ -41,6 +41,7 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'maintenance.hash': {},
   'maintenance.hashKv': {},
   'maintenance.defragment': {},
+  'maintenance.erase': { key: 'a' },
   'auth.status': {},
   'auth.enable': {},
   'auth.disable': {},
@@ -99,6 +100,7 @@ describe('[W-100] while auth is enabled', () => {
       'maintenance.hash',
       'maintenance.hashKv',
       'maintenance.defragment',
+      'maintenance.erase',
       ...methods.filter(
         (method) => method.startsWith('auth.') && !['auth.status', 'auth.login'].includes(method),
       ),

@@ -81,7 +81,11 @@ test('large and small messages arrive unchanged in both directions', async (t) =
 
 test('a response above the limit fails only its call', async (t) => {
   const { client, sessions } = await connect(t, undefined, (stream, message) => {
-    answer(stream, message.length === 0 ? message : Buffer.alloc(32 * 1024 * 1024 + 1));
+    if (message.length === 0) return answer(stream, message);
+    // The prefix announces 4 GiB.
+    stream.on('error', () => {});
+    stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
+    stream.write(Buffer.from([0, 255, 255, 255, 255]));
   });
   const [large, small] = await Promise.allSettled([
     client.callEncoded(put, Buffer.from('a')),

@@ -113,6 +113,7 @@ test('without room for unsent responses, a range is refused, and a put that has 
       calls: new OpenCalls<GrpcCall>(),
       commonName: undefined,
       sendQuota: new SendQuota({ bytesMax: mebibyte, all: full }),
+      smallQuota: new SendQuota({ bytesMax: mebibyte, all: full }),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: new ByteBudget(mebibyte) }),
       setup: {
         ...{ requestBytesMax: mebibyte, counts: new CallCounts(methods), admit: () => {} },

@@ -164,6 +164,8 @@ export const commands: fc.Arbitrary<Command> = fc.oneof(
   },
   tagged('raiseClusterVersion', record({ version: number })),
   tagged('beginHistory', nothing),
+  tagged('expireArchive', record({ time: number })),
+  tagged('erase', record({ key: bytes, rangeEnd: bytes })),
   tagged('hashCheck', nothing),
   tagged('hashReport', record({ memberId: text, check: number, hash: number })),
   tagged(

@@ -172,6 +172,11 @@ export class TestStore extends MemberStore {
     this.#member.machine.replies.restore([]);
   }
 
+  /** Tests give this store the identity that they need, and expect no heartbeat of its own. */
+  override epochs(): readonly never[] {
+    return [];
+  }
+
   override status(): StoreStatus {
     const status = super.status();
     return this.hasLeader ? status : { ...status, leaderId: undefined };
@@ -249,8 +254,8 @@ function startMember(clock: StoppedClock): Member {
   const recovered: Recovered = {
     identity,
     // The log never becomes long enough for a snapshot.
-    files: {} as SnapshotFiles,
-    wal: log as Wal,
+    files: { holdsBefore: () => false } as unknown as SnapshotFiles,
+    wal: Object.assign(log, { holds: () => false }) as unknown as Wal,
     machine,
     raft: {
       hardState: { term: genesisTerm, vote: '', commit: genesisIndex },
@@ -262,7 +267,11 @@ function startMember(clock: StoppedClock): Member {
   };
   const individual = { ...addresses, seed: 1, incarnation: 1 };
   const options = memberOptions(config, recovered, individual, events);
-  const member = new Member(options, { clock, network }, recovered);
+  const member = new Member(
+    { ...options, raft: { ...options.raft, termStepMax: 1 } },
+    { clock, network },
+    recovered,
+  );
   member.start();
   // The leader begins the history of the cluster.
   clock.tick();

@@ -156,12 +156,13 @@ tls-min-version: 'TLS1.2'
 tls-max-version: 'TLS1.3'
 `,
     warnings: [
-      /beyond the retention of automatic compaction, .* stay in an archive/,
       ...['strict-reconfig-check', 'log-outputs', 'snapshot-count', 'max-snapshots', 'max-wals'],
       ...['proxy-failure-wait', 'proxy-refresh-interval', 'proxy-dial-timeout'],
       ...['proxy-write-timeout', 'proxy-read-timeout', 'logger', 'enable-pprof'],
       'discovery-fallback',
-    ].map((name) => new RegExp(`${name} in etcd\\.yml`)),
+    ]
+      .map((name) => new RegExp(`${name} in etcd\\.yml`))
+      .concat(/beyond the retention of automatic compaction/),
   },
 };
 

@@ -31,7 +31,7 @@ test('a member logs its start, leadership, snapshots, compactions, alarms and st
   for (const field of ['memberId', 'clusterId', 'peerAddress', 'version', 'index', 'revision']) {
     assert.notEqual(started[field], undefined, field);
   }
-  await line(member, 'became_leader', { term: 2 });
+  await line(member, 'became_leader', { term: (await member.status()).raftTerm });
   const first = await line(member, 'cluster_version_raised', { level: 'info' });
   assert.equal(first.msg, `the cluster version is ${first.version}`);
   const quiet = linesOf(member).length;

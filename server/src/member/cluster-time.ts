@@ -81,7 +81,7 @@ export class ClusterTime {
     return [
       ...problems,
       `an earlier write is dated ${span(storedMs - this.nowMs())} ahead of the clocks, so new writes get its time and "revert --at" misses them: ` +
-        'correct the clocks. If they are right now, "lockstep compact" discards the history with these times',
+        'correct the clocks. If they are right now, a compaction at the current revision discards the history with these times',
     ];
   }
 }
