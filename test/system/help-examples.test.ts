@@ -133,8 +133,9 @@ describe('the examples of the help texts', () => {
     };
     // These examples need no keys of other examples, so they run in parallel with the rest.
     const apart = ['serve', 'dev', 'completion', 'help'];
-    const others = [...shown.keys()].filter((verb) => !apart.includes(verb));
-    await Promise.all([typeAll(apart), typeAll(others)]);
+    const others = [...shown.keys()].filter((verb) => !apart.includes(verb) && verb !== 'erase');
+    // Erasing compacts the store, and other examples name early revisions.
+    await Promise.all([typeAll(apart), typeAll([...others, 'erase'])]);
   });
 
   /** Runs a line without shell syntax in this process, which is ten times as fast. */
