@@ -1,6 +1,6 @@
 import { serveFlags } from '../../cli/src/serve/serve-flags.ts';
 import {
-  etcdFixedFlags,
+  etcdFlagsWithFixedValue,
   etcdIdleFlags,
   etcdRefusedFlags,
   etcdSettingFlags,
@@ -32,7 +32,7 @@ export function settingsPage(): string {
       'those of etcd, such as `http://127.0.0.1:2379` and `1h30m`. The YAML file may have the names of etcd too.',
     ].join('\n'),
     table(['Flag of etcd', 'Setting'], etcdSettingFlags.map(etcdRowOf)),
-    `These flags have a fixed value here. A member warns if another one is given, or refuses it: ${etcdFixedFlags.map((name) => code(`--${name}`)).join(', ')}.`,
+    `These flags have a fixed value here. A member warns if another one is given, or refuses it: ${etcdFlagsWithFixedValue.map((name) => code(`--${name}`)).join(', ')}.`,
     'These flags are accepted and have no effect:',
     flagTable('Reason', etcdIdleFlags),
     'These flags are refused:',

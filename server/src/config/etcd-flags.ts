@@ -63,7 +63,7 @@ export const etcdSharedFlags = [
 ] as const;
 
 /** Flags that support only one value or a limited range. */
-export const etcdFixedFlags = [
+export const etcdFlagsWithFixedValue = [
   'strict-reconfig-check',
   'pre-vote',
   'initial-election-tick-advance',
@@ -210,9 +210,26 @@ export const etcdSwitches: ReadonlySet<string> = new Set([
 export function etcdFlagWords(): string[] {
   const names = [
     ...etcdSettingFlags,
-    ...etcdFixedFlags,
+    ...etcdFlagsWithFixedValue,
     ...Object.keys(etcdIdleFlags),
     ...Object.keys(etcdRefusedFlags),
   ];
   return names.map((name) => `--${name} ${etcdSwitches.has(name) ? '[true|false]' : '<value>'}`);
 }
+
+/** @deprecated The list of version 1.0. Its first two flags are now settings. */
+export const etcdFixedFlags = [
+  'max-txn-ops',
+  'max-request-bytes',
+
+  'strict-reconfig-check',
+  'pre-vote',
+  'initial-election-tick-advance',
+  'unsafe-no-fsync',
+  'enable-v2',
+  'enable-grpc-gateway',
+  'metrics',
+  'log-outputs',
+  'proxy',
+  'bcrypt-cost',
+] as const;

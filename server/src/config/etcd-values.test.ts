@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ConfigError } from './config.ts';
 import {
-  etcdFixedFlags,
+  etcdFlagsWithFixedValue,
   etcdFlagWords,
   etcdIdleFlags,
   etcdRefusedFlags,
@@ -217,7 +217,7 @@ describe('an etcd flag', () => {
 
   test('is in exactly one group of etcd-flags.ts', () => {
     const names = [
-      ...[...etcdSettingFlags, ...etcdSharedFlags, ...etcdFixedFlags],
+      ...[...etcdSettingFlags, ...etcdSharedFlags, ...etcdFlagsWithFixedValue],
       ...[...Object.keys(etcdIdleFlags), ...Object.keys(etcdRefusedFlags)],
     ];
     assert.deepEqual([...new Set(names)].toSorted(), names.toSorted());

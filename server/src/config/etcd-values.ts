@@ -1,5 +1,5 @@
 import {
-  type etcdFixedFlags,
+  type etcdFlagsWithFixedValue,
   etcdIdleFlags,
   etcdRefusedFlags,
   type etcdSettingFlags,
@@ -79,7 +79,7 @@ const settings: Readonly<Record<(typeof etcdSettingFlags)[number], Reader>> = {
   'config-file': () => ({}),
 };
 
-const fixed: Readonly<Record<(typeof etcdFixedFlags)[number], Reader>> = {
+const fixed: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], Reader>> = {
   'strict-reconfig-check': always(
     true,
     'membership changes that would lose the quorum are always refused',
