@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Client } from '@lockstep/client';
+import { Client, EvictedReplyError } from '@lockstep/client';
 import { noEtcd as skip } from '../support/etcd-process.ts';
 import { startGateways } from '../support/gateways.ts';
 import { inject, kill } from './faults/fault.ts';
@@ -19,7 +19,11 @@ test('each acknowledged write ran once, and watches have each revision once and 
     [...servers.gateways, ...servers.members].map((server) => kill(server, 300)),
   );
   await load.check();
-  assert.deepEqual(load.errors, []);
+  // A gateway cannot compute the reply of a repeated transaction with nested conditions, and names only its revision.
+  const others = load.errors.filter(
+    (error) => !(error instanceof EvictedReplyError && error.revision),
+  );
+  assert.deepEqual(others, []);
   assert.ok(load.acknowledged > 200, `only ${load.acknowledged} writes`);
 });
 

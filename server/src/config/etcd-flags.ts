@@ -221,7 +221,6 @@ export function etcdFlagWords(): string[] {
 export const etcdFixedFlags = [
   'max-txn-ops',
   'max-request-bytes',
-
   'strict-reconfig-check',
   'pre-vote',
   'initial-election-tick-advance',
