@@ -1,7 +1,6 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
 import {
   changedKinds,
-  deniedAmong,
   describedBy,
   describedFolder,
   foldersAbove,
@@ -18,6 +17,7 @@ import { mayWrite } from './guarded-write.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
+  hiddenShapesAbove,
   Kinds,
   retypedBy,
   type Shapes,
@@ -85,11 +85,7 @@ async function noteUnknownTypes(
   source: StoredKeys,
   note: CopyRequest['note'],
 ): Promise<void> {
-  const folders = foldersAbove(inside).slice(1);
-  const hidden = await deniedAmong(
-    client,
-    folders.map((folder) => folder + shapeName),
-  );
+  const hidden = await hiddenShapesAbove(client, inside);
   if (hidden.length === 0 || (await shapesAmong(source.pairs())).size > 0) return;
   if ((await shapesAbove(currentKey(client), inside)).size > 0) return;
   note(

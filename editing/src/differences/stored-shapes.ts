@@ -5,6 +5,7 @@ import {
   addNames,
   changedKinds,
   type DocumentValue,
+  deniedAmong,
   describedBy,
   describedFolder,
   emptyShape,
@@ -54,6 +55,15 @@ export async function shapesAbove(read: ReadKey, key: string): Promise<Shapes> {
     return shape === undefined ? [] : [[folder, shape] as const];
   });
   return new Map((await Promise.all(found)).flat());
+}
+
+/** Returns the keys of the shapes above a key or a folder that the user may not read, except that of the root. */
+export function hiddenShapesAbove(client: Client, key: string): Promise<string[]> {
+  const folders = foldersAbove(key).slice(1);
+  return deniedAmong(
+    client,
+    folders.map((folder) => folder + shapeName),
+  );
 }
 
 export async function outerShape(read: ReadKey, prefix: string): Promise<Shape | undefined> {

@@ -1,7 +1,6 @@
 import type { Client } from '@lockstep/client';
 import {
   DocumentError,
-  deniedAmong,
   describedBy,
   describedFolder,
   documentOf,
@@ -15,7 +14,13 @@ import { bytesOfText, compareBytes } from '../bytes.ts';
 import { type Comparison, withValues } from '../differences/difference.ts';
 import { valueBytesMax } from '../differences/guarded-write.ts';
 import { listed } from '../differences/listed.ts';
-import { currentKey, Kinds, retypedBy, shapesAbove } from '../differences/stored-shapes.ts';
+import {
+  currentKey,
+  hiddenShapesAbove,
+  Kinds,
+  retypedBy,
+  shapesAbove,
+} from '../differences/stored-shapes.ts';
 import { printable, printableText, textOf } from '../printable.ts';
 import { changeTo, type DocumentChange } from './document-change.ts';
 import type { DocumentFormat } from './formats.ts';
@@ -76,12 +81,7 @@ export class DocumentFile {
       );
     }
     if (change.values.has(shapeName) && !values.has(shapeName) && above.size === 0) {
-      const hidden = await deniedAmong(
-        client,
-        foldersAbove(prefix)
-          .slice(1)
-          .map((folder) => folder + shapeName),
-      );
+      const hidden = await hiddenShapesAbove(client, prefix);
       for (const key of hidden.slice(-1))
         note(
           `this user may not read ${printableText(key)}: if that exists, readers of the larger document keep its types for these keys`,

@@ -1,14 +1,7 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import {
-  deniedAmong,
-  doubtOfTypes,
-  foldersAbove,
-  isReserved,
-  type Shape,
-  shapeName,
-} from '@lockstep/client/internal';
+import { doubtOfTypes, isReserved, type Shape } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { currentKey, outerShape } from '../differences/stored-shapes.ts';
+import { currentKey, hiddenShapesAbove, outerShape } from '../differences/stored-shapes.ts';
 import { printableText, textOf } from '../printable.ts';
 import { type NamedValue, namedValue } from './named-value.ts';
 
@@ -48,12 +41,7 @@ async function doubtAbout(
   outer: Shape | undefined,
 ): Promise<string | undefined> {
   const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
-  const denied = await deniedAmong(
-    client,
-    foldersAbove(prefix)
-      .slice(1)
-      .map((folder) => folder + shapeName),
-  );
+  const denied = await hiddenShapesAbove(client, prefix);
   const doubt = doubtOfTypes(prefix, { values: texts, outer }, denied);
   return doubt && printableText(doubt);
 }

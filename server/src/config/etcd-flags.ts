@@ -62,8 +62,10 @@ export const etcdSharedFlags = [
   'host-whitelist',
 ] as const;
 
-/** Flags that support only one value or a limited range. */
-export const etcdFlagsWithFixedValue = [
+/** @deprecated The list of version 1.0. Its first two flags are now settings. */
+export const etcdFixedFlags = [
+  'max-txn-ops',
+  'max-request-bytes',
   'strict-reconfig-check',
   'pre-vote',
   'initial-election-tick-advance',
@@ -75,6 +77,9 @@ export const etcdFlagsWithFixedValue = [
   'proxy',
   'bcrypt-cost',
 ] as const;
+
+/** Flags that support only one value or a limited range. */
+export const [, , ...etcdFlagsWithFixedValue] = etcdFixedFlags;
 
 /** Flags without effect. A member accepts them and warns with this reason. */
 export const etcdIdleFlags = {
@@ -216,19 +221,3 @@ export function etcdFlagWords(): string[] {
   ];
   return names.map((name) => `--${name} ${etcdSwitches.has(name) ? '[true|false]' : '<value>'}`);
 }
-
-/** @deprecated The list of version 1.0. Its first two flags are now settings. */
-export const etcdFixedFlags = [
-  'max-txn-ops',
-  'max-request-bytes',
-  'strict-reconfig-check',
-  'pre-vote',
-  'initial-election-tick-advance',
-  'unsafe-no-fsync',
-  'enable-v2',
-  'enable-grpc-gateway',
-  'metrics',
-  'log-outputs',
-  'proxy',
-  'bcrypt-cost',
-] as const;

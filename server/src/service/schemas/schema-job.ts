@@ -1,5 +1,7 @@
 /** The check of one folder against its schema, for members and for the command. */
+
 import { type ByteString, limits, shapeName, TableError } from '@lockstep/client/protocol';
+import { listed } from '@lockstep/editing';
 import { printableText } from '@lockstep/editing/printable';
 
 export interface SchemaJob {
@@ -21,8 +23,6 @@ export type Verdict =
 export interface SchemaJudge {
   verdict(job: SchemaJob): Verdict | Promise<Verdict>;
 }
-
-const shownMax = 10;
 
 export function valuesAfter({ values, written }: SchemaJob): Map<ByteString, ByteString> {
   const after = new Map(values);
@@ -58,12 +58,11 @@ export async function checkJob(
   const { problems } = verdict;
   if (problems.length === 0) return;
   const known = problems.filter(({ subject }) => mayKnow(subject));
-  const lines = known.slice(0, shownMax).map(({ sentence }) => sentence);
-  if (known.length > shownMax) lines.push(`and ${known.length - shownMax} more`);
+  const lines = known.map(({ sentence }) => sentence);
   if (known.length === 0) lines.push('keys that this user may not read would not match it');
   throw new TableError(
     'schema_violation',
-    `the schema of ${printableText(job.prefix)} is violated: ${lines.join('; ')}`,
+    `the schema of ${printableText(job.prefix)} is violated: ${listed(lines, '; ')}`,
   );
 }
 
