@@ -93,7 +93,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     await assert.rejects(Session.open(wrong), /password|authentication failed/);
   });
 
-  test('logs why the TLS handshake with etcd fails', async (t) => {
+  test('logs why the TLS handshake with etcd fails, and lets users log in once it works', async (t) => {
     const [authority, other] = [new TestAuthority(t), new TestAuthority(t)];
     const server = authority.issue('etcd');
     const own = authority.issue('gateway');
@@ -128,5 +128,18 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
       [...trusting, ...certified(own)],
     );
     await gateway.ready();
+    const endpoints = gateway.address;
+    await using anonymous = new Client({ endpoints });
+    const auth = new Auth(anonymous);
+    await auth.addUser('root', 'secret');
+    await auth.grantRole('root', 'root');
+    await auth.enable();
+    await using root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
+    assert.equal(await root.get('a'), undefined);
+    await new Auth(root).addUser('gateway', 'unused');
+    await new Auth(root).grantRole('gateway', 'root');
+    await assert.rejects(anonymous.get('a'), UnauthenticatedError);
+    await assert.rejects(anonymous.put('a', '1'), UnauthenticatedError);
+    await assert.rejects(anonymous.watch({ key: 'a' }).ready(), UnauthenticatedError);
   });
 });

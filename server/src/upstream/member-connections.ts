@@ -69,13 +69,13 @@ export class MemberConnections {
 
   /** Transfers the leadership. Only the leader accepts this request. @throws TableError (rejects) */
   async moveLeader(targetID: MemberId, user: UpstreamUser | undefined): Promise<void> {
-    const [{ members }, { leader }] = await Promise.all([
+    const [{ members }, { leader, version }] = await Promise.all([
       this.#calls.call(Cluster.method.memberList, {}, user),
       this.#calls.call(Maintenance.method.status, {}, user),
     ]);
     const url = members.find(({ ID }) => ID === leader)?.clientURLs[0];
     if (url === undefined) throw new TableError('no_leader');
-    const options = { token: tokenOf(user, this.#tls), timeoutMs: transferMsMax };
+    const options = { token: tokenOf(user, this.#tls, version), timeoutMs: transferMsMax };
     try {
       await this.#clientOf(url).call(Maintenance.method.moveLeader, { targetID }, options);
     } catch (error) {
