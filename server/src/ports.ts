@@ -117,6 +117,11 @@ export interface TokenClaims {
   readonly revision: number;
   /** Milliseconds since 1970. */
   readonly expiresAtMs: number;
+  /**
+   * Ties the token to one password, because a store that was set back or copied uses revisions again. JSON Web Tokens and the
+   * tokens of version 1.0 lack it.
+   */
+  readonly salt?: string | undefined;
 }
 
 export interface Tokens {

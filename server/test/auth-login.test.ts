@@ -93,6 +93,21 @@ describe('[W-104] a login', () => {
     assert.throws(() => rig.service.authentication.identify({ token }), badToken);
   });
 
+  test('of a copy of the store is invalid at the original once the passwords differ', async () => {
+    const [original, copy] = [await new Rig().begin(), await new Rig().begin()];
+    const at = async (password: string) =>
+      original.service.authentication.identify({
+        token: (await copy.login('ada', password)).token,
+      });
+    assert.equal((await at('a')).name, 'ada');
+    await copy.api.call(
+      'auth.userChangePassword',
+      { name: 'ada', password: 'b' },
+      await copy.root(),
+    );
+    await assert.rejects(at('b'), badToken);
+  });
+
   test('gets the same error for a wrong password, an unknown user and a user without a password', async () => {
     const rig = await new Rig().begin();
     for (const [name, password] of [

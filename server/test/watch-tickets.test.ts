@@ -52,7 +52,7 @@ test('[W-58] a ticket opens the event stream of its keys, and no other', async (
   }
   const asToken = await http(apis, '/v1/kv/a', { headers: bearer(ticket) });
   assert.equal(asToken.status, 401);
-  const token = await login(apis, 'ada');
+  const token = encodeURIComponent(await login(apis, 'ada'));
   assert.equal(await codeOf(apis, `/v1/watch?key=a&ticket=${token}`), 'invalid_auth_token');
 });
 

@@ -12,8 +12,9 @@ export class SimpleTokens implements Tokens {
     this.ttlMs = ttlMs;
   }
 
-  issue({ user, revision, expiresAtMs }: TokenClaims, secret: string): string {
-    const claims = Buffer.from(JSON.stringify([user, revision, expiresAtMs])).toString('base64url');
+  issue({ user, revision, expiresAtMs, salt }: TokenClaims, secret: string): string {
+    const fields = [user, revision, expiresAtMs, ...(salt === undefined ? [] : [salt])];
+    const claims = Buffer.from(JSON.stringify(fields)).toString('base64url');
     return `${claims}.${signatureOf(claims, secret).toString('base64url')}`;
   }
 
@@ -25,8 +26,10 @@ export class SimpleTokens implements Tokens {
     if (signature.length !== expected.length || !timingSafeEqual(signature, expected))
       return undefined;
     // The signature proves that `issue` wrote the claims.
-    const [user, revision, expiresAtMs] = JSON.parse(Buffer.from(claims, 'base64url').toString());
-    return { user, revision, expiresAtMs };
+    const [user, revision, expiresAtMs, salt] = JSON.parse(
+      Buffer.from(claims, 'base64url').toString(),
+    );
+    return { user, revision, expiresAtMs, ...(salt === undefined ? {} : { salt }) };
   }
 }
 

@@ -67,7 +67,10 @@ export class Authentication implements Authenticator, UserSecrets {
     const { tickets } = this.#credentials;
     const { user, revision = view.revision } = identity;
     const { expiresAtMs = this.#wallMs() + tickets.ttlMs } = identity;
-    const ticket = tickets.issue({ user, revision, expiresAtMs }, ticketSecret(view, purpose));
+    const ticket = tickets.issue(
+      { user, revision, expiresAtMs, salt: saltOf(view, user) },
+      ticketSecret(view, purpose),
+    );
     if (ticket === undefined) throw withoutCredentials();
     return { ticket, expiresInMs: Math.max(0, expiresAtMs - this.#wallMs()) };
   }
@@ -120,6 +123,8 @@ export class Authentication implements Authenticator, UserSecrets {
     if (claims === undefined || user === undefined || user.passwordRevision > claims.revision) {
       throw new TableError('invalid_auth_token');
     }
+    if (claims.salt !== undefined && claims.salt !== saltOf(view, claims.user))
+      throw new TableError('invalid_auth_token');
     return claims;
   }
 
@@ -149,8 +154,12 @@ export class Authentication implements Authenticator, UserSecrets {
   #issue(user: string, revision: number): { readonly token: string; readonly expiresInMs: number } {
     const { tokens } = this.#credentials ?? {};
     if (tokens === undefined) throw withoutCredentials();
-    const claims = { user, revision, expiresAtMs: this.#wallMs() + tokens.ttlMs };
-    const token = tokens.issue(claims, this.#store.auth().secret);
+    const view = this.#store.auth();
+    const expiresAtMs = this.#wallMs() + tokens.ttlMs;
+    const token = tokens.issue(
+      { user, revision, expiresAtMs, salt: saltOf(view, user) },
+      view.secret,
+    );
     if (token === undefined) {
       throw new TableError(
         'invalid_auth_management',
@@ -164,6 +173,11 @@ export class Authentication implements Authenticator, UserSecrets {
     if (this.#credentials === undefined) throw withoutCredentials();
     return this.#credentials.drawSecret();
   }
+}
+
+/** Returns half of the salt in the user's bcrypt hash, which is random and tells nothing about the password. */
+function saltOf(view: AuthView, name: string): string | undefined {
+  return view.user(name)?.passwordHash.slice(7, 18);
 }
 
 /** With another secret than that of tokens, a ticket is no token, and is invalid for other purposes. */
