@@ -11,6 +11,7 @@ import {
   memberEventKinds,
 } from '../../server/src/member/events.ts';
 import type { Member } from '../../server/src/member/member.ts';
+import { MemberStore } from '../../server/src/member/store.ts';
 import { write } from '../support/store-requests.ts';
 import { Checks } from './checks.ts';
 import { Coverage } from './coverage.ts';
@@ -412,6 +413,28 @@ test('a clock that is far ahead is reported, and dates no write', (t) => {
     const writtenAt = leader.member?.machine.store.get(key)?.writtenAt;
     assert.ok(Math.abs(1000 * writtenAt - rightMs) < 10_000, key);
   }
+});
+
+test('a time selects no revision after all clocks were far ahead', async (t) => {
+  const stage = settledStage();
+  const { leader } = stage;
+  const time = Math.floor(leader.clock.wallMs() / 1000) + 1;
+  const mocks = stage.cluster.hosts.map(({ clock }) => {
+    const right = clock.wallMs.bind(clock);
+    return t.mock.method(clock, 'wallMs', () => right() + 400 * 86_400_000);
+  });
+  stage.pass(3_000);
+  stage.put('ahead', 1, leader);
+  stage.pass(1_000);
+  for (const { mock } of mocks) mock.restore();
+  stage.pass(3_000);
+  const reading = new MemberStore(leader.member).run('kv.recall', {
+    key: 'ahead',
+    revision: 0,
+    time,
+  });
+  stage.pass(1_000);
+  await assert.rejects(reading, /dated 400 days ahead of the clocks/);
 });
 
 test('the tests in this file cover every member event', () => {

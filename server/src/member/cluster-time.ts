@@ -76,13 +76,18 @@ export class ClusterTime {
     const problems = [...this.#differing()].map(([id, aheadMs]) =>
       clockSentence(nameOf(id), aheadMs),
     );
-    const storedMs = 1000 * this.#host.storedSeconds();
-    if (storedMs - this.nowMs() <= 6 * toleranceMs) return problems;
-    return [
-      ...problems,
-      `an earlier write is dated ${span(storedMs - this.nowMs())} ahead of the clocks, so new writes get its time and "revert --at" misses them: ` +
-        'correct the clocks. If they are right now, a compaction at the current revision discards the history with these times',
-    ];
+    const wrongDates = this.wrongDates();
+    return wrongDates === undefined ? problems : [...problems, wrongDates];
+  }
+
+  /** Returns a sentence if new writes get a time that the clocks have not reached. */
+  wrongDates(): string | undefined {
+    const aheadMs = 1000 * this.#host.storedSeconds() - this.nowMs();
+    if (aheadMs <= 6 * toleranceMs) return undefined;
+    return (
+      `an earlier write is dated ${span(aheadMs)} ahead of the clocks, so new writes get its time: ` +
+      'correct the clocks, and use revisions instead of times. If the clocks are right now, a compaction at the current revision discards the history with these times'
+    );
   }
 }
 

@@ -73,7 +73,7 @@ export class Member {
   readonly losses = new DiskLosses();
   readonly blockingWrites = new BlockingWrites();
   readonly #reports: EventReports;
-  readonly #time: ClusterTime;
+  readonly time: ClusterTime;
   readonly erasure: DiskErasure;
   readonly #turns: Turns;
   readonly #paused: PausedWork;
@@ -118,7 +118,7 @@ export class Member {
       () => this.#machine.members,
     );
     this.#reports = reports;
-    this.#time = new ClusterTime(this.#clock, {
+    this.time = new ClusterTime(this.#clock, {
       clockDiffers: (id, aheadMs) => reports.clockDiffers(id, aheadMs),
       voters: () => this.raft.membership.voters,
       storedSeconds: () => this.#machine.marks.time,
@@ -139,7 +139,7 @@ export class Member {
       machine: () => this.#machine,
       highestForAll: () => this.#highestVersion(),
       onProposedAgain: (count) => reports.proposedAgain(count),
-      seconds: () => this.#time.seconds(),
+      seconds: () => this.time.seconds(),
     });
     // Long enough for a round trip between distant sites, short enough to repeat a lost request soon.
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
@@ -218,7 +218,7 @@ export class Member {
     });
     // A sole voter campaigns at once: no other member can be the leader.
     if (this.raft.membership.voters.length === 1 && this.#joining.joined)
-      this.raft.campaign(termAt(this.#time.nowMs()));
+      this.raft.campaign(termAt(this.time.nowMs()));
     this.wakeUp();
   }
 
@@ -277,7 +277,7 @@ export class Member {
       ...this.links.problems(),
       ...this.background.problems(nameOf),
       ...this.losses.problems(this.#clock.monotonicMs(), nameOf),
-      ...this.#time.problems(nameOf),
+      ...this.time.problems(nameOf),
     ];
     if (this.wal.warning !== undefined) problems.push(this.wal.warning);
     if (!this.joined) problems.push('waiting for the other members: this member may not vote yet');
@@ -335,11 +335,11 @@ export class Member {
     this.#tickDue = false;
     this.#tick++;
     this.links.tick();
-    this.#time.tick();
+    this.time.tick();
     this.blockingWrites.tick();
     this.#reports.logWriteTook(this.wal.takeSlowestMs());
     if (this.#joining.joined) {
-      this.raft.tick(termAt(this.#time.nowMs()));
+      this.raft.tick(termAt(this.time.nowMs()));
     } else {
       this.#joining.tick();
       if (this.#joining.joined) this.#reports.joined(this.raft.term);
@@ -497,7 +497,7 @@ export class Member {
     return {
       monotonicMs: () => this.#clock.monotonicMs(),
       wallMs: () => this.#clock.wallMs(),
-      timeTold: (peer, wallMs) => this.#time.told(peer.id, wallMs),
+      timeTold: (peer, wallMs) => this.time.told(peer.id, wallMs),
       introduce: () => this.#introduce(),
       members: () => this.machine.members,
       appliedIndex: () => this.appliedIndex,
@@ -609,7 +609,7 @@ export class Member {
       machine: () => this.machine,
       leads: () => this.raft.role === 'leader',
       propose: (command, done) => this.propose(command, done),
-      seconds: () => this.#time.seconds(),
+      seconds: () => this.time.seconds(),
       highestForAll: () => this.#highestVersion(),
       watchProgress: () => this.hub.progressDue(),
       compacted: () => this.hub.compacted(),

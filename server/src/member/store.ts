@@ -106,6 +106,9 @@ export class MemberStore implements Store {
       if (request.time > 0 && this.#member.machine.clusterVersion < writeOriginSince) {
         throw new TableError('cluster_too_old');
       }
+      const wrongDates = request.time > 0 ? this.#member.time.wrongDates() : undefined;
+      if (wrongDates !== undefined)
+        throw new TableError('invalid_params', `a time selects no revision, because ${wrongDates}`);
       return { stamp, ...(await readPast(this.#member, request)) };
     },
     'kv.put': (request, options) => this.#change('put', { type: 'put', ...request }, options),
