@@ -1,11 +1,14 @@
 /** Commands that read and write a folder as a document. Their laws are in test/system/configuration. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
+import { Auth } from '@lockstep/client';
 import { startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
+import { CommandedMember } from '../../test/support/commanded-member.ts';
 import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
 import { turn } from '../../test/support/turn.ts';
 
@@ -122,7 +125,11 @@ test('a section fills in an empty default, and a mistyped prefix beside defaults
 
 test('a large change whose response is lost has its revision all the same', async (t) => {
   const { member, pipe } = await start(t);
-  const rehearsed = member.next('kv.txn').then(() => member.swallowNext('kv.txn'));
+  // The command first tries its right to write types, and then the size of the change.
+  const rehearsed = member
+    .next('kv.txn')
+    .then(() => member.next('kv.txn'))
+    .then(() => member.swallowNext('kv.txn'));
   const document = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`k${at}`, at]));
   const importing = pipe('json', JSON.stringify(document), 'a', '--yes', '--keys-only');
   await rehearsed;
@@ -187,4 +194,62 @@ test('a file of an imported directory can become a directory', async (t) => {
   writeFileSync(join(folder, 'tls/cert'), 'pem');
   await run('import', folder, 'g', '--delete', '--yes');
   assert.deepEqual(JSON.parse(`${(await run('export', 'g')).stdout}`), { tls: { cert: 'pem' } });
+});
+
+test('a copy from a folder without values does not empty the target', async (t) => {
+  const { run, pipe } = await start(t);
+  for (const folder of ['from', 'to']) await pipe('json', '{"pin": "1"}', folder, '--yes');
+  await run('del', 'from/pin');
+  assert.match(
+    (await run('copy', 'from', 'to', '--delete', '--yes')).stderr,
+    /from\/ has no values/,
+  );
+  assert.deepEqual(JSON.parse(`${(await run('export', 'to')).stdout}`), { pin: '1' });
+});
+
+test('with --keys-only, a refusal quotes nothing of the file', async (t) => {
+  const { pipe } = await start(t);
+  for (const value of ['*hunter2', '!hunter2 x', '"hunter2\\q"', '|hunter2']) {
+    const { stderr } = await pipe('yaml', `a: 1\npin: ${value}\n`, 's', '--yes', '--keys-only');
+    assert.match(stderr, /line 2 cannot be stored/);
+    assert.doesNotMatch(stderr, /hunter2/);
+  }
+});
+
+describe('with users', () => {
+  const member = new CommandedMember();
+
+  test('an import by a user of one section gives its values one type for all readers', async () => {
+    const { at: run, client, env } = member;
+    const pipe = (format: string, input: string, ...words: string[]) =>
+      lockstep(['import', '-', '--format', format, ...words], { env, input });
+    await pipe(
+      'json',
+      '{"db": {"port": 5, "pin": "1", "deep": {"n": 1}}, "name": "x"}',
+      'p',
+      '--yes',
+    );
+    const auth = new Auth(client);
+    await auth.addRole('db');
+    await auth.grantPermission('db', 'readwrite', { prefix: 'p/db/' });
+    for (const name of ['root', 'db']) {
+      await auth.addUser(name, 'secret');
+      await auth.grantRole(name, name);
+    }
+    await auth.enable();
+    const read = async (folder: string, user: string) =>
+      JSON.parse(`${(await run('export', folder, '--user', `${user}:secret`)).stdout}`);
+    const load = (folder: string, user: string, document: object) =>
+      pipe('json', JSON.stringify(document), folder, '--yes', '--user', `${user}:secret`);
+    for (const [user, db] of [
+      ['db', { port: 5, pin: 2, deep: { n: 1 } }],
+      ['db', { port: '7', pin: 2, deep: { n: '1' } }],
+      ['root', { port: 7, pin: '2', deep: { n: 1 } }],
+    ] as const) {
+      await (user === 'db' ? load('p/db', user, db) : load('p', user, { db, name: 'x' }));
+      assert.deepEqual(await read('p/db', 'db'), db);
+      assert.deepEqual(await read('p', 'root'), { db, name: 'x' });
+      assert.deepEqual(await read('p/db/deep', 'root'), db.deep);
+    }
+  });
 });

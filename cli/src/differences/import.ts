@@ -64,7 +64,14 @@ async function importDocument(
   const name = path === '-' ? 'the input' : path;
   const refuse = (error: unknown): never => {
     if (!(error instanceof DocumentError)) throw error;
-    throw new UsageError(`nothing was written: ${name}, ${printableText(error.message)}`);
+    // The reason may quote the line.
+    const why = options.keysOnly
+      ? error.message.replace(
+          /^(line \d+): .*/s,
+          '$1 cannot be stored; without --keys-only, the reason is printed',
+        )
+      : error.message;
+    throw new UsageError(`nothing was written: ${name}, ${printableText(why)}`);
   };
   const bytes = await readAll(
     path === '-' ? context.io.stdin : createReadStream(path),

@@ -13,6 +13,7 @@ import {
   type Kind,
   kindsIn,
   nested,
+  overridden,
   type Shape,
   shapeOf,
   valueIn,
@@ -113,20 +114,23 @@ function isEmpty(value: DocumentValue): boolean {
   return value === 'null' || (isObject(value) && value.size === 0);
 }
 
-/** Joins the descriptions of all documents below the prefix. That of an outer folder wins, but `outer` itself comes last. */
+/** Joins the descriptions of all documents below the prefix. That of an outer folder wins unless it is overridden, but `outer` itself comes last. */
 export function wholeShape(values: Values, outer?: Shape): Shape {
   const own = shapeOf(values.get(shapeName));
   const names: MutableObject = new Map(own?.names);
   const plainNames = new Set(own?.plainNames);
   const folders = [...values.keys()].flatMap((name) => describedFolder(name) || []);
+  const parts: Shape[] = [];
   for (const folder of folders.sort(
     (one, other) => one.split('/').length - other.split('/').length,
   )) {
     const inner = shapeOf(values.get(folder + shapeName));
     if (inner === undefined || folder.split('/').length > depthMax) continue;
-    addNames(names, nested(folder.slice(0, -1), inner.names));
+    const part = { ...inner, names: nested(folder.slice(0, -1), inner.names) };
+    parts.push(part);
+    addNames(names, part.names);
     for (const name of inner.plainNames) plainNames.add(name);
   }
   const { indent } = own ?? outer ?? emptyShape;
-  return joined(outer, { indent, names, plainNames: [...plainNames] });
+  return joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
 }

@@ -7,6 +7,7 @@ export const reservedStart = '.lockstep-';
  * The key below a prefix that tells how the other keys make up a document: `{"indent": "  ", "shape": {...}}`. The shape has
  * the names of the document in their order. The value of a name is 1 if it is text, also if it looks like a number, and else 0.
  * A list stands for 0, and has the {@link Word}s in the value. The field `plainNames` has the names that are such words.
+ * With `"overrides": true`, the kinds win over those of the folders above.
  */
 export const shapeName: typeof knownToMembers = `${reservedStart}document`;
 

@@ -19,6 +19,8 @@ export interface Shape {
   /** The leaves are kinds. */
   readonly names: DocumentObject;
   readonly plainNames: readonly string[];
+  /** True if its writer could not correct the shapes above, so that its kinds win over theirs. */
+  readonly overrides?: boolean | undefined;
 }
 
 export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [] };
@@ -38,15 +40,17 @@ export function shapeOf(text: string | undefined): Shape | undefined {
     indent: /^[ \t]{0,64}$/.test(spaces) ? spaces : '  ',
     names,
     plainNames: wordsIn(plain),
+    overrides: parsed.get('overrides') === 'true',
   };
 }
 
-export function shapeText({ indent, names, plainNames }: Shape): string {
+export function shapeText({ indent, names, plainNames, overrides }: Shape): string {
   const fields = new Map<string, DocumentValue>([
     ['indent', JSON.stringify(indent)],
     ['shape', names],
   ]);
   if (plainNames.length > 0) fields.set('plainNames', JSON.stringify(plainNames));
+  if (overrides) fields.set('overrides', 'true');
   return jsonText(fields);
 }
 
@@ -170,7 +174,15 @@ export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): 
   const parts = [...above].flatMap(
     ([folder, shape]) => partOf(shape, prefix.slice(folder.length)) ?? [],
   );
-  return parts.reduceRight<Shape | undefined>(joined, undefined);
+  const whole = parts.reduceRight<Shape | undefined>(joined, undefined);
+  return whole && overridden(whole, parts);
+}
+
+/** Gives a shape the kinds of those parts that override it. @param parts the outermost first. */
+export function overridden(whole: Shape, parts: readonly Shape[]): Shape {
+  const kinds = new Map(parts.flatMap((part) => (part.overrides ? [...kindsIn(part)] : [])));
+  if (kinds.size === 0) return whole;
+  return { ...whole, names: changedKinds(whole.names, (path, kind) => kinds.get(path) ?? kind) };
 }
 
 /** Returns the objects that lead to a value with a path such as `db/port`. */
@@ -186,7 +198,13 @@ export function nested(path: string, value: DocumentValue): DocumentObject {
 export function joined(old: Shape | undefined, recent: Shape): Shape {
   if (old === undefined) return recent;
   const plainNames = [...new Set([...recent.plainNames, ...old.plainNames])];
-  return { indent: recent.indent, names: joinedNames(old.names, recent.names), plainNames };
+  const overrides = recent.overrides || old.overrides;
+  return {
+    indent: recent.indent,
+    names: joinedNames(old.names, recent.names),
+    plainNames,
+    overrides,
+  };
 }
 
 function joinedNames(old: DocumentObject, recent: DocumentObject): DocumentObject {

@@ -113,6 +113,10 @@ async function shapesAfter(
   }
   // These have the folders of the target.
   const moved = await shapesAmong(notingKeys());
+  if (deletes && [...copied].every((key) => describedFolder(key) !== undefined))
+    throw new Error(
+      `${printableText(from)} has no values, so all keys of ${printableText(to)} would be deleted`,
+    );
   const above = await shapesAbove(read, exact ? `${from}.` : from);
   const outer = exact ? undefined : describedBy(above, from);
   const own = moved.get(to);

@@ -96,7 +96,9 @@ export class Kinds {
   /** Returns the kind as an export of `home` has it: its own shape and those within come before those above. */
   of(key: string, home: string): Kind | undefined {
     const folders = this.#knowing(key);
-    const folder = folders.find((one) => one.startsWith(home)) ?? folders[0];
+    const within = folders.filter((one) => one.startsWith(home));
+    const chosen = within.length > 0 ? within : folders;
+    const folder = chosen.findLast((one) => this.#shapes.get(one)?.overrides) ?? chosen[0];
     return folder === undefined
       ? undefined
       : this.#kinds.get(folder)?.get(key.slice(folder.length));

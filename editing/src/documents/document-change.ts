@@ -31,6 +31,8 @@ export interface Folder {
   readonly values: Values;
   /** What the shapes of the folders above say about it. */
   readonly outer: Shape | undefined;
+  /** True if the user may not write the shapes above, and perhaps not read them. */
+  readonly isOuterFixed?: boolean | undefined;
 }
 
 export interface DocumentChange {
@@ -125,7 +127,13 @@ export function changeTo(
     const isQuotedAlike = format !== 'yaml' || hasSameNames(content, shape.plainNames);
     return isQuotedAlike && isEqual(document, content.value);
   };
-  if (adds || removes || !(format === 'env' || isFlat || isDescribed())) {
+  const overrides = folder.isOuterFixed === true;
+  // A shape above that the user cannot see may give a new value another type.
+  const mayBeMisread =
+    overrides &&
+    !own?.overrides &&
+    [...leaves].some(([name, { text }]) => folder.values.get(name) !== text);
+  if (adds || removes || !(format === 'env' || isFlat || (!mayBeMisread && isDescribed()))) {
     const plainNames = content.plainNames ?? own?.plainNames ?? [];
     const old =
       own && format === 'yaml'
@@ -134,7 +142,7 @@ export function changeTo(
     const indent = format === 'env' ? (own?.indent ?? content.indent) : content.indent;
     values.set(
       shapeName,
-      shapeText(joined(deletes ? undefined : old, { indent, names, plainNames })),
+      shapeText(joined(deletes ? undefined : old, { indent, names, plainNames, overrides })),
     );
   }
   const kinds = new Map([...leaves].map(([name, { kind }]) => [name, kind]));

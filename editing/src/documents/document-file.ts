@@ -12,13 +12,13 @@ import {
 import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { type Comparison, withValues } from '../differences/difference.ts';
-import { valueBytesMax } from '../differences/guarded-write.ts';
+import { mayWrite, valueBytesMax } from '../differences/guarded-write.ts';
 import { listed } from '../differences/listed.ts';
 import {
   currentKey,
-  hiddenShapesAbove,
   Kinds,
   retypedBy,
+  type Shapes,
   shapesAbove,
 } from '../differences/stored-shapes.ts';
 import { printable, printableText, textOf } from '../printable.ts';
@@ -64,10 +64,12 @@ export class DocumentFile {
     const prefix = this.#prefix;
     const { values, binary, revision } = await this.#readFolder(client, deletes);
     const above = await shapesAbove(currentKey(client, revision), prefix);
+    const outerKeys = foldersAbove(prefix).map((folder) => bytesOfText(folder + shapeName));
+    const isOuterFixed = !(await mayWrite(client, outerKeys));
     const change = changeTo(
       this.#content,
       this.#format,
-      { values, outer: describedBy(above, prefix) },
+      { values, outer: describedBy(above, prefix), isOuterFixed },
       deletes,
     );
     const pairs = [...change.values].map(([name, value]) => ({
@@ -79,13 +81,6 @@ export class DocumentFile {
       throw new DocumentError(
         `the value of ${printable(key)} has ${value.length} bytes; a value can have ${valueBytesMax(key)}`,
       );
-    }
-    if (change.values.has(shapeName) && !values.has(shapeName) && above.size === 0) {
-      const hidden = await hiddenShapesAbove(client, prefix);
-      for (const key of hidden.slice(-1))
-        note(
-          `this user may not read ${printableText(key)}: if that exists, readers of the larger document keep its types for these keys`,
-        );
     }
     if (!deletes) {
       const after = new Map(
@@ -123,16 +118,19 @@ export class DocumentFile {
         if (name !== undefined && isReserved(prefix + name)) return false;
         const isSeen = name !== undefined && !binary.has(name) && !change.unseen.has(name);
         if (!isSeen)
-          note(`kept ${printable(current.keyBytes)}: no file can hold it beside the other keys`);
+          note(
+            `kept ${printable(current.keyBytes)}: no file can hold it beside the other keys; "lockstep del" deletes it`,
+          );
         return isSeen;
       },
     };
+    const correctable: Shapes = isOuterFixed ? new Map() : above;
     for (const [name, text] of values) {
       const folder = describedFolder(name);
       const shape = folder ? shapeOf(text) : undefined;
-      if (shape !== undefined && folders.has(folder ?? '')) above.set(prefix + folder, shape);
+      if (shape !== undefined && folders.has(folder ?? '')) correctable.set(prefix + folder, shape);
     }
-    return withValues(comparison, otherShapes(new Kinds(above), change, prefix));
+    return withValues(comparison, otherShapes(new Kinds(correctable), change, prefix));
   }
 
   /** Reads the keys that matter. Names have no prefix. */
