@@ -1,9 +1,11 @@
 import { assert } from '../../server/src/core/base/assert.ts';
 import { crc32c } from '../../server/src/core/base/crc32c.ts';
+import { finish } from '../../server/src/core/base/steps.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
 import { decodeCommand } from '../../server/src/core/commands/command-codec.ts';
 import { type Applied, Machine } from '../../server/src/core/machine.ts';
 import type { KeyValue } from '../../server/src/core/model.ts';
+import { Pace } from '../../server/src/core/mvcc/pace.ts';
 import { decodeChange } from '../../server/src/core/raft/membership.ts';
 import type { Message, VoteRequest } from '../../server/src/core/raft/message.ts';
 import type { Entry } from '../../server/src/core/raft/types.ts';
@@ -16,6 +18,9 @@ import { MessageRate } from './message-rate.ts';
 import type { SimHost } from './sim-host.ts';
 
 const messagesFrameType = encodeFrame({ type: 'messages', messages: [] })[0];
+
+/** Commands of simulated members pause after each key, because a workload has few keys. */
+export const keysPerStep = 1;
 
 interface Life {
   readonly member: Member;
@@ -115,9 +120,12 @@ export class Checks {
     if (entry.kind === 'membership') {
       this.reference.applyMembership(decodeChange(entry.payload));
     } else if (entry.payload.length > 0) {
-      const applied = this.reference.apply(entry.payload, entry.index);
-      this.history.push(...applied.events);
       const { command } = decodeCommand(entry.payload);
+      // Only the content of a full archive may depend on where a command pauses.
+      const pace = command.type === 'archive' ? new Pace(keysPerStep) : this.reference.pace();
+      const applied = finish(this.reference.applySteps(entry.payload, entry.index, pace));
+      this.reference.store.publish();
+      this.history.push(...applied.events);
       this.onApplied(applied, command, now);
       return command.type;
     }

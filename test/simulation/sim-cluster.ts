@@ -12,7 +12,7 @@ import { SimDisk } from '../../server/testing/sim-disk.ts';
 import { SimNetwork } from '../../server/testing/sim-network.ts';
 import { SimClock, SimTime } from '../../server/testing/sim-time.ts';
 import { tightLimits } from '../support/tight-limits.ts';
-import type { Checks } from './checks.ts';
+import { type Checks, keysPerStep } from './checks.ts';
 import type { Coverage } from './coverage.ts';
 import { CrashingDisk, CrashPlan, crashingNetwork, ProcessCrashed } from './crash-points.ts';
 import type { SimHost } from './sim-host.ts';
@@ -234,8 +234,7 @@ export class SimCluster {
       identity,
       members: this.#founders,
       founding: host.founding,
-      // Commands pause after each key, because a workload has few keys.
-      build: { ...host.build, keysPerStep: 1 },
+      build: { ...host.build, keysPerStep },
       segmentBytes: 16 * 1024,
       monotonicMs: () => clock.monotonicMs(),
       walFailed: (error: Error) => host.member?.fail(error),
