@@ -77,7 +77,9 @@ export const modules: readonly ModuleRule[] = [
   // The names in certificates and the reasons of failed handshakes, for the client port and the peer port.
   {
     name: 'tls',
-    files: ['server/src/tls'],
+    files: ['certificate-names', 'handshake-failure', 'revocation-list'].map(
+      (name) => `server/src/io/tls/${name}.ts`,
+    ),
     node: ['net', 'tls'],
     nodeTypes: ['crypto', 'stream'],
   },
@@ -93,6 +95,7 @@ export const modules: readonly ModuleRule[] = [
     files: ['server/src/io/process-output.ts'],
     node: ['*'],
   },
+  { name: 'growing bytes', files: ['server/src/io/growing-bytes.ts'] },
   { name: 'system clock', files: ['server/src/io/system-clock.ts'], types: ['ports'] },
   {
     name: 'io',
@@ -121,7 +124,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'api/bytes',
     files: [
-      ...['server/src/api/growing-bytes.ts', 'server/src/api/stream-headers.ts'],
+      'server/src/api/stream-headers.ts',
       ...['server/src/api/entity-tags.ts', 'server/src/api/byte-budget.ts'],
       ...['server/src/api/unread-bytes.ts', 'server/src/api/received-bytes.ts'],
       'server/src/api/revision-parts.ts',
@@ -143,7 +146,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/json',
     files: ['server/src/api/json'],
     modules: [
-      ...['api/bytes', 'api/reuse', 'api/websockets', 'core/model'],
+      ...['growing bytes', 'api/bytes', 'api/reuse', 'api/websockets', 'core/model'],
       ...['service', 'store', 'protocol'],
     ],
     libraries: ['ws'],
@@ -152,32 +155,25 @@ export const modules: readonly ModuleRule[] = [
   // etcd's messages and the framing of gRPC, for servers and clients.
   {
     name: 'etcd wire',
-    files: [
-      ...['server/src/api/etcd/gen', 'server/src/api/etcd/messages/bytes.ts'],
-      'server/src/api/etcd/messages/numbers.ts',
-      'server/src/api/etcd/messages/proto-form.ts',
-      'server/src/api/etcd/messages/proto-writer.ts',
-      'server/src/api/etcd/messages/proto-reader.ts',
-      ...['server/src/api/etcd/grpc/message-reader.ts', 'server/src/api/etcd/grpc/status.ts'],
-    ],
-    modules: ['api/bytes', 'core/model'],
+    files: ['server/src/etcd/gen', 'server/src/etcd/messages'],
+    modules: ['growing bytes', 'core/model'],
     types: ['protocol'],
     libraries: ['@bufbuild/protobuf', '@bufbuild/protobuf/codegenv2', '@bufbuild/protobuf/wkt'],
   },
   // An HTTP/2 server, independent of the APIs. Clients use its frames and headers.
   {
-    name: 'api/http2',
-    files: ['server/src/api/http2'],
-    modules: ['api/bytes'],
+    name: 'http2',
+    files: ['server/src/etcd/http2'],
+    modules: ['growing bytes'],
     node: ['stream'],
     nodeTypes: ['net'],
   },
   // etcd's JSON gateway over HTTP and WebSockets. It runs the methods of `api/etcd`.
   {
-    name: 'api/etcd gateway',
-    files: ['server/src/api/etcd/gateway'],
+    name: 'api/etcd as JSON',
+    files: ['server/src/api/etcd/json'],
     modules: [
-      ...['api/bytes', 'api/reuse', 'api/websockets'],
+      ...['growing bytes', 'api/bytes', 'api/reuse', 'api/websockets'],
       ...['api/etcd', 'etcd wire', 'service', 'protocol'],
     ],
     libraries: ['@bufbuild/protobuf', '@bufbuild/protobuf/reflect', 'ws'],
@@ -189,7 +185,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/etcd',
     files: ['server/src/api/etcd'],
     modules: [
-      ...['api/bytes', 'api/http2', 'etcd wire', 'core/model'],
+      ...['growing bytes', 'api/bytes', 'http2', 'etcd wire', 'core/model'],
       ...['service', 'protocol', 'metrics'],
     ],
     types: ['store'],
@@ -210,7 +206,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api',
     files: ['server/src/api/connections'],
     modules: [
-      ...['api/json', 'api/http2', 'api/etcd', 'api/etcd gateway'],
+      ...['api/json', 'http2', 'api/etcd', 'api/etcd as JSON'],
       ...['api/metrics', 'api/console', 'api/bytes'],
       ...['service', 'protocol'],
       ...['tls', 'listen'],
@@ -228,7 +224,7 @@ export const modules: readonly ModuleRule[] = [
   // The database file of an etcd, which its snapshot tools read and write.
   {
     name: 'etcd file',
-    files: ['server/src/etcd-file'],
+    files: ['server/src/etcd/file'],
     modules: [...wholeCore, 'storage', 'etcd wire'],
     types: ['protocol'],
     libraries: ['@bufbuild/protobuf'],
@@ -247,8 +243,8 @@ export const modules: readonly ModuleRule[] = [
   // A client for etcd's API, which members also serve.
   {
     name: 'etcd client',
-    files: ['server/src/etcd-client'],
-    modules: ['api/http2', 'etcd wire', 'system clock'],
+    files: ['server/src/etcd/client'],
+    modules: ['http2', 'etcd wire', 'system clock'],
     types: ['ports'],
     libraries: ['@bufbuild/protobuf'],
     node: ['net', 'tls', 'v8'],
@@ -257,7 +253,7 @@ export const modules: readonly ModuleRule[] = [
   // Copies the keys of one cluster to another over etcd's API.
   {
     name: 'migration',
-    files: ['server/src/migration'],
+    files: ['server/src/etcd/migration'],
     modules: ['etcd client', 'etcd wire', 'protocol'],
     types: ['core/model'],
     libraries: ['@bufbuild/protobuf', 'p-retry'],
@@ -265,8 +261,8 @@ export const modules: readonly ModuleRule[] = [
   },
   // A store over etcd's API of another cluster, for gateways.
   {
-    name: 'upstream',
-    files: ['server/src/upstream'],
+    name: 'gateway',
+    files: ['server/src/gateway'],
     modules: [
       ...['store', 'core/model', 'core/watch', 'etcd client', 'etcd wire'],
       ...['protocol', 'metrics', 'service', 'system clock'],
@@ -294,7 +290,7 @@ export const modules: readonly ModuleRule[] = [
       'backup',
       'wiring',
       'member',
-      'upstream',
+      'gateway',
       'storage',
       'io',
       'system clock',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
-import { commonNameOf } from '../../server/src/tls/certificate-names.ts';
+import { commonNameOf } from '../../server/src/io/tls/certificate-names.ts';
 import { openApis } from '../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../test/support/certificates.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { TestAuthority } from '../../test/support/certificates.ts';
-import { commonNameOf } from '../src/tls/certificate-names.ts';
+import { commonNameOf } from '../src/io/tls/certificate-names.ts';
 
 /** Connects a client with this certificate, or without one, and returns the server's socket. */
 async function serverEnd(

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import type { DescMethod, MessageInitShape } from '@bufbuild/protobuf';
 import { openApis } from '../../test/support/apis.ts';
 import { GrpcClient, type Metadata } from '../../test/support/grpc-client.ts';
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../src/api/etcd/gen/rpc_pb.ts';
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../src/etcd/gen/rpc_pb.ts';
 
 const key = Buffer.from('a');
 const { method: auth } = Auth;

@@ -11,10 +11,10 @@ import {
   RangeRequest_SortTarget,
   Watch,
   type WatchResponse,
-} from '../src/api/etcd/gen/rpc_pb.ts';
-import { Election } from '../src/api/etcd/gen/v3election_pb.ts';
-import { Lock } from '../src/api/etcd/gen/v3lock_pb.ts';
-import { grpcCodes } from '../src/api/etcd/grpc/status.ts';
+} from '../src/etcd/gen/rpc_pb.ts';
+import { Election } from '../src/etcd/gen/v3election_pb.ts';
+import { Lock } from '../src/etcd/gen/v3lock_pb.ts';
+import { grpcCodes } from '../src/etcd/messages/status.ts';
 
 const unknown = 2;
 const lease = '-3';

@@ -10,12 +10,12 @@ import {
 } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { KV, Watch } from '../src/api/etcd/gen/rpc_pb.ts';
-import { prefixBytes } from '../src/api/etcd/grpc/message-reader.ts';
-import { type GrpcError, grpcCodes } from '../src/api/etcd/grpc/status.ts';
-import { NotSentError } from '../src/etcd-client/call-status.ts';
-import { EtcdClient } from '../src/etcd-client/etcd-client.ts';
-import { withPrefix } from '../src/etcd-client/messages.ts';
+import { NotSentError } from '../src/etcd/client/call-status.ts';
+import { EtcdClient } from '../src/etcd/client/etcd-client.ts';
+import { withPrefix } from '../src/etcd/client/messages.ts';
+import { KV, Watch } from '../src/etcd/gen/rpc_pb.ts';
+import { prefixBytes } from '../src/etcd/messages/message-reader.ts';
+import { type GrpcError, grpcCodes } from '../src/etcd/messages/status.ts';
 
 const { put } = KV.method;
 const headers = { ':status': 200, 'content-type': 'application/grpc' };

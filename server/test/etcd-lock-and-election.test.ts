@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { openApis } from '../../test/support/apis.ts';
 import { GrpcClient, type GrpcOutcome } from '../../test/support/grpc-client.ts';
-import { KV, Lease } from '../src/api/etcd/gen/rpc_pb.ts';
-import { Election } from '../src/api/etcd/gen/v3election_pb.ts';
-import { Lock } from '../src/api/etcd/gen/v3lock_pb.ts';
+import { KV, Lease } from '../src/etcd/gen/rpc_pb.ts';
+import { Election } from '../src/etcd/gen/v3election_pb.ts';
+import { Lock } from '../src/etcd/gen/v3lock_pb.ts';
 
 const { campaign, leader, observe, proclaim, resign } = Election.method;
 const { lock, unlock } = Lock.method;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { startMember } from '@lockstep/server';
 import { GrpcClient } from '../../test/support/grpc-client.ts';
-import { Auth } from '../src/api/etcd/gen/rpc_pb.ts';
+import { Auth } from '../src/etcd/gen/rpc_pb.ts';
 
 const password = 'brought along';
 const hash = '$2b$10$bTqEcydPo9YiCRqtCKRUDueKZhmS6TjY8ouLAzUdvjGTAOjBgYFBS';

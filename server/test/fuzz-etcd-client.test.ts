@@ -5,12 +5,12 @@ import { byteMutations, fuzz, mutatedBytes } from '../../test/support/fuzz.ts';
 import { data, frame, frameTypes, reset } from '../../test/support/http2-frames.ts';
 import { ScriptedSocket } from '../../test/support/scripted-socket.ts';
 import { turn } from '../../test/support/turn.ts';
-import { GrpcError } from '../src/api/etcd/grpc/status.ts';
-import { numbersFrame, settingIds, settingsFrame } from '../src/api/http2/frames.ts';
-import { encodeHeaders } from '../src/api/http2/header-encoder.ts';
-import { ClientConnection } from '../src/etcd-client/client-connection.ts';
-import { withPrefix } from '../src/etcd-client/messages.ts';
-import { callUnary } from '../src/etcd-client/unary-call.ts';
+import { ClientConnection } from '../src/etcd/client/client-connection.ts';
+import { withPrefix } from '../src/etcd/client/messages.ts';
+import { callUnary } from '../src/etcd/client/unary-call.ts';
+import { numbersFrame, settingIds, settingsFrame } from '../src/etcd/http2/frames.ts';
+import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
+import { GrpcError } from '../src/etcd/messages/status.ts';
 
 const block = encodeHeaders({ ':method': 'POST', ':path': '/service/method' });
 const header = encodeHeaders({ ':status': 200, 'content-type': 'application/grpc' });

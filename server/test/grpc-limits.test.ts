@@ -18,18 +18,18 @@ import { TcpProxy } from '../../test/support/tcp-proxy.ts';
 import { turn } from '../../test/support/turn.ts';
 import { ByteBudget } from '../src/api/byte-budget.ts';
 import type { ApiLimits } from '../src/api/connections/listen.ts';
-import { Health } from '../src/api/etcd/gen/health_pb.ts';
-import { KV, Lease } from '../src/api/etcd/gen/rpc_pb.ts';
 import { CallCounts } from '../src/api/etcd/grpc/call-counts.ts';
 import type { GrpcCall } from '../src/api/etcd/grpc/grpc-call.ts';
 import { type Handlers, methodsOf } from '../src/api/etcd/grpc/method.ts';
 import { OpenCalls } from '../src/api/etcd/grpc/open-calls.ts';
 import { ReceiveQuota } from '../src/api/etcd/grpc/receive-quota.ts';
 import { SendQuota } from '../src/api/etcd/grpc/send-quota.ts';
-import { GrpcError, grpcCodes } from '../src/api/etcd/grpc/status.ts';
 import { StreamedCall } from '../src/api/etcd/grpc/streamed-call.ts';
 import { UnaryCall } from '../src/api/etcd/grpc/unary-call.ts';
 import { UnreadBytes } from '../src/api/unread-bytes.ts';
+import { Health } from '../src/etcd/gen/health_pb.ts';
+import { KV, Lease } from '../src/etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../src/etcd/messages/status.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -4,9 +4,9 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { openApis } from '../../test/support/apis.ts';
 import { GrpcClient } from '../../test/support/grpc-client.ts';
-import { Health } from '../src/api/etcd/gen/health_pb.ts';
-import { ServerReflection } from '../src/api/etcd/gen/reflection-v1_pb.ts';
-import { ServerReflection as Alpha } from '../src/api/etcd/gen/reflection-v1alpha_pb.ts';
+import { Health } from '../src/etcd/gen/health_pb.ts';
+import { ServerReflection } from '../src/etcd/gen/reflection-v1_pb.ts';
+import { ServerReflection as Alpha } from '../src/etcd/gen/reflection-v1alpha_pb.ts';
 
 async function open(t: TestContext) {
   const { apis, store } = await openApis(t);

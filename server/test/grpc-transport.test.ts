@@ -8,8 +8,8 @@ import { GrpcClient } from '../../test/support/grpc-client.ts';
 import { closeOf } from '../../test/support/socket-close.ts';
 import { TcpProxy } from '../../test/support/tcp-proxy.ts';
 import { openPort } from '../src/api/connections/listen.ts';
-import { Health } from '../src/api/etcd/gen/health_pb.ts';
-import { KV, Watch } from '../src/api/etcd/gen/rpc_pb.ts';
+import { Health } from '../src/etcd/gen/health_pb.ts';
+import { KV, Watch } from '../src/etcd/gen/rpc_pb.ts';
 
 function plainSession(t: TestContext, address: string): ClientHttp2Session {
   const session = connect(`http://${address}`);

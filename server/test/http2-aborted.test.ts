@@ -13,7 +13,7 @@ import {
 } from '../../test/support/http2-frames.ts';
 import { closeOf } from '../../test/support/socket-close.ts';
 import { turn } from '../../test/support/turn.ts';
-import { KV } from '../src/api/etcd/gen/rpc_pb.ts';
+import { KV } from '../src/etcd/gen/rpc_pb.ts';
 
 const grpc = { 'content-type': 'application/grpc', te: 'trailers' };
 const codes = [

@@ -15,8 +15,8 @@ import {
 } from '../../test/support/http2-frames.ts';
 import { openHttp2 } from '../../test/support/http2-server.ts';
 import { turn } from '../../test/support/turn.ts';
-import { encodeHeaders } from '../src/api/http2/header-encoder.ts';
-import type { Http2Stream } from '../src/api/http2/http2-stream.ts';
+import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
+import type { Http2Stream } from '../src/etcd/http2/http2-stream.ts';
 
 const noSettings = frame(frameTypes.settings, 0, 0);
 const ping = frame(frameTypes.ping, 0, 0, Buffer.from('the last'));

@@ -17,11 +17,11 @@ import {
 import { openHttp2 } from '../../test/support/http2-server.ts';
 import { closeOf } from '../../test/support/socket-close.ts';
 import { turn } from '../../test/support/turn.ts';
-import { encodeHeaders } from '../src/api/http2/header-encoder.ts';
-import type { Http2Stream } from '../src/api/http2/http2-stream.ts';
-import { Http2Request } from '../src/api/http2/request.ts';
-import { Http2Response } from '../src/api/http2/response.ts';
-import { StallTimer } from '../src/api/http2/stall-timer.ts';
+import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
+import type { Http2Stream } from '../src/etcd/http2/http2-stream.ts';
+import { Http2Request } from '../src/etcd/http2/request.ts';
+import { Http2Response } from '../src/etcd/http2/response.ts';
+import { StallTimer } from '../src/etcd/http2/stall-timer.ts';
 
 const ok = encodeHeaders({ ':status': 200 });
 

@@ -19,7 +19,7 @@ import { methodOf, watchParams } from '../../test/support/store-requests/json-pa
 import { formOf } from '../../test/support/store-requests/key-space.ts';
 import { callOf, createOf } from '../../test/support/store-requests/messages.ts';
 import type { Call, Request, Watch } from '../../test/support/store-requests/requests.ts';
-import { Watch as WatchService } from '../src/api/etcd/gen/rpc_pb.ts';
+import { Watch as WatchService } from '../src/etcd/gen/rpc_pb.ts';
 
 const seeds = 8;
 const calls = 250;

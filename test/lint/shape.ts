@@ -1,6 +1,6 @@
 /** Generated files are exempt from the rules below. */
 export function isGenerated(file: string): boolean {
-  return file.startsWith('server/src/api/etcd/gen/') || /^test\/released\/\w+\.mjs$/.test(file);
+  return file.startsWith('server/src/etcd/gen/') || /^test\/released\/\w+\.mjs$/.test(file);
 }
 
 /** Names that tools or conventions prescribe. */

@@ -24,7 +24,7 @@ import {
   time,
   yes,
 } from '../../cli/src/certificates/der.ts';
-import { TlsIdentity, type TlsIdentityOptions } from '../../server/src/io/tls-identity.ts';
+import { TlsIdentity, type TlsIdentityOptions } from '../../server/src/io/tls/tls-identity.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
 

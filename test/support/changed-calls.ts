@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test';
-import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
+import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
 
 type CallArguments = Parameters<EtcdClient['call']>;
 

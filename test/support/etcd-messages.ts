@@ -1,6 +1,6 @@
 /** Converts requests and replies of the store to messages of the protobuf library. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { KeyValueSchema } from '../../server/src/api/etcd/gen/kv_pb.ts';
+import type { KeyValueSchema } from '../../server/src/etcd/gen/kv_pb.ts';
 import {
   type CompareSchema,
   type DeleteRangeRequestSchema,
@@ -15,8 +15,9 @@ import {
   Compare_CompareTarget as Target,
   type TxnRequestSchema,
   type TxnResponseSchema,
-} from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../server/src/api/etcd/messages/bytes.ts';
+} from '../../server/src/etcd/gen/rpc_pb.ts';
+import { arrayOf } from '../../server/src/etcd/messages/bytes.ts';
+import { rangeMessage } from '../../server/src/gateway/messages.ts';
 import type {
   Compare,
   DeleteRangeReply,
@@ -31,7 +32,6 @@ import type {
   TxnReply,
   TxnRequest,
 } from '../../server/src/store.ts';
-import { rangeMessage } from '../../server/src/upstream/messages.ts';
 
 const sortOrders = { none: 0, ascend: 1, descend: 2 } as const;
 const sortTargets = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;

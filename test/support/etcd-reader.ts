@@ -1,5 +1,5 @@
-import { KV, Watch } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { EtcdClient, type EtcdUser } from '../../server/src/etcd-client/etcd-client.ts';
+import { EtcdClient, type EtcdUser } from '../../server/src/etcd/client/etcd-client.ts';
+import { KV, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
 import type { Keys, Pair } from './checkers/history.ts';
 
 export interface StoredEvent {

@@ -1,6 +1,6 @@
-import { KV, Lease } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { isTransient } from '../../server/src/etcd-client/endpoint-faults.ts';
-import type { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
+import { isTransient } from '../../server/src/etcd/client/endpoint-faults.ts';
+import type { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
+import { KV, Lease } from '../../server/src/etcd/gen/rpc_pb.ts';
 
 const keys = 300;
 const leases = 5;

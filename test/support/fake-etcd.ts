@@ -1,6 +1,10 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
-import { Event_EventType } from '../../server/src/api/etcd/gen/kv_pb.ts';
+import type { WatchBatch, WatchEvent } from '../../server/src/core/model.ts';
+import { MvccStore } from '../../server/src/core/mvcc/store.ts';
+import { type HubStream, WatchHub } from '../../server/src/core/watch/watch-hub.ts';
+import type { EtcdStream } from '../../server/src/etcd/client/etcd-stream.ts';
+import { Event_EventType } from '../../server/src/etcd/gen/kv_pb.ts';
 import {
   ResponseHeaderSchema,
   type StatusResponse,
@@ -10,15 +14,11 @@ import {
   type WatchRequestSchema,
   type WatchResponse,
   WatchResponseSchema,
-} from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { GrpcError, grpcCodes } from '../../server/src/api/etcd/grpc/status.ts';
-import { arrayOf, bytesOf } from '../../server/src/api/etcd/messages/bytes.ts';
-import type { WatchBatch, WatchEvent } from '../../server/src/core/model.ts';
-import { MvccStore } from '../../server/src/core/mvcc/store.ts';
-import { type HubStream, WatchHub } from '../../server/src/core/watch/watch-hub.ts';
-import type { EtcdStream } from '../../server/src/etcd-client/etcd-stream.ts';
+} from '../../server/src/etcd/gen/rpc_pb.ts';
+import { arrayOf, bytesOf } from '../../server/src/etcd/messages/bytes.ts';
+import { GrpcError, grpcCodes } from '../../server/src/etcd/messages/status.ts';
+import type { UpstreamCalls } from '../../server/src/gateway/calls.ts';
 import type { Stamp, UpstreamUser } from '../../server/src/store.ts';
-import type { UpstreamCalls } from '../../server/src/upstream/calls.ts';
 import { pairOf } from './etcd-messages.ts';
 import { write } from './store-requests.ts';
 

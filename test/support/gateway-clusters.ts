@@ -1,9 +1,10 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
+
+import { ClusterHistory } from '../../server/src/gateway/cluster-history.ts';
+import { MemberConnections } from '../../server/src/gateway/member-connections.ts';
+import { UpstreamStore } from '../../server/src/gateway/store.ts';
+import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';
 import { Service } from '../../server/src/service/service.ts';
-import { ClusterHistory } from '../../server/src/upstream/cluster-history.ts';
-import { MemberConnections } from '../../server/src/upstream/member-connections.ts';
-import { UpstreamStore } from '../../server/src/upstream/store.ts';
-import { UpstreamWatches } from '../../server/src/upstream/watch/upstream-watches.ts';
 import { version } from '../../server/src/version.ts';
 import { checked, type TestClusterOptions } from '../../server/testing/cluster-options.ts';
 import type { Front } from '../../server/testing/sim-member.ts';

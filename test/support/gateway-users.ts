@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Auth, Client } from '@lockstep/client';
-import { receiptPrefix } from '../../server/src/upstream/once/user-keys.ts';
+import { receiptPrefix } from '../../server/src/gateway/once/user-keys.ts';
 import { startGateways } from './gateways.ts';
 import { type TestLike, temporaryDirectory } from './processes.ts';
 

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import { Http2Connection } from '../../server/src/api/http2/http2-connection.ts';
-import type { Http2Stream } from '../../server/src/api/http2/http2-stream.ts';
+import { Http2Connection } from '../../server/src/etcd/http2/http2-connection.ts';
+import type { Http2Stream } from '../../server/src/etcd/http2/http2-stream.ts';
 
 export interface Http2Server {
   readonly port: number;

@@ -8,23 +8,18 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
-import {
-  KV,
-  Maintenance,
-  type StatusResponse,
-  Watch,
-} from '../../server/src/api/etcd/gen/rpc_pb.ts';
 import { encodeAnswer } from '../../server/src/api/etcd/grpc/codec.ts';
-import { prefixBytes } from '../../server/src/api/etcd/grpc/message-reader.ts';
 import type { Answers, Call, Duplex, Method } from '../../server/src/api/etcd/grpc/method.ts';
-import { GrpcError, grpcErrorOf } from '../../server/src/api/etcd/grpc/status.ts';
 import { etcdMethods } from '../../server/src/api/etcd/services/all-services.ts';
-import type { EtcdStream } from '../../server/src/etcd-client/etcd-stream.ts';
+import type { EtcdStream } from '../../server/src/etcd/client/etcd-stream.ts';
+import { KV, Maintenance, type StatusResponse, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
+import { prefixBytes } from '../../server/src/etcd/messages/message-reader.ts';
+import { GrpcError, grpcErrorOf } from '../../server/src/etcd/messages/status.ts';
+import type { Upstream } from '../../server/src/gateway/calls.ts';
+import { tableErrorOf } from '../../server/src/gateway/errors.ts';
+import { rangeMessage, stampOf } from '../../server/src/gateway/messages.ts';
 import type { Service } from '../../server/src/service/service.ts';
 import type { KeyRange, Stamp, UpstreamUser } from '../../server/src/store.ts';
-import type { Upstream } from '../../server/src/upstream/calls.ts';
-import { tableErrorOf } from '../../server/src/upstream/errors.ts';
-import { rangeMessage, stampOf } from '../../server/src/upstream/messages.ts';
 
 const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 

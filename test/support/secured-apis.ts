@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test';
-import { commonNameOf } from '../../server/src/tls/certificate-names.ts';
+import { commonNameOf } from '../../server/src/io/tls/certificate-names.ts';
 import { type OpenApis, openApis } from './apis.ts';
 import { type Kept, openIdentity, TestAuthority } from './certificates.ts';
 import type { TestStore } from './test-store.ts';

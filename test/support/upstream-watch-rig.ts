@@ -1,9 +1,9 @@
 import { noLease } from '../../server/src/core/model.ts';
-import { ClusterHistory } from '../../server/src/upstream/cluster-history.ts';
+import { ClusterHistory } from '../../server/src/gateway/cluster-history.ts';
 import {
   UpstreamWatches,
   type UpstreamWatchesOptions,
-} from '../../server/src/upstream/watch/upstream-watches.ts';
+} from '../../server/src/gateway/watch/upstream-watches.ts';
 import { bytes, FakeEtcd } from './fake-etcd.ts';
 import { SteppedClock } from './stepped-clock.ts';
 

@@ -8,7 +8,7 @@ import {
   Cluster,
   KV,
   Maintenance,
-} from '../../server/src/api/etcd/gen/rpc_pb.ts';
+} from '../../server/src/etcd/gen/rpc_pb.ts';
 import { GrpcClient } from '../support/grpc-client.ts';
 import { until } from '../support/processes.ts';
 import { planMembers, RealCluster, smallFiles } from '../support/real-cluster.ts';

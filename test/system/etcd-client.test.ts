@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { KV, Maintenance, Watch } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
+import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
+import { KV, Maintenance, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { freePorts, memoryDirectory } from '../support/processes.ts';
 import { noProxies, startNginx } from '../support/reverse-proxies.ts';

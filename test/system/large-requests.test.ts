@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, op } from '@lockstep/client';
-import { KV } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
+import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
+import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { Deployment } from '../support/deployment.ts';
 import { noEtcd as skip } from '../support/etcd-process.ts';
 import { GatewayProcess, planGateways, startGateways } from '../support/gateways.ts';

@@ -2,15 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { bytesFromText } from '@lockstep/client/protocol';
-import type {
-  WatchCreateRequest,
-  WatchRequestSchema,
-} from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
-import { EtcdStream } from '../../server/src/etcd-client/etcd-stream.ts';
-import { rangeOfPrefix, Side } from '../../server/src/migration/side.ts';
-import { TargetGuard } from '../../server/src/migration/target-guard.ts';
-import { WatchFeed } from '../../server/src/migration/watch-feed.ts';
+import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
+import { EtcdStream } from '../../server/src/etcd/client/etcd-stream.ts';
+import type { WatchCreateRequest, WatchRequestSchema } from '../../server/src/etcd/gen/rpc_pb.ts';
+import { rangeOfPrefix, Side } from '../../server/src/etcd/migration/side.ts';
+import { TargetGuard } from '../../server/src/etcd/migration/target-guard.ts';
+import { WatchFeed } from '../../server/src/etcd/migration/watch-feed.ts';
 import { openApis } from '../support/apis.ts';
 import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';
 

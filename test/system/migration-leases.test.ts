@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Lease, type LeaseTimeToLiveResponse } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { GrpcError, grpcCodes } from '../../server/src/api/etcd/grpc/status.ts';
+import { Lease, type LeaseTimeToLiveResponse } from '../../server/src/etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../../server/src/etcd/messages/status.ts';
 import { changeCalls } from '../support/changed-calls.ts';
 import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@lockstep/client';
-import { Lease } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { Leases } from '../../server/src/migration/leases.ts';
-import { WatchFeed } from '../../server/src/migration/watch-feed.ts';
+import { Lease } from '../../server/src/etcd/gen/rpc_pb.ts';
+import { Leases } from '../../server/src/etcd/migration/leases.ts';
+import { WatchFeed } from '../../server/src/etcd/migration/watch-feed.ts';
 import { changeCalls } from '../support/changed-calls.ts';
 import { lockstep, startLockstep } from '../support/command.ts';
 import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth } from '@lockstep/client';
-import { KV } from '../../server/src/api/etcd/gen/rpc_pb.ts';
+import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { changeCalls } from '../support/changed-calls.ts';
 import { lockstep } from '../support/command.ts';
 import { MigrationSide, migrated } from '../support/migration-rig.ts';

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { type ByteString, errorTable, isErrorCode, TableError } from '@lockstep/client/protocol';
-import { KV } from '../../server/src/api/etcd/gen/rpc_pb.ts';
-import { EtcdClient } from '../../server/src/etcd-client/etcd-client.ts';
+import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
+import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
+import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
+import type { UpstreamCalls } from '../../server/src/gateway/calls.ts';
+import { userMethods } from '../../server/src/gateway/users.ts';
 import type { RequestOf, UpstreamUser } from '../../server/src/store.ts';
-import { UpstreamAuthentication } from '../../server/src/upstream/authentication.ts';
-import type { UpstreamCalls } from '../../server/src/upstream/calls.ts';
-import { userMethods } from '../../server/src/upstream/users.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { memoryDirectory } from '../support/processes.ts';
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { MachineRestorer } from '../core/machine-restorer.ts';
-import { isDatabase, type ReadableFile } from '../etcd-file/database.ts';
-import { readEtcdSnapshot } from '../etcd-file/etcd-snapshot.ts';
+import { isDatabase, type ReadableFile } from '../etcd/file/database.ts';
+import { readEtcdSnapshot } from '../etcd/file/etcd-snapshot.ts';
 import { BackupError } from '../storage/errors.ts';
 import { BackupDecoder, type BackupHeader } from '../storage/snapshots/backup-decoder.ts';
 import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/backup-format.ts';

@@ -3,7 +3,7 @@ import { TLSSocket } from 'node:tls';
 import { Reader } from '../core/base/codec.ts';
 import { crc32c } from '../core/base/crc32c.ts';
 import type { PeerLink, PeerLinkHandler } from '../ports.ts';
-import { handshakeFailure, looksLikeTls } from '../tls/handshake-failure.ts';
+import { handshakeFailure, looksLikeTls } from './tls/handshake-failure.ts';
 
 export interface TcpPeerLinkOptions {
   readonly address: string;

@@ -1,10 +1,10 @@
 import net from 'node:net';
 import tls from 'node:tls';
 import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../ports.ts';
-import { clientRefusal } from '../tls/handshake-failure.ts';
 import { listenOnAll } from './listen-on-all.ts';
 import { TcpPeerLink } from './tcp-peer-link.ts';
-import type { TlsIdentity } from './tls-identity.ts';
+import { clientRefusal } from './tls/handshake-failure.ts';
+import type { TlsIdentity } from './tls/tls-identity.ts';
 
 export interface TcpPeerNetworkOptions {
   /** Maximum number of incoming connections. Further ones are closed at once. Default 128. */

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
-import { TlsIdentity } from '../io/tls-identity.ts';
+import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import type { CertificateReading } from '../metrics/readings.ts';
 import type { Log } from './log.ts';
 

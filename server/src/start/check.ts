@@ -5,7 +5,7 @@ import { refuseUnfinished } from '../backup/unfinished.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
-import { TlsIdentity } from '../io/tls-identity.ts';
+import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import { checkDataDirectory, readDataDirectory } from '../storage/data-directory.ts';
 import { openTls } from './certificates.ts';
 import { logOver } from './log.ts';

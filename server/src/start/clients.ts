@@ -9,7 +9,7 @@ import {
 import type { GatewayConfig, MemberConfig } from '../config/config.ts';
 import { connectionsPerPort } from '../io/open-files.ts';
 import { ProcessMeter } from '../io/process-meter.ts';
-import { commonNameOf } from '../tls/certificate-names.ts';
+import { commonNameOf } from '../io/tls/certificate-names.ts';
 import type { MemberTls } from './certificates.ts';
 import { readConsole } from './console-files.ts';
 

@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import type { ClusterId } from '@lockstep/client/protocol';
+import { UpstreamAuthentication } from '../gateway/authentication.ts';
+import { ReadCache } from '../gateway/cache/read-cache.ts';
+import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/cluster.ts';
+import { ClusterHistory } from '../gateway/cluster-history.ts';
+import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/open-members.ts';
+import { MemberConnections } from '../gateway/member-connections.ts';
+import { type Past, Replacements } from '../gateway/replacements.ts';
+import { StatusPolls, type StatusReports } from '../gateway/status-polls.ts';
+import { UpstreamStore } from '../gateway/store.ts';
+import { UpstreamWatches } from '../gateway/watch/upstream-watches.ts';
 import type { Clock } from '../ports.ts';
 import { Service } from '../service/service.ts';
-import { UpstreamAuthentication } from '../upstream/authentication.ts';
-import { ReadCache } from '../upstream/cache/read-cache.ts';
-import { UpstreamCluster, type UpstreamClusterOptions } from '../upstream/cluster.ts';
-import { ClusterHistory } from '../upstream/cluster-history.ts';
-import { type OpenMembersOptions, openMembers } from '../upstream/lockstep/open-members.ts';
-import { MemberConnections } from '../upstream/member-connections.ts';
-import { type Past, Replacements } from '../upstream/replacements.ts';
-import { StatusPolls, type StatusReports } from '../upstream/status-polls.ts';
-import { UpstreamStore } from '../upstream/store.ts';
-import { UpstreamWatches } from '../upstream/watch/upstream-watches.ts';
 import { version } from '../version.ts';
 import type { Closers } from './clients.ts';
 

@@ -1,5 +1,5 @@
 import type { UpstreamTls } from '../config/config.ts';
-import { certificatesIn, checkKeyPair, readTextOf } from '../io/pem-files.ts';
+import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 
 /** The contents of the files for connections to the upstream cluster, in PEM format. */
 export interface UpstreamPem {

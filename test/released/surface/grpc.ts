@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import { ServerReflection } from '../../../server/src/api/etcd/gen/reflection-v1_pb.ts';
+import { ServerReflection } from '../../../server/src/etcd/gen/reflection-v1_pb.ts';
 import { GrpcClient } from '../../support/grpc-client.ts';
 
 /** Lists the gRPC methods that the reflection service of a member describes. */

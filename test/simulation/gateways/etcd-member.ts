@@ -1,14 +1,14 @@
 import type { Duplex } from 'node:stream';
 import { limits, TableError } from '@lockstep/client/protocol';
 import { ByteBudget } from '../../../server/src/api/byte-budget.ts';
-import { KV, Maintenance, type StatusResponse } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
 import { CallCounts } from '../../../server/src/api/etcd/grpc/call-counts.ts';
 import { GrpcServer } from '../../../server/src/api/etcd/grpc/grpc-server.ts';
 import type { Method } from '../../../server/src/api/etcd/grpc/method.ts';
-import { GrpcError, grpcCodes, grpcErrorOf } from '../../../server/src/api/etcd/grpc/status.ts';
 import { messageBytesMax } from '../../../server/src/api/etcd/messages/message-size.ts';
 import { etcdMethods } from '../../../server/src/api/etcd/services/all-services.ts';
 import { UnreadBytes } from '../../../server/src/api/unread-bytes.ts';
+import { KV, Maintenance, type StatusResponse } from '../../../server/src/etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes, grpcErrorOf } from '../../../server/src/etcd/messages/status.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
 import { Service } from '../../../server/src/service/service.ts';
 import { version } from '../../../server/src/version.ts';

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { JsonApi } from '../../../server/src/api/json/json-api.ts';
+import { noPast, type Past } from '../../../server/src/gateway/replacements.ts';
 import { type Closers, openUpstreamService } from '../../../server/src/start/upstream-service.ts';
-import { noPast, type Past } from '../../../server/src/upstream/replacements.ts';
 import type { ClientNetwork } from '../../../server/testing/client-network.ts';
 import { SimApi } from '../../../server/testing/sim-api.ts';
 import { SimClock, type SimTime } from '../../../server/testing/sim-time.ts';

@@ -14,7 +14,7 @@ import {
   Compare_CompareTarget as Target,
   type TxnRequestSchema,
   type WatchCreateRequestSchema,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
 import type * as requests from './requests.ts';
 
 export interface RpcCall {

@@ -1,4 +1,4 @@
-import { KV, Lease } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { bytes, type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
 import type { ComparedApi } from './compared-api.ts';
 import { asArray, field, revisionOf } from './json.ts';

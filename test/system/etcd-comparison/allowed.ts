@@ -6,7 +6,7 @@ import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
   RangeRequest_SortTarget as SortTarget,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
 import type { Difference } from './difference.ts';
 import { openDeleteRow } from './generator.ts';
 import { field } from './json.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { Watch } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+import { Watch } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { GrpcClient } from '../../support/grpc-client.ts';
 import type { RpcCall } from '../../support/store-requests/messages.ts';
 import { type Json, jsonOf, normalised } from './json.ts';

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { errorTable } from '@lockstep/client/protocol';
-import type { WatchRequestSchema } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
 import { Random } from '../../../server/src/core/base/random.ts';
+import type { WatchRequestSchema } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { RequestGenerator } from '../../support/store-requests/generator.ts';
 import { callOf, createOf } from '../../support/store-requests/messages.ts';
 import type { Operation, Request } from '../../support/store-requests/requests.ts';

@@ -1,5 +1,6 @@
 /** Mutates valid messages into messages that only a raw gRPC client can send. */
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import type { Random } from '../../../server/src/core/base/random.ts';
 import {
   type Compare,
   CompareSchema,
@@ -8,8 +9,7 @@ import {
   RequestOpSchema,
   type Compare_CompareResult as Result,
   type Compare_CompareTarget as Target,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
-import type { Random } from '../../../server/src/core/base/random.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
 import type { RpcCall } from '../../support/store-requests/messages.ts';
 import type { WatchMessage } from './rpc-request.ts';
 

@@ -4,7 +4,7 @@ import {
   RangeRequestSchema,
   type TxnRequest,
   TxnRequestSchema,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
 import type { Outcome } from './compared-api.ts';
 import type { Difference } from './difference.ts';
 import { field, type Json, numberAt } from './json.ts';

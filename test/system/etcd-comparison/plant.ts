@@ -10,7 +10,7 @@ import {
   RangeRequestSchema,
   type TxnRequest,
   TxnRequestSchema,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
 import type { ComparedApi, Outcome } from './compared-api.ts';
 import { asObject, type JsonObject, numberAt } from './json.ts';

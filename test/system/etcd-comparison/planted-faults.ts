@@ -9,7 +9,7 @@ import {
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
   type TxnRequest,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { sortFields } from './allowed.ts';
 import type { Outcome } from './compared-api.ts';
 import {

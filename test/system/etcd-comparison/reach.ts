@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { type ByteString, limits } from '@lockstep/client/protocol';
-import { WatchCreateRequestSchema } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+import { WatchCreateRequestSchema } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { formOf } from '../../support/store-requests/key-space.ts';
 import type { Outcome } from './compared-api.ts';
 import type { Planned } from './generator.ts';

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { create } from '@bufbuild/protobuf';
-import { Watch } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+import { Watch } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import type { RpcCall } from '../../support/store-requests/messages.ts';
 import { jsonOf } from './json.ts';
 

@@ -1,4 +1,4 @@
-import { KV, Lease } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { bytes, callOf, type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
 import { align } from './align.ts';
 import type { AllowList } from './allowed.ts';

@@ -1,6 +1,7 @@
 /** Fixed sequences of requests that depend on each other. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { errorTable } from '@lockstep/client/protocol';
+import type { Random } from '../../../server/src/core/base/random.ts';
 import {
   KV,
   Lease,
@@ -8,10 +9,9 @@ import {
   RangeRequest_SortOrder as Order,
   RangeRequest_SortTarget as SortTarget,
   type TxnRequestSchema,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
-import { Election } from '../../../server/src/api/etcd/gen/v3election_pb.ts';
-import { Lock } from '../../../server/src/api/etcd/gen/v3lock_pb.ts';
-import type { Random } from '../../../server/src/core/base/random.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
+import { Election } from '../../../server/src/etcd/gen/v3election_pb.ts';
+import { Lock } from '../../../server/src/etcd/gen/v3lock_pb.ts';
 import { bytes, type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
 import type { Outcome } from './compared-api.ts';
 import { field, isObject } from './json.ts';

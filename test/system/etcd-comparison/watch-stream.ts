@@ -1,5 +1,5 @@
 import type { MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import { type Watch, WatchResponseSchema } from '../../../server/src/api/etcd/gen/rpc_pb.ts';
+import { type Watch, WatchResponseSchema } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import type { GrpcStream } from '../../support/grpc-client.ts';
 import { field, type Json, jsonOf, normalised, numberAt, revisionOf } from './json.ts';
 

@@ -6,9 +6,9 @@ import {
   Lease,
   Maintenance,
   Watch,
-} from '../../../server/src/api/etcd/gen/rpc_pb.ts';
-import { Election } from '../../../server/src/api/etcd/gen/v3election_pb.ts';
-import { Lock } from '../../../server/src/api/etcd/gen/v3lock_pb.ts';
+} from '../../../server/src/etcd/gen/rpc_pb.ts';
+import { Election } from '../../../server/src/etcd/gen/v3election_pb.ts';
+import { Lock } from '../../../server/src/etcd/gen/v3lock_pb.ts';
 import { allowedDifferences } from '../etcd-comparison/allowed.ts';
 import { clientNotes, clients, exceptions, generalBehaviour } from './table.ts';
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { errorCodes } from '../http2/frames.ts';
-import type { Http2Stream } from '../http2/http2-stream.ts';
-import { Http2Request } from '../http2/request.ts';
-import { Http2Response } from '../http2/response.ts';
-import { StallTimer } from '../http2/stall-timer.ts';
+import { errorCodes } from '../../etcd/http2/frames.ts';
+import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
+import { Http2Request } from '../../etcd/http2/request.ts';
+import { Http2Response } from '../../etcd/http2/response.ts';
+import { StallTimer } from '../../etcd/http2/stall-timer.ts';
 
 /** Concurrent streams per connection; each may buffer a whole response. */
 const streamsMax = 100;

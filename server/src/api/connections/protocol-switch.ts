@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { TableError } from '@lockstep/client/protocol';
-import { preface } from '../http2/frames.ts';
+import { preface } from '../../etcd/http2/frames.ts';
 import type { FirstRequests } from './first-requests.ts';
 import { refuseSocket } from './refuse-socket.ts';
 import { readyEvent } from './tls-front.ts';

@@ -3,7 +3,7 @@ import { createServer, Server } from 'node:https';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket } from 'node:tls';
 import { TableError } from '@lockstep/client/protocol';
-import { clientRefusal, looksLikeTls } from '../../tls/handshake-failure.ts';
+import { clientRefusal, looksLikeTls } from '../../io/tls/handshake-failure.ts';
 import { refuseSocket } from './refuse-socket.ts';
 
 /** The port's certificate and the requirements for client certificates. */

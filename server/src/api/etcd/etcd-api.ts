@@ -1,15 +1,15 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { limits, TableError } from '@lockstep/client/protocol';
+import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
+import { GrpcError, grpcErrorOf } from '../../etcd/messages/status.ts';
 import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
-import type { Http2Stream } from '../http2/http2-stream.ts';
 import type { UnreadBytes } from '../unread-bytes.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
 import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
 import type { Call, Method } from './grpc/method.ts';
-import { GrpcError, grpcErrorOf } from './grpc/status.ts';
 import { messageBytesFor } from './messages/message-size.ts';
 
 export interface EtcdApiOptions {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KV } from '../../../../server/src/api/etcd/gen/rpc_pb.ts';
-import { EtcdClient } from '../../../../server/src/etcd-client/etcd-client.ts';
+import { EtcdClient } from '../../../../server/src/etcd/client/etcd-client.ts';
+import { KV } from '../../../../server/src/etcd/gen/rpc_pb.ts';
 import { monotonicMs } from '../../../support/processes.ts';
 import { type GatewayServers, prefix, root } from './servers.ts';
 import type { Timeline } from './timeline.ts';

@@ -5,8 +5,8 @@ import {
   type MessageInitShape,
   toBinary,
 } from '@bufbuild/protobuf';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { Encoded, frameOf } from './encoded.ts';
-import { GrpcError, grpcCodes } from './status.ts';
 
 /** Two levels for each nested transaction, of which the store permits 128. */
 export const recursionLimit = 300;

@@ -1,4 +1,4 @@
-import { prefixBytes, writePrefix } from './message-reader.ts';
+import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
 
 /** Encodes a large response in many turns of the event loop, so that other requests run in between. */
 export interface InTurns {

@@ -1,16 +1,16 @@
+import { encodeHeaders } from '../../../etcd/http2/header-encoder.ts';
+import type { Http2Stream, StreamReader } from '../../../etcd/http2/http2-stream.ts';
+import { MessageReader } from '../../../etcd/messages/message-reader.ts';
+import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import { encodeHeaders } from '../../http2/header-encoder.ts';
-import type { Http2Stream, StreamReader } from '../../http2/http2-stream.ts';
 import { headerValue } from '../messages/header-value.ts';
 import type { CallCounts, CallTally } from './call-counts.ts';
 import { decodeRequest } from './codec.ts';
 import { timeoutMsOf } from './deadline.ts';
-import { MessageReader } from './message-reader.ts';
 import type { Call, Method } from './method.ts';
 import type { Indexed, OpenCalls } from './open-calls.ts';
 import type { ReceiveQuota } from './receive-quota.ts';
 import type { SendQuota } from './send-quota.ts';
-import { encodeMessage, GrpcError, grpcCodes } from './status.ts';
 
 export interface GrpcCallSetup {
   /** Identifies the caller. @param commonName of a verified certificate. @throws TableError for an invalid token. */

@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { errorCodes } from '../../../etcd/http2/frames.ts';
+import { Http2Connection } from '../../../etcd/http2/http2-connection.ts';
+import type { Http2Stream } from '../../../etcd/http2/http2-stream.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
-import { errorCodes } from '../../http2/frames.ts';
-import { Http2Connection } from '../../http2/http2-connection.ts';
-import type { Http2Stream } from '../../http2/http2-stream.ts';
 import type { UnreadBytes } from '../../unread-bytes.ts';
 import type { CallHost, GrpcCall, GrpcCallSetup } from './grpc-call.ts';
 import type { Method } from './method.ts';
 import { OpenCalls } from './open-calls.ts';
 import { ReceiveQuota } from './receive-quota.ts';
 import { SendQuota } from './send-quota.ts';
-import { GrpcError, grpcCodes } from './status.ts';
 import { StreamedCall } from './streamed-call.ts';
 import { UnaryCall } from './unary-call.ts';
 

@@ -1,10 +1,10 @@
-import { GrowingBytes } from '../../growing-bytes.ts';
+import { MessageReader, prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
+import { grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrowingBytes } from '../../../io/growing-bytes.ts';
 import { decodeRequest, encodeAnswer } from './codec.ts';
 import { joinFrames, sizeOf } from './encoded.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import { MessageReader, prefixBytes, writePrefix } from './message-reader.ts';
 import type { Answers, Method, Requests } from './method.ts';
-import { grpcCodes } from './status.ts';
 
 /** Unread response bytes above which a call pauses. */
 const heldBytesMax = 64 * 1024;

@@ -1,10 +1,10 @@
 import { TableError } from '@lockstep/client/protocol';
+import { grpcCodes } from '../../../etcd/messages/status.ts';
 import { largeBytes } from '../../unread-bytes.ts';
 import { encodeAnswer } from './codec.ts';
 import { Encoded } from './encoded.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method.ts';
-import { grpcCodes } from './status.ts';
 
 /** Size of the pieces in which a response is written; written pieces show that the client reads. */
 const pieceBytes = 256 * 1024;

@@ -17,16 +17,16 @@ import {
   txnAnswerOf,
 } from '../../../../../test/support/etcd-messages.ts';
 import { tombstone } from '../../../core/mvcc/key-value.ts';
-import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../../store.ts';
-import { Event_EventType as Type } from '../gen/kv_pb.ts';
+import { Event_EventType as Type } from '../../../etcd/gen/kv_pb.ts';
 import {
   DeleteRangeResponseSchema,
   PutResponseSchema,
   RangeResponseSchema,
   TxnResponseSchema,
   WatchResponseSchema,
-} from '../gen/rpc_pb.ts';
-import { arrayOf } from './bytes.ts';
+} from '../../../etcd/gen/rpc_pb.ts';
+import { arrayOf } from '../../../etcd/messages/bytes.ts';
+import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../../store.ts';
 import { headerField, headerOf } from './header.ts';
 import { rangeInTurns } from './long-lists.ts';
 import { encodeRange, encodeReply } from './replies.ts';

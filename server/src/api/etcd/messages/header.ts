@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Header } from '@lockstep/client/protocol';
-import type { ResponseHeaderSchema } from '../gen/rpc_pb.ts';
-import { ProtoWriter } from './proto-writer.ts';
+import type { ResponseHeaderSchema } from '../../../etcd/gen/rpc_pb.ts';
+import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 
 /** Returns the header for the protobuf library. */
 export function headerOf(header: Header): MessageInitShape<typeof ResponseHeaderSchema> {

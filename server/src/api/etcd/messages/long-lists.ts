@@ -1,12 +1,12 @@
 /** Responses with long lists. They are encoded in many turns of the event loop, so that other requests run in between. */
 import type { ByteString, Header, LeaseId } from '@lockstep/client/protocol';
 import { keyValueMessage } from '../../../core/messages/requests.ts';
+import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
+import { writeNested } from '../../../etcd/messages/proto-form.ts';
+import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, LeaseTimeToLiveReply, RangeReply } from '../../../store.ts';
 import type { InTurns } from '../grpc/encoded.ts';
-import { prefixBytes, writePrefix } from '../grpc/message-reader.ts';
 import { writeHeader } from './header.ts';
-import { writeNested } from './proto-form.ts';
-import { ProtoWriter } from './proto-writer.ts';
 
 /** It takes about a millisecond to encode so many bytes. */
 const sliceBytes = 256 * 1024;

@@ -7,13 +7,13 @@ import {
   operationTypes,
   type ReplyTo,
 } from '../../../core/messages/requests.ts';
+import { writeFields, writeNested } from '../../../etcd/messages/proto-form.ts';
+import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
 import { largeBytes } from '../../unread-bytes.ts';
 import { Encoded } from '../grpc/encoded.ts';
 import { writeHeader } from './header.ts';
 import { rangeInTurns } from './long-lists.ts';
-import { writeFields, writeNested } from './proto-form.ts';
-import { ProtoWriter } from './proto-writer.ts';
 
 export function encodeReply<Type extends OperationType>(
   type: Type,

@@ -7,6 +7,17 @@ import {
   putMessage,
   rangeMessage,
 } from '../../../core/messages/requests.ts';
+import type {
+  Compare as CompareMessage,
+  DeleteRangeRequest as DeleteRangeMessage,
+  PutRequest as PutMessage,
+  RangeRequest as RangeMessage,
+  RequestOp,
+  TxnRequest as TxnMessage,
+} from '../../../etcd/gen/rpc_pb.ts';
+import { bytesOf } from '../../../etcd/messages/bytes.ts';
+import { countOf } from '../../../etcd/messages/numbers.ts';
+import { messageOf } from '../../../etcd/messages/proto-form.ts';
 import { missingRequest } from '../../../service/checks.ts';
 import type {
   Compare,
@@ -17,17 +28,6 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../../store.ts';
-import type {
-  Compare as CompareMessage,
-  DeleteRangeRequest as DeleteRangeMessage,
-  PutRequest as PutMessage,
-  RangeRequest as RangeMessage,
-  RequestOp,
-  TxnRequest as TxnMessage,
-} from '../gen/rpc_pb.ts';
-import { bytesOf } from './bytes.ts';
-import { countOf } from './numbers.ts';
-import { messageOf } from './proto-form.ts';
 
 /** Indexed by etcd's enum. */
 const operators = ['=', '>', '<', '!='] as const;

@@ -1,9 +1,9 @@
 /** Encodes responses of the Watch service. Field numbers are those of rpc.proto and kv.proto. */
 import { eventMessage, keyValueMessage } from '../../../core/messages/requests.ts';
+import { writeFields } from '../../../etcd/messages/proto-form.ts';
+import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { WatchBatch } from '../../../store.ts';
 import { Encoded } from '../grpc/encoded.ts';
-import { writeFields } from './proto-form.ts';
-import { ProtoWriter } from './proto-writer.ts';
 
 export interface WatchAnswer {
   readonly watchId: number;

@@ -1,11 +1,11 @@
 import type { DescService } from '@bufbuild/protobuf';
+import { Health } from '../../../etcd/gen/health_pb.ts';
+import { ServerReflection } from '../../../etcd/gen/reflection-v1_pb.ts';
+import { ServerReflection as ServerReflectionAlpha } from '../../../etcd/gen/reflection-v1alpha_pb.ts';
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../../etcd/gen/rpc_pb.ts';
+import { Election } from '../../../etcd/gen/v3election_pb.ts';
+import { Lock } from '../../../etcd/gen/v3lock_pb.ts';
 import type { Service } from '../../../service/service.ts';
-import { Health } from '../gen/health_pb.ts';
-import { ServerReflection } from '../gen/reflection-v1_pb.ts';
-import { ServerReflection as ServerReflectionAlpha } from '../gen/reflection-v1alpha_pb.ts';
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../gen/rpc_pb.ts';
-import { Election } from '../gen/v3election_pb.ts';
-import { Lock } from '../gen/v3lock_pb.ts';
 import { type Handlers, type Method, methodsOf } from '../grpc/method.ts';
 import { authHandlers } from './auth.ts';
 import { clusterHandlers, type MemberUrls } from './cluster.ts';

@@ -1,13 +1,13 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
+import { Permission_Type as Kind, type PermissionSchema } from '../../../etcd/gen/auth_pb.ts';
+import type { Auth } from '../../../etcd/gen/rpc_pb.ts';
+import { arrayOf } from '../../../etcd/messages/bytes.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, KeyRange, NewPassword, Stamped } from '../../../store.ts';
-import { Permission_Type as Kind, type PermissionSchema } from '../gen/auth_pb.ts';
-import type { Auth } from '../gen/rpc_pb.ts';
 import type { Handlers } from '../grpc/method.ts';
-import { GrpcError, grpcCodes } from '../grpc/status.ts';
-import { arrayOf } from '../messages/bytes.ts';
 import { headerOf } from '../messages/header.ts';
 import { rangeOf } from '../messages/requests.ts';
 

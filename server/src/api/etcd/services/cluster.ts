@@ -1,8 +1,8 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type MemberInfo, TableError } from '@lockstep/client/protocol';
+import type { Cluster, MemberSchema } from '../../../etcd/gen/rpc_pb.ts';
 import type { Service } from '../../../service/service.ts';
 import type { MemberChanged, Stamped } from '../../../store.ts';
-import type { Cluster, MemberSchema } from '../gen/rpc_pb.ts';
 import type { Handlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 

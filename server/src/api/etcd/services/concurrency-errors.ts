@@ -1,5 +1,5 @@
 import { TableError } from '@lockstep/client/protocol';
-import { GrpcError, grpcCodes, grpcErrorOf } from '../grpc/status.ts';
+import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/status.ts';
 
 /**
  * Replaces the code of errors with `unknown`, as etcd does in the Lock and Election services. Retryable errors keep

@@ -1,10 +1,10 @@
+import type { Election, LeaderKey, LeaderRequest } from '../../../etcd/gen/v3election_pb.ts';
+import { arrayOf, bytesOf } from '../../../etcd/messages/bytes.ts';
+import { numberOf } from '../../../etcd/messages/numbers.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
-import type { Election, LeaderKey, LeaderRequest } from '../gen/v3election_pb.ts';
 import type { Call, Handlers } from '../grpc/method.ts';
-import { GrpcError, grpcCodes } from '../grpc/status.ts';
-import { arrayOf, bytesOf } from '../messages/bytes.ts';
 import { headerOf } from '../messages/header.ts';
-import { numberOf } from '../messages/numbers.ts';
 import { encodeLeader } from '../messages/replies.ts';
 import { withoutErrorCodes } from './concurrency-errors.ts';
 import { WaitQueue } from './wait-queue.ts';

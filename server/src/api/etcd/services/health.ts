@@ -1,7 +1,10 @@
+import {
+  type Health,
+  HealthCheckResponse_ServingStatus as Status,
+} from '../../../etcd/gen/health_pb.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
-import { type Health, HealthCheckResponse_ServingStatus as Status } from '../gen/health_pb.ts';
 import type { Call, Handlers } from '../grpc/method.ts';
-import { GrpcError, grpcCodes } from '../grpc/status.ts';
 
 /** Interval at which a health watch checks the status; milliseconds. */
 const checkMs = 1_000;

@@ -1,17 +1,17 @@
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
-import type { Caller } from '../../../service/caller.ts';
-import type { Service } from '../../../service/service.ts';
-import type { ReadOptions, ScanReply, Stamped } from '../../../store.ts';
 import {
   type KV,
   RangeRequest_SortOrder as Order,
   type RangeRequest as RangeMessage,
   RangeRequest_SortTarget as Target,
-} from '../gen/rpc_pb.ts';
+} from '../../../etcd/gen/rpc_pb.ts';
+import { countOf } from '../../../etcd/messages/numbers.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import type { Caller } from '../../../service/caller.ts';
+import type { Service } from '../../../service/service.ts';
+import type { ReadOptions, ScanReply, Stamped } from '../../../store.ts';
 import type { Handlers } from '../grpc/method.ts';
-import { GrpcError, grpcCodes } from '../grpc/status.ts';
 import { headerOf } from '../messages/header.ts';
-import { countOf } from '../messages/numbers.ts';
 import { encodeRange, encodeRangePart, encodeReply } from '../messages/replies.ts';
 import {
   deleteRangeRequestOf,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { LeaseKeepAliveRequest } from '../../../etcd/gen/rpc_pb.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { LeaseRequest } from '../../../store.ts';
-import type { LeaseKeepAliveRequest } from '../gen/rpc_pb.ts';
 import type { Answers, Call } from '../grpc/method.ts';
 import { leaseHandlers } from './lease.ts';
 

@@ -1,13 +1,17 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import type {
+  Lease,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponseSchema,
+} from '../../../etcd/gen/rpc_pb.ts';
+import { arrayOf } from '../../../etcd/messages/bytes.ts';
+import { countOf } from '../../../etcd/messages/numbers.ts';
 import { type Caller, withoutExpiry } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import type { Lease, LeaseKeepAliveRequest, LeaseKeepAliveResponseSchema } from '../gen/rpc_pb.ts';
 import { Encoded } from '../grpc/encoded.ts';
 import type { Answers, Handlers, Requests } from '../grpc/method.ts';
-import { arrayOf } from '../messages/bytes.ts';
 import { headerOf } from '../messages/header.ts';
 import { leaseKeysInTurns, leasesInTurns } from '../messages/long-lists.ts';
-import { countOf } from '../messages/numbers.ts';
 
 /** Concurrent renewals per stream. At this limit, no further renewal is read until all are answered. */
 const renewalsMax = 1_000;

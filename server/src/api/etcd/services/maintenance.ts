@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto';
 import type { Alarm, AlarmKind } from '@lockstep/client/protocol';
+import {
+  AlarmRequest_AlarmAction as Action,
+  AlarmType,
+  type Maintenance,
+} from '../../../etcd/gen/rpc_pb.ts';
+import { countOf } from '../../../etcd/messages/numbers.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Alarms, Stamped, StoreStatus } from '../../../store.ts';
-import { AlarmRequest_AlarmAction as Action, AlarmType, type Maintenance } from '../gen/rpc_pb.ts';
 import type { Handlers } from '../grpc/method.ts';
-import { GrpcError, grpcCodes } from '../grpc/status.ts';
 import { headerOf } from '../messages/header.ts';
-import { countOf } from '../messages/numbers.ts';
 import { apiVersion, storageVersion } from '../version.ts';
 import type { MemberUrls } from './cluster.ts';
 

@@ -1,8 +1,11 @@
 import { type DescFile, type DescService, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import type { ServerReflection, ServerReflectionRequest } from '../gen/reflection-v1_pb.ts';
+import type {
+  ServerReflection,
+  ServerReflectionRequest,
+} from '../../../etcd/gen/reflection-v1_pb.ts';
+import { grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Handlers } from '../grpc/method.ts';
-import { grpcCodes } from '../grpc/status.ts';
 
 /** gRPC's reflection protocol, in both versions: lists the services and returns the files that describe them. */
 export function reflectionHandlers(

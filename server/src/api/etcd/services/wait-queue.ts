@@ -6,6 +6,7 @@ import {
   rangeMessage,
   watchMessage,
 } from '../../../core/messages/requests.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type {
@@ -21,7 +22,6 @@ import type {
   TxnRequest,
 } from '../../../store.ts';
 import type { Call } from '../grpc/method.ts';
-import { GrpcError, grpcCodes } from '../grpc/status.ts';
 import { endError } from './watch-end.ts';
 
 /** TTL in seconds of the lease that is granted if a request has no lease (etcd, concurrency.NewSession). */

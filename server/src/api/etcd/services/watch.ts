@@ -1,23 +1,23 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ErrorCode, errorTable, TableError } from '@lockstep/client/protocol';
 import { watchMessage } from '../../../core/messages/requests.ts';
-import type { Service } from '../../../service/service.ts';
-import type { Watches } from '../../../service/watches.ts';
-import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
-import { RevisionParts } from '../../revision-parts.ts';
 import {
   WatchCreateRequest_FilterType as Filter,
   type Watch,
   type WatchCreateRequest,
   type WatchRequest,
   type WatchResponseSchema,
-} from '../gen/rpc_pb.ts';
+} from '../../../etcd/gen/rpc_pb.ts';
+import { numberOf } from '../../../etcd/messages/numbers.ts';
+import { messageOf } from '../../../etcd/messages/proto-form.ts';
+import { codeNames } from '../../../etcd/messages/status.ts';
+import type { Service } from '../../../service/service.ts';
+import type { Watches } from '../../../service/watches.ts';
+import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
+import { RevisionParts } from '../../revision-parts.ts';
 import type { Answers, Call, Handlers } from '../grpc/method.ts';
-import { codeNames } from '../grpc/status.ts';
 import { headerField } from '../messages/header.ts';
 import { messageBytesMax } from '../messages/message-size.ts';
-import { numberOf } from '../messages/numbers.ts';
-import { messageOf } from '../messages/proto-form.ts';
 import { rangeOf } from '../messages/requests.ts';
 import {
   answerFields,

@@ -1,0 +1,220 @@
+import { TableError } from '@lockstep/client/protocol';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import type { Caller } from '../../../service/caller.ts';
+import { largeBytes, type UnreadBytes } from '../../unread-bytes.ts';
+import type { CallCounts, CallTally } from '../grpc/call-counts.ts';
+import { timeoutMsOf } from '../grpc/deadline.ts';
+import { Encoded, sizeOf } from '../grpc/encoded.ts';
+import type { Answers, Call, Method, Requests } from '../grpc/method.ts';
+import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
+
+export interface CallOutlet {
+  /** False while the client must read responses before more are written. */
+  readonly hasRoom: boolean;
+  /** Sends the only response of a unary call. */
+  answer(json: string): void;
+  /** Sends one response of a stream. */
+  result(json: string): void;
+  end(): void;
+  fail(error: GrpcError): void;
+}
+
+export interface GatewayCallSetup {
+  /** The unread bytes of all clients. */
+  readonly unread: UnreadBytes;
+  /** Identifies the caller. @throws TableError for an invalid token. */
+  callerOf(call: Call): Caller;
+  readonly metadata: (name: string) => string | undefined;
+  failure(thrown: unknown): GrpcError;
+  readonly counts: CallCounts;
+}
+
+/** A call with JSON messages. Methods never throw; errors are passed to {@link CallOutlet.fail}. */
+export class GatewayCall implements Call {
+  readonly metadata: (name: string) => string | undefined;
+  readonly #method: Method;
+  readonly #setup: GatewayCallSetup;
+  readonly #outlet: CallOutlet;
+  readonly #tally: CallTally;
+  #requests: Requests<never> | undefined;
+  #answers: Answers<unknown> | undefined;
+  #abort: AbortController | undefined;
+  #deadline: NodeJS.Timeout | undefined;
+  #whenRoom: (() => void)[] = [];
+  #hasRun = false;
+  #isOver = false;
+  #caller: Caller | undefined;
+
+  constructor(method: Method, setup: GatewayCallSetup, outlet: CallOutlet) {
+    this.#method = method;
+    this.#setup = setup;
+    this.#outlet = outlet;
+    this.metadata = setup.metadata;
+    this.#tally = setup.counts.start(method);
+  }
+
+  get caller(): Caller {
+    this.#caller ??= this.#setup.callerOf(this);
+    return this.#caller;
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  get signal(): AbortSignal {
+    this.#abort ??= new AbortController();
+    if (this.#isOver) this.#abort.abort();
+    return this.#abort.signal;
+  }
+
+  /** Starts the call. Must be called once, before the other methods. */
+  begin(): void {
+    try {
+      const ms = timeoutMs(this.metadata('grpc-timeout'));
+      if (ms !== undefined) this.#deadline = setTimeout(() => this.fail(late()), ms);
+      if (this.#method.kind === 'duplex') this.#runDuplex(this.#method);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Handles one request. Resolves when the next request may be passed. A unary call ignores further requests. */
+  async take(text: string): Promise<void> {
+    if (this.#isOver) return;
+    try {
+      const method = this.#method;
+      this.#setup.counts.receivedBytes += text.length;
+      if (method.kind === 'duplex') {
+        // Handle no further request until the client has read its responses.
+        if (!this.#outlet.hasRoom) await this.#room();
+        await this.#requests?.take(decodeJson(method.input, text));
+      } else if (!this.#hasRun) {
+        this.#hasRun = true;
+        const request = decodeJson(method.input, text);
+        if (method.kind === 'unary') await this.#answer(await method.run(request, this));
+        else await this.#runStreaming(method, request);
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Called after the last request. A unary call without a request runs with an empty message, as in etcd. */
+  async ended(): Promise<void> {
+    if (this.#method.kind !== 'duplex') return this.take('{}');
+    if (!this.#isOver) this.#requests?.ended();
+  }
+
+  closed(): void {
+    this.#over(grpcCodes.canceled);
+  }
+
+  /** Called when {@link CallOutlet.hasRoom} is true again. */
+  drained(): void {
+    for (const go of this.#whenRoom.splice(0)) go();
+    if (!this.#isOver) this.#answers?.onRoom();
+  }
+
+  fail(thrown: unknown): void {
+    if (this.#isOver) return;
+    const error = thrown instanceof GrpcError ? thrown : this.#setup.failure(thrown);
+    this.#over(error.code);
+    this.#outlet.fail(error);
+  }
+
+  #over(code: number): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#tally.ended(code);
+    clearTimeout(this.#deadline);
+    this.#abort?.abort();
+    this.#requests?.closed();
+    for (const go of this.#whenRoom.splice(0)) go();
+  }
+
+  async #answer(answer: unknown): Promise<void> {
+    const { unread } = this.#setup;
+    const size = sizeOf(answer);
+    if (unread.isUsedUp && size >= largeBytes) throw new TableError('too_many_requests');
+    await unread.room(size);
+    if (this.#isOver) return;
+    const inTurns = answer instanceof Encoded ? answer.inTurns : undefined;
+    const json = inTurns ? await inTurns.json() : encodeJson(this.#method.output, answer);
+    if (this.#isOver) return;
+    this.#over(grpcCodes.ok);
+    this.#setup.counts.sentBytes += json.length;
+    this.#outlet.answer(json);
+  }
+
+  #result(json: string): void {
+    if (this.#isOver) return;
+    this.#setup.counts.sentBytes += json.length;
+    this.#outlet.result(json);
+  }
+
+  #end(): void {
+    if (this.#isOver) return;
+    this.#over(grpcCodes.ok);
+    this.#outlet.end();
+  }
+
+  async #runStreaming(method: Method & { kind: 'streaming' }, request: never): Promise<void> {
+    for await (const answer of method.run(request, this)) {
+      await this.#setup.unread.room(sizeOf(answer));
+      // Returning from the loop also closes the generator.
+      if (this.#isOver) return;
+      this.#result(encodeJson(method.output, answer));
+      if (!this.#outlet.hasRoom) await this.#room();
+    }
+    this.#end();
+  }
+
+  #runDuplex(method: Method & { kind: 'duplex' }): void {
+    const outlet = this.#outlet;
+    const send = (encode: () => string): void => {
+      try {
+        if (!this.#isOver) this.#result(encode());
+      } catch (error) {
+        this.fail(error);
+      }
+    };
+    const { unread } = this.#setup;
+    const resume = (): void => {
+      if (!this.#isOver) answers.onRoom();
+    };
+    const answers: Answers<unknown> = {
+      hasRoom: () => outlet.hasRoom && unread.hasRoom(resume),
+      onRoom: () => {},
+      send: (answer) => send(() => encodeJson(method.output, answer)),
+      sendEncoded: (...parts) => send(() => jsonOfBytes(method.output, Buffer.concat(parts))),
+      end: (error) => (error === undefined ? this.#end() : this.fail(error)),
+    };
+    this.#answers = answers;
+    const requests = method.run(this, answers);
+    if (this.#isOver) requests.closed();
+    else this.#requests = requests;
+  }
+
+  /** Resolves when more responses can be written, or when the call is over. */
+  #room(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#isOver) resolve();
+      else this.#whenRoom.push(resolve);
+    });
+  }
+}
+
+function late(): GrpcError {
+  return new GrpcError(grpcCodes.deadlineExceeded, 'context deadline exceeded');
+}
+
+/** @throws GrpcError `invalidArgument` instead of `internal`, since HTTP clients set the header by hand. */
+function timeoutMs(header: string | undefined): number | undefined {
+  try {
+    return timeoutMsOf(header);
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    throw new GrpcError(grpcCodes.invalidArgument, message);
+  }
+}

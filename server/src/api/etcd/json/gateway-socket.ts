@@ -1,0 +1,153 @@
+import type { Duplex } from 'node:stream';
+import { limits } from '@lockstep/client/protocol';
+import type { WebSocket } from 'ws';
+import type { GrpcError } from '../../../etcd/messages/status.ts';
+import { UnreadShare } from '../../unread-bytes.ts';
+import type { Method } from '../grpc/method.ts';
+import { type CallOutlet, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
+import { errorBody, errorLine } from './http-status.ts';
+import { type JsonLimits, JsonReader } from './json-reader.ts';
+
+/** RFC 6455, 7.4.1. */
+const closeCodes = { normal: 1000, goingAway: 1001, internal: 1011 } as const;
+/** Limit on the close reason; the protocol allows 123 bytes. */
+const reasonMax = 100;
+
+export interface SocketTimeouts {
+  /** A client that reads none of its pending responses for this long is disconnected; milliseconds. */
+  readonly stallMs: number;
+  /** Idle time after which a client gets a ping, and time limit for the reply; milliseconds. */
+  readonly silenceMs: number;
+}
+
+/** A call over one WebSocket; as in etcd's gateway, each frame contains a message. */
+export class SocketCall implements CallOutlet {
+  readonly #webSocket: WebSocket;
+  readonly #socket: Duplex;
+  readonly #call: GatewayCall;
+  readonly #reader: JsonReader;
+  readonly #unread: UnreadShare;
+  #frames = Promise.resolve();
+  #pending = 0;
+  #hasAnswered = false;
+  #isFull = false;
+  #read = 0;
+  #receivedAt = performance.now();
+  #isPinged = false;
+  #written = 0;
+  #takenAt = performance.now();
+
+  constructor(
+    { webSocket, socket }: { readonly webSocket: WebSocket; readonly socket: Duplex },
+    method: Method,
+    setup: GatewayCallSetup & JsonLimits,
+  ) {
+    this.#webSocket = webSocket;
+    this.#socket = socket;
+    this.#reader = new JsonReader(setup);
+    this.#unread = new UnreadShare(setup.unread);
+    this.#call = new GatewayCall(method, setup, this);
+    webSocket.on('message', (data) => this.#take(data as Buffer));
+    webSocket.on('close', () => {
+      this.#reader.close();
+      this.#call.closed();
+      this.#unread.close();
+    });
+    // For a malformed or too large frame, ws sends the right close code (1009, 1002, 1007).
+    webSocket.on('error', () => this.#call.closed());
+    this.#call.begin();
+  }
+
+  get hasRoom(): boolean {
+    return !this.#isFull;
+  }
+
+  answer(json: string): void {
+    this.#send(json);
+    this.#webSocket.close(closeCodes.normal);
+  }
+
+  result(json: string): void {
+    this.#hasAnswered = true;
+    this.#send(`{"result":${json}}`);
+  }
+
+  end(): void {
+    this.#webSocket.close(closeCodes.normal);
+  }
+
+  fail(error: GrpcError): void {
+    this.#send(this.#hasAnswered ? errorLine(error) : errorBody(error));
+    this.#webSocket.resume();
+    this.#webSocket.close(
+      closeCodes.internal,
+      error.message.slice(0, reasonMax).replaceAll(/[^ -~]/g, '?'),
+    );
+  }
+
+  stop(error: GrpcError): void {
+    this.#call.fail(error);
+    this.#webSocket.close(closeCodes.goingAway, 'the member is stopping');
+  }
+
+  terminate(): void {
+    this.#webSocket.terminate();
+  }
+
+  sweep({ stallMs, silenceMs }: SocketTimeouts): void {
+    const now = performance.now();
+    const { read, written } = bytesOf(this.#socket);
+    if (this.#webSocket.bufferedAmount === 0 || written !== this.#written) this.#takenAt = now;
+    else if (now - this.#takenAt > stallMs) this.terminate();
+    this.#written = written;
+    // While reading is paused, a silent client cannot be detected.
+    if (read !== this.#read || this.#webSocket.isPaused) {
+      this.#read = read;
+      this.#receivedAt = now;
+      this.#isPinged = false;
+    } else if (now - this.#receivedAt >= 2 * silenceMs) this.terminate();
+    else if (now - this.#receivedAt >= silenceMs && !this.#isPinged) {
+      this.#isPinged = true;
+      this.#webSocket.ping();
+    }
+  }
+
+  /** Handles one frame at a time. Reading is paused until all received frames are handled. */
+  #take(data: Buffer): void {
+    this.#pending++;
+    this.#webSocket.pause();
+    this.#frames = this.#frames.then(async () => {
+      try {
+        for (const value of this.#reader.push(data)) {
+          if (this.#call.isOver) break;
+          await this.#call.take(value);
+        }
+      } catch (error) {
+        this.#call.fail(error);
+      }
+      this.#pending--;
+      if (this.#pending === 0) this.#webSocket.resume();
+    });
+  }
+
+  #send(text: string): void {
+    const webSocket = this.#webSocket;
+    if (webSocket.readyState !== webSocket.OPEN) return;
+    const taken = this.#unread.add(text.length);
+    webSocket.send(text, () => {
+      taken();
+      if (!this.#isFull || webSocket.bufferedAmount > limits.unsentBytesMax / 2) return;
+      this.#isFull = false;
+      this.#call.drained();
+    });
+    if (webSocket.bufferedAmount > limits.unsentBytesMax) this.#isFull = true;
+  }
+}
+
+/** `socket` is a net.Socket in production; other streams have no counters. */
+function bytesOf(socket: Duplex): { readonly read: number; readonly written: number } {
+  const { bytesRead: read = 0, bytesWritten: written = 0 } = socket as Partial<
+    Record<'bytesRead' | 'bytesWritten', number>
+  >;
+  return { read, written };
+}

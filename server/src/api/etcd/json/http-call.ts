@@ -1,0 +1,210 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { closeAfterwards, droppedBytesMax } from '../../connection-reuse.ts';
+import { streamHeaders } from '../../stream-headers.ts';
+import { UnreadShare } from '../../unread-bytes.ts';
+import type { Method } from '../grpc/method.ts';
+import { type CallOutlet, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
+import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
+import { type JsonLimits, JsonReader } from './json-reader.ts';
+
+/** Interval of TCP keep-alive probes while a call waits, in milliseconds. */
+const keepAliveMs = 20_000;
+
+/** Unary methods that wait for a lock or for leadership. */
+const waitingMethods: ReadonlySet<string> = new Set(['Lock', 'Campaign']);
+
+const responseHeaders = {
+  'content-type': 'application/json',
+  // Responses contain arbitrary stored values, which a browser must not interpret as a page or script.
+  'x-content-type-options': 'nosniff',
+  'cache-control': 'no-store',
+} as const;
+
+export function sendBody(response: ServerResponse, status: number, body: string): void {
+  response.writeHead(status, { 'content-length': Buffer.byteLength(body), ...responseHeaders });
+  response.end(body);
+}
+
+export function sendFailure(response: ServerResponse, error: GrpcError): void {
+  if (error.code === grpcCodes.unavailable) response.setHeader('retry-after', '1');
+  const status = httpStatusOf(error);
+  if (status === 401) response.setHeader('www-authenticate', 'Bearer realm="lockstep"');
+  sendBody(response, status, errorBody(error));
+}
+
+export class HttpCall implements CallOutlet {
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  readonly #call: GatewayCall;
+  readonly #reader: JsonReader;
+  readonly #waits: boolean;
+  readonly #unread: UnreadShare;
+  #isFull = false;
+  #closes = false;
+  #takenAt = performance.now();
+  #writtenBytes = 0;
+
+  constructor(
+    { request, response }: { readonly request: IncomingMessage; readonly response: ServerResponse },
+    method: Method,
+    setup: GatewayCallSetup & JsonLimits,
+  ) {
+    this.#request = request;
+    this.#response = response;
+    this.#waits = method.kind !== 'unary' || waitingMethods.has(method.name);
+    if (this.#waits) {
+      // The connection may be idle for hours. Node restores the timeout for the next request.
+      request.setTimeout(0);
+      // HTTP/2 connections have their own pings.
+      if (request.httpVersionMajor === 1) request.socket.setKeepAlive(true, keepAliveMs);
+    }
+    this.#reader = new JsonReader(setup);
+    this.#unread = new UnreadShare(setup.unread);
+    this.#call = new GatewayCall(method, setup, this);
+    response.on('drain', () => {
+      this.#isFull = false;
+      this.#call.drained();
+    });
+    response.on('close', () => {
+      this.#reader.close();
+      this.#call.closed();
+      this.#unread.close();
+    });
+    this.#call.begin();
+    const reading = method.kind === 'duplex' ? this.#pump() : this.#collect();
+    reading.catch((error: unknown) => {
+      if (error instanceof GrpcError) this.#call.fail(error);
+      // Otherwise the client has aborted the request.
+      else this.#call.closed();
+    });
+  }
+
+  get hasRoom(): boolean {
+    return !this.#isFull;
+  }
+
+  answer(json: string): void {
+    this.#unread.add(json.length);
+    this.#sendBody(200, json);
+  }
+
+  result(json: string): void {
+    this.#open();
+    const line = `{"result":${json}}\n`;
+    this.#isFull = !this.#response.write(line, this.#unread.add(line.length));
+  }
+
+  end(): void {
+    this.#open();
+    this.#end('');
+  }
+
+  fail(error: GrpcError): void {
+    if (this.#response.destroyed) return;
+    if (this.#response.headersSent) this.#end(`${errorLine(error)}\n`);
+    else {
+      sendFailure(this.#response, error);
+      this.#ended();
+    }
+  }
+
+  /** Ends the call with an error status, then closes the connection. */
+  stop(error: GrpcError): void {
+    this.#closes = true;
+    this.#response.shouldKeepAlive = false;
+    this.#call.fail(error);
+  }
+
+  closeAfterwards(): void {
+    this.#closes = true;
+    closeAfterwards(this.#response);
+  }
+
+  /** Whether the call may run indefinitely: it waits for a lock or leadership, or streams responses. */
+  get waits(): boolean {
+    return this.#waits || this.#response.headersSent;
+  }
+
+  /** Disconnects a client that has read none of its pending responses for `stallMs`. */
+  sweep(stallMs: number): void {
+    const { socket } = this.#response;
+    const now = performance.now();
+    const written = socket?.bytesWritten ?? 0;
+    if (!this.#isFull || written !== this.#writtenBytes) {
+      this.#writtenBytes = written;
+      this.#takenAt = now;
+    } else if (now - this.#takenAt > stallMs) this.#response.destroy();
+  }
+
+  #sendBody(status: number, body: string): void {
+    if (this.#response.destroyed) return;
+    sendBody(this.#response, status, body);
+    this.#ended();
+  }
+
+  #open(): void {
+    if (this.#response.headersSent) return;
+    this.#response.writeHead(200, { ...responseHeaders, ...streamHeaders });
+  }
+
+  #end(last: string): void {
+    this.#response.end(last);
+    this.#ended();
+  }
+
+  /** Discards the rest of the request body, so that the connection can be used for the next request. */
+  #ended(): void {
+    const request = this.#request;
+    if (this.#closes && request.httpVersionMajor === 1) {
+      this.#response.once('finish', () => request.socket.end());
+    }
+    if (request.readableEnded) return;
+    let dropped = 0;
+    request.on('data', (chunk: Buffer) => {
+      dropped += chunk.length;
+      if (dropped > droppedBytesMax) request.destroy();
+    });
+  }
+
+  /** Runs a unary call with the first value of the body. The rest is ignored, as in etcd. */
+  async #collect(): Promise<void> {
+    let value: string | undefined;
+    let wrong: unknown;
+    let dropped = 0;
+    for await (const chunk of this.#chunks()) {
+      if (value === undefined && wrong === undefined) {
+        try {
+          [value] = this.#reader.push(chunk);
+        } catch (error) {
+          wrong = error;
+        }
+      } else dropped += chunk.length;
+      if (dropped > droppedBytesMax) break;
+    }
+    if (wrong !== undefined) throw wrong;
+    if (value !== undefined) return this.#call.take(value);
+    if (this.#reader.isInside) throw cutShort();
+    return this.#call.ended();
+  }
+
+  async #pump(): Promise<void> {
+    for await (const chunk of this.#chunks()) {
+      for (const value of this.#reader.push(chunk)) {
+        await this.#call.take(value);
+        if (this.#call.isOver) return;
+      }
+    }
+    if (this.#reader.isInside) throw cutShort();
+    await this.#call.ended();
+  }
+
+  /** The stream stays open after the loop, so that {@link #ended} can discard the rest. */
+  #chunks(): AsyncIterable<Buffer> {
+    return this.#request.iterator({ destroyOnReturn: false });
+  }
+}
+
+function cutShort(): GrpcError {
+  return new GrpcError(grpcCodes.invalidArgument, 'the body is not JSON: unexpected EOF');
+}

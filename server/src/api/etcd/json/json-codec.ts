@@ -1,0 +1,140 @@
+/**
+ * JSON as in etcd's gateway: field names of the .proto files, bytes as base64, 64-bit numbers as strings, no zero
+ * values.
+ */
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  fromBinary,
+  fromJson,
+  type JsonObject,
+  type JsonValue,
+  type MessageInitShape,
+} from '@bufbuild/protobuf';
+import {
+  isReflectList,
+  isReflectMessage,
+  type ReflectMessage,
+  reflect,
+} from '@bufbuild/protobuf/reflect';
+import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { recursionLimit } from '../grpc/codec.ts';
+import { Encoded } from '../grpc/encoded.ts';
+
+/**
+ * Parses a request. Ignores unknown fields, as etcd does.
+ * @throws GrpcError `invalidArgument` with the reason.
+ */
+export function decodeJson(input: DescMessage, text: string): never {
+  const refusal = jsonRefusal(text);
+  if (refusal !== undefined) throw invalid(`the body is refused: ${refusal}`);
+  let json: JsonValue;
+  try {
+    json = JSON.parse(exactNumbers(text)) as JsonValue;
+  } catch (error) {
+    throw invalid(`the body is not JSON: ${messageOf(error)}`);
+  }
+  if (!isObject(json)) {
+    throw invalid(
+      `the body must be a JSON object, a ${input.typeName}, for example {"key":"aGk="}`,
+    );
+  }
+  try {
+    // The caller passes the message to the method whose request type `input` describes.
+    return fromJson(input, knownFields(input, json), { recursionLimit }) as never;
+  } catch (error) {
+    throw invalid(messageOf(error));
+  }
+}
+
+export function encodeJson(output: DescMessage, answer: unknown): string {
+  if (answer instanceof Encoded) return jsonOfBytes(output, answer.bytes);
+  const message = create(output, answer as MessageInitShape<DescMessage>);
+  return JSON.stringify(jsonOf(reflect(output, message)));
+}
+
+export function jsonOfBytes(output: DescMessage, bytes: Uint8Array): string {
+  return JSON.stringify(jsonOf(reflect(output, fromBinary(output, bytes, { recursionLimit }))));
+}
+
+/**
+ * Like the library's `toJson`, which takes over ten times as long for a value of a megabyte. Supports no maps and
+ * floats, which etcd's messages do not have.
+ */
+function jsonOf(message: ReflectMessage): JsonObject {
+  const json: JsonObject = {};
+  for (const field of message.sortedFields) {
+    if (!message.isSet(field)) continue;
+    const value: unknown = message.get(field);
+    json[field.name] = isReflectList(value)
+      ? Array.from(value, (item: unknown) => jsonOfValue(field, item))
+      : jsonOfValue(field, value);
+  }
+  return json;
+}
+
+function jsonOfValue(field: DescField, value: unknown): JsonValue {
+  if (isReflectMessage(value)) return jsonOf(value);
+  if (value instanceof Uint8Array) {
+    return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64');
+  }
+  if (typeof value === 'bigint') return value.toString();
+  if (typeof value === 'number' && field.enum !== undefined) {
+    return field.enum.value[value]?.name ?? value;
+  }
+  // The remaining types are strings, booleans and 32-bit numbers.
+  return value as JsonValue;
+}
+
+/** Drops unknown fields. The library's `ignoreUnknownFields` would also ignore unknown enum names. */
+function knownFields(message: DescMessage, json: JsonObject): JsonObject {
+  const known: JsonObject = {};
+  for (const field of message.fields) {
+    for (const name of new Set([field.name, field.jsonName])) {
+      if (!Object.hasOwn(json, name)) continue;
+      const value = json[name] ?? null;
+      const inner = field.message;
+      if (inner === undefined) known[name] = value;
+      else if (Array.isArray(value)) known[name] = value.map((item) => knownValue(inner, item));
+      else known[name] = knownValue(inner, value);
+    }
+  }
+  return known;
+}
+
+function knownValue(message: DescMessage, value: JsonValue): JsonValue {
+  return isObject(value) ? knownFields(message, value) : value;
+}
+
+function isObject(json: JsonValue): json is JsonObject {
+  return typeof json === 'object' && json !== null && !Array.isArray(json);
+}
+
+/** Integers with 16 or more digits, which may exceed the precision of a JavaScript number. */
+const longNumber = /(?<![\d.eE+])-?\d{16,}(?![\d.eE])/g;
+
+/** Puts long numbers, such as lease ids, in quotes, so that `JSON.parse` does not round them. */
+function exactNumbers(text: string): string {
+  longNumber.lastIndex = 0;
+  if (!longNumber.test(text)) return text;
+  const parts: string[] = [];
+  let at = 0;
+  for (;;) {
+    const open = text.indexOf('"', at);
+    const plain = text.slice(at, open < 0 ? undefined : open);
+    parts.push(plain.replaceAll(longNumber, '"$&"'));
+    if (open < 0) return parts.join('');
+    at = closingQuote(text, open) + 1;
+    parts.push(text.slice(open, at));
+  }
+}
+
+function invalid(message: string): GrpcError {
+  return new GrpcError(grpcCodes.invalidArgument, message);
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

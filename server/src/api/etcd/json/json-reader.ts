@@ -1,0 +1,112 @@
+import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrowingBytes } from '../../../io/growing-bytes.ts';
+import type { ByteBudget } from '../../byte-budget.ts';
+
+const decoder = new TextDecoder('utf-8', { fatal: true });
+const quote = 0x22;
+const backslash = 0x5c;
+const openers: ReadonlySet<number> = new Set([0x7b, 0x5b]);
+const closers: ReadonlySet<number> = new Set([0x7d, 0x5d]);
+/** White space, and the bytes of a byte order mark. */
+const spaces: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d, 0xef, 0xbb, 0xbf]);
+
+export interface JsonLimits {
+  readonly jsonBytesMax: number;
+  /** The bytes of incomplete values, over all connections. */
+  readonly unfinished: ByteBudget;
+}
+
+/** Splits a stream of JSON values, with or without white space between them. Does not validate the values. */
+export class JsonReader {
+  readonly #bytesMax: number;
+  readonly #unfinished: ByteBudget;
+  readonly #begun = new GrowingBytes();
+  #depth = 0;
+  #isInString = false;
+  #isEscaped = false;
+
+  constructor({ jsonBytesMax, unfinished }: JsonLimits) {
+    this.#bytesMax = jsonBytesMax;
+    this.#unfinished = unfinished;
+  }
+
+  get isInside(): boolean {
+    return this.#begun.length > 0;
+  }
+
+  /**
+   * Yields the complete values as text.
+   * @throws GrpcError `invalidArgument` if a value is not UTF-8, or neither object nor array; `resourceExhausted` if a
+   * value is too large.
+   */
+  *push(chunk: Buffer): Generator<string, void> {
+    let from = 0;
+    for (let at = 0; at < chunk.length; at++) {
+      const byte = chunk[at] as number;
+      if (this.#depth === 0) {
+        if (openers.has(byte)) this.#depth = 1;
+        else if (spaces.has(byte)) from = at + 1;
+        else throw notAnObject(chunk.subarray(at, at + 20));
+      } else if (this.#step(byte)) {
+        const value = this.#whole(chunk.subarray(from, at + 1));
+        from = at + 1;
+        yield value;
+      }
+    }
+    if (from < chunk.length) this.#keep(chunk.subarray(from));
+  }
+
+  /** Returns true for the last byte of the value. */
+  #step(byte: number): boolean {
+    if (this.#isInString) {
+      if (this.#isEscaped) this.#isEscaped = false;
+      else if (byte === backslash) this.#isEscaped = true;
+      else if (byte === quote) this.#isInString = false;
+      return false;
+    }
+    if (byte === quote) this.#isInString = true;
+    else if (openers.has(byte)) this.#depth++;
+    else if (closers.has(byte)) this.#depth--;
+    return this.#depth === 0;
+  }
+
+  /** Discards an incomplete value. */
+  close(): void {
+    this.#take();
+  }
+
+  #take(): Buffer {
+    this.#unfinished.release(this.#begun.length);
+    return this.#begun.take();
+  }
+
+  #whole(last: Buffer): string {
+    this.#keep(last);
+    const bytes = this.#take();
+    try {
+      return decoder.decode(bytes);
+    } catch {
+      throw new GrpcError(grpcCodes.invalidArgument, 'the body is not JSON: it is not UTF-8');
+    }
+  }
+
+  #keep(part: Buffer): void {
+    if (this.#begun.length + part.length > this.#bytesMax) {
+      throw new GrpcError(
+        grpcCodes.resourceExhausted,
+        `a request may have at most ${this.#bytesMax} bytes of JSON`,
+      );
+    }
+    if (!this.#unfinished.hold(part.length)) {
+      throw new GrpcError(grpcCodes.resourceExhausted, 'etcdserver: too many requests');
+    }
+    this.#begun.add(part);
+  }
+}
+
+function notAnObject(start: Buffer): GrpcError {
+  return new GrpcError(
+    grpcCodes.invalidArgument,
+    `a request must be a JSON object, for example {"key":"aGk="}; got ${JSON.stringify(start.toString('latin1'))}`,
+  );
+}

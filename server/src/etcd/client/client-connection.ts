@@ -1,0 +1,411 @@
+import type { Duplex } from 'node:stream';
+import { SystemClock } from '../../io/system-clock.ts';
+import type { Clock } from '../../ports.ts';
+import { checkSize, protocolError, settingsIn } from '../http2/frame-checks.ts';
+import { FrameReader } from '../http2/frame-reader.ts';
+import {
+  errorCodes,
+  frameFlags,
+  frameHeadBytes,
+  frameOf,
+  frameTypes,
+  Http2Error,
+  initialWindow,
+  numbersFrame,
+  preface,
+  settingIds,
+  settingsFrame,
+  windowMax,
+  withoutPadding,
+} from '../http2/frames.ts';
+import { type HeaderBlock, HeaderBlocks, headerBytesMax } from '../http2/header-blocks.ts';
+import { ReceiveWindow } from '../http2/receive-window.ts';
+import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { NotSentError, sentence } from './call-status.ts';
+import {
+  ClientStream,
+  type StreamHost,
+  type StreamListener,
+  streamWindowBytes,
+} from './client-stream.ts';
+import { FrameWriter } from './frame-writer.ts';
+import { withPrefix } from './messages.ts';
+import { OpenStreams } from './open-streams.ts';
+import { SharedWindow } from './shared-window.ts';
+import { type CheckedConnection, Patience, SilenceCheck } from './silence.ts';
+
+/** etcd disconnects clients that ping more often than every 5 s. */
+const pingEveryMs = 10_000;
+
+/** The window of the connection is never used up, so that an unread response stops only its own stream. */
+const opening = Buffer.concat([
+  preface,
+  settingsFrame([
+    [settingIds.enablePush, 0],
+    [settingIds.initialWindowSize, streamWindowBytes],
+    [settingIds.headerListSizeMax, headerBytesMax],
+  ]),
+  numbersFrame(frameTypes.windowUpdate, 0, windowMax - initialWindow),
+]);
+
+/** The other streams are left to unary calls, which would wait behind watches for ever. */
+const lastingShare = 3 / 4;
+
+const ignored: StreamListener = { headers: () => {}, data: () => {}, closed: () => {} };
+
+export interface ConnectionOptions {
+  readonly clock?: Clock | undefined;
+  /** The number of the first stream. */
+  readonly firstId?: number;
+  /** The encoded headers of a cheap unary call with an empty request. Without it, a silent server is pinged. */
+  readonly question?: Buffer;
+  readonly patience?: Patience;
+}
+
+/** The client side of an HTTP/2 connection (RFC 9113). */
+export class ClientConnection {
+  /** The clock of the connection and its calls. */
+  readonly clock: Clock;
+  /** Resolves when the server allows streams. Rejects with a NotSentError if the connection is closed before. */
+  readonly established: Promise<void>;
+  readonly #socket: Duplex;
+  readonly #writer: FrameWriter;
+  readonly #reader: FrameReader;
+  readonly #headers = new HeaderBlocks();
+  readonly #sendWindow = new SharedWindow();
+  readonly #receiveWindow = new ReceiveWindow(windowMax);
+  readonly #host: StreamHost;
+  readonly #streams = new OpenStreams();
+  /** Streams that wait until the server allows more. */
+  readonly #waiting = new Set<ClientStream>();
+  readonly #silence: SilenceCheck;
+  readonly #question: Buffer | undefined;
+  #asked: ClientStream | undefined;
+  #pingedAt = Number.NEGATIVE_INFINITY;
+  #setEstablished = (): void => {};
+  #setFailed = (_error: NotSentError): void => {};
+  #hasSettings = false;
+  /** Concurrent streams that the server allows: none before its settings arrive. */
+  #streamsMax = 0;
+  /** Open streams of streaming calls. */
+  #lasting = 0;
+  /** The initial send window of a stream. */
+  #streamWindow = initialWindow;
+  #nextId: number;
+  #isEnding = false;
+  /** Whether the server accepts no more streams. */
+  #isRetired = false;
+  #isUsedUp = false;
+  #isClosed = false;
+
+  /** @param socket may still be connecting. */
+  constructor(socket: Duplex, options: ConnectionOptions = {}) {
+    const {
+      clock = new SystemClock(),
+      firstId = 1,
+      question,
+      patience = new Patience(1),
+    } = options;
+    this.clock = clock;
+    this.established = new Promise((resolve, reject) => {
+      this.#setEstablished = resolve;
+      this.#setFailed = reject;
+    });
+    // The streams that wait for the connection fail with the same error.
+    this.established.catch(() => {});
+    this.#question = question;
+    this.#socket = socket;
+    this.#nextId = firstId;
+    this.#writer = new FrameWriter(socket, clock);
+    this.#reader = new FrameReader((type, flags, id, payload) =>
+      this.#frame(type, flags, id, payload),
+    );
+    this.#host = {
+      writer: this.#writer,
+      window: this.#sendWindow,
+      closed: (stream) => this.#streamClosed(stream),
+    };
+    this.#silence = new SilenceCheck(
+      {
+        isUsed: () => !this.#hasSettings || this.#streams.size + this.#waiting.size > 0,
+        ask: () => this.#ask(),
+        giveUp: () => this.close('the server does not respond'),
+      },
+      clock,
+      patience,
+    );
+    let failure: Error | undefined;
+    socket.on('data', (chunk: Buffer) => this.#read(chunk));
+    socket.on('error', (error) => {
+      failure ??= error;
+    });
+    socket.once('end', () => {
+      this.#isEnding = true;
+    });
+    socket.once('close', () => this.close(sentence(failure)));
+    socket.write(opening);
+  }
+
+  /** Whether new streams can be opened. */
+  get isOpen(): boolean {
+    const lastId = this.#nextId + 2 * this.#waiting.size;
+    return !this.#isClosed && !this.#isEnding && lastId <= windowMax;
+  }
+
+  /** Whether another streaming call can begin at once. Assumed before the server has told its limit. */
+  get hasRoom(): boolean {
+    return this.isOpen && (!this.#hasSettings || this.#lasting < this.streamingMax);
+  }
+
+  /** The number of concurrent streaming calls that the limit of the server permits. */
+  get streamingMax(): number {
+    return Math.floor(this.#streamsMax * lastingShare);
+  }
+
+  /**
+   * Whether the server has accepted requests on this connection but accepts no more, as proxies do after many requests. It
+   * is likely to accept others on a new connection.
+   */
+  get isUsedUp(): boolean {
+    return this.#isUsedUp;
+  }
+
+  /**
+   * Opens a stream. It waits until the connection is established and the server allows another stream.
+   * @param block the encoded headers of the request, without the dynamic table.
+   * @param isLasting true for a streaming call. Use a connection that {@link hasRoom} for it.
+   * @throws NotSentError if the connection is closed.
+   */
+  open(block: Buffer, listener: StreamListener, isLasting = false): ClientStream {
+    if (!this.isOpen) throw new NotSentError(grpcCodes.unavailable, 'the connection is closed');
+    const stream = new ClientStream(this.#host, block, listener, isLasting);
+    if (isLasting) this.#lasting++;
+    if (this.#streams.size < this.#streamsMax) this.#start(stream);
+    else this.#waiting.add(stream);
+    return stream;
+  }
+
+  /** Closes the connection after its streams. */
+  end(): void {
+    this.#isEnding = true;
+    if (this.#isClosed || this.#streams.size > 0 || this.#waiting.size > 0) return;
+    if (!this.#hasSettings) return this.close();
+    this.#writer.end();
+    this.#closed('the connection is closed');
+  }
+
+  /** Closes the connection and all its streams. */
+  close(why = sentence(undefined)): void {
+    if (this.#isClosed) return;
+    this.#socket.destroy();
+    this.#closed(why);
+  }
+
+  #closed(why: string): void {
+    this.#isClosed = true;
+    this.#silence.stop();
+    this.#setFailed(new NotSentError(grpcCodes.unavailable, why));
+    for (const stream of [...this.#streams.all(), ...this.#waiting]) {
+      // The server may have processed each request that has a number.
+      const Class = stream.id === 0 ? NotSentError : GrpcError;
+      stream.close(new Class(grpcCodes.unavailable, why));
+    }
+  }
+
+  /** See {@link CheckedConnection}. */
+  #ask(): boolean {
+    // The server owes its settings.
+    if (!this.#hasSettings) return true;
+    const hasRoom = this.#streams.size < this.#streamsMax && this.#nextId <= windowMax;
+    if (this.#question !== undefined && hasRoom && !this.#isRetired) {
+      this.#asked?.cancel(new GrpcError(grpcCodes.canceled, 'asked again'));
+      this.#asked = new ClientStream(this.#host, this.#question, ignored);
+      this.#asked.send(withPrefix(new Uint8Array()), true);
+      this.#start(this.#asked);
+      return true;
+    }
+    const now = this.clock.monotonicMs();
+    if (now - this.#pingedAt < pingEveryMs) return false;
+    this.#pingedAt = now;
+    this.#writer.add(numbersFrame(frameTypes.ping, 0, 0, 0));
+    return true;
+  }
+
+  #startWaiting(): void {
+    if (this.#isRetired) return;
+    for (const stream of this.#waiting) {
+      if (this.#streams.size >= this.#streamsMax) return;
+      this.#waiting.delete(stream);
+      this.#start(stream);
+    }
+  }
+
+  #start(stream: ClientStream): void {
+    const id = this.#nextId;
+    this.#nextId += 2;
+    stream.start(id, this.#streamWindow);
+    this.#streams.add(id, stream);
+  }
+
+  /** Opens no more streams, and closes the connection after those that the server processes. */
+  #retire(why: string, lastId: number): void {
+    this.#isRetired = true;
+    this.#isEnding = true;
+    const ignored = this.#streams.all().filter(({ id }) => id > lastId);
+    for (const stream of [...ignored, ...this.#waiting]) {
+      stream.close(new NotSentError(grpcCodes.unavailable, why));
+    }
+    this.end();
+  }
+
+  #streamClosed(stream: ClientStream): void {
+    if (stream.id === 0) this.#waiting.delete(stream);
+    else this.#streams.delete(stream);
+    if (stream.isLasting) this.#lasting--;
+    if (this.#isClosed) return;
+    if (this.#waiting.size > 0) this.#startWaiting();
+    if (this.#isEnding) this.end();
+  }
+
+  #read(chunk: Buffer): void {
+    try {
+      this.#reader.push(chunk);
+    } catch (error) {
+      if (!(error instanceof Http2Error)) throw error;
+      this.#fail(error);
+    }
+  }
+
+  /** Handles a violation of the protocol. */
+  #fail({ code, message }: Http2Error): void {
+    if (this.#isClosed) return;
+    const frame = frameOf(frameTypes.goaway, 0, 0, 8);
+    frame.writeUInt32BE(0, frameHeadBytes);
+    frame.writeUInt32BE(code, frameHeadBytes + 4);
+    this.#writer.add(frame);
+    this.#writer.end();
+    this.#closed(this.#hasSettings ? message : 'the server does not support HTTP/2');
+  }
+
+  #frame(type: number, flags: number, id: number, payload: Buffer): void {
+    if (this.#isClosed) return;
+    // A proxy answers pings and widens the window of its connection itself, while the server behind it hangs.
+    if (id !== 0 || !this.#hasSettings) this.#silence.heard();
+    if (!this.#hasSettings && type !== frameTypes.settings)
+      throw protocolError('the first frame must be SETTINGS');
+    if (this.#headers.isOpen && type !== frameTypes.continuation)
+      throw protocolError('a header block is incomplete');
+    switch (type) {
+      case frameTypes.data:
+        return this.#data(flags, id, payload);
+      case frameTypes.headers:
+        return this.#headerBlock(this.#headers.begin(flags, id, payload));
+      case frameTypes.continuation:
+        return this.#headerBlock(this.#headers.continue(flags, id, payload));
+      case frameTypes.reset:
+        checkSize(payload, 4);
+        return this.#streamOf(id)?.close(resetError(payload.readUInt32BE(0)));
+      case frameTypes.settings:
+        return this.#settings(flags, id, payload);
+      case frameTypes.pushPromise:
+        throw protocolError('the client does not accept PUSH_PROMISE');
+      case frameTypes.ping:
+        return this.#ping(flags, id, payload);
+      case frameTypes.goaway:
+        return this.#goaway(id, payload);
+      case frameTypes.windowUpdate:
+        return this.#widen(id, payload);
+      default:
+      // PRIORITY has no meaning for clients, and unknown frame types are ignored (RFC 9113, 5.5).
+    }
+  }
+
+  /** Returns undefined if the stream is closed. @throws Http2Error if the stream was never opened. */
+  #streamOf(id: number): ClientStream | undefined {
+    if (id === 0 || id >= this.#nextId || id % 2 === 0)
+      throw protocolError(`stream ${id} was never opened`);
+    return this.#streams.get(id);
+  }
+
+  #data(flags: number, id: number, payload: Buffer): void {
+    const stream = this.#streamOf(id);
+    if (!this.#receiveWindow.take(payload.length)) {
+      throw new Http2Error(
+        errorCodes.flowControl,
+        'the flow-control window of the connection is exceeded',
+      );
+    }
+    const more = this.#receiveWindow.giveBack(payload.length);
+    if (more > 0) this.#writer.add(numbersFrame(frameTypes.windowUpdate, 0, more));
+    const isLast = (flags & frameFlags.endStream) !== 0;
+    stream?.receiveData(withoutPadding(flags, payload), payload.length, isLast);
+  }
+
+  #headerBlock(block: HeaderBlock | undefined): void {
+    if (block === undefined) return;
+    const stream = this.#streamOf(block.stream);
+    if (stream === undefined) return;
+    const headers = block.list?.response;
+    if (headers !== undefined) stream.receiveHeaders(headers, block.isLast);
+    else
+      stream.cancel(new GrpcError(grpcCodes.internal, 'the headers of the response are invalid'));
+  }
+
+  #settings(flags: number, id: number, payload: Buffer): void {
+    const settings = settingsIn(flags, id, payload);
+    if (settings === undefined) return;
+    // The acknowledgement must precede all frames that use the new settings.
+    this.#writer.reply(frameOf(frameTypes.settings, frameFlags.ack, 0, 0));
+    if (!this.#hasSettings) this.#streamsMax = Number.POSITIVE_INFINITY;
+    this.#hasSettings = true;
+    for (const [id, value] of settings) {
+      if (id === settingIds.headerTableSize) this.#writer.isTableChanged = true;
+      if (id === settingIds.streamsMax) this.#streamsMax = value;
+      if (id === settingIds.initialWindowSize) this.#resizeStreams(value);
+    }
+    this.#setEstablished();
+    this.#startWaiting();
+  }
+
+  #resizeStreams(window: number): void {
+    const more = window - this.#streamWindow;
+    this.#streamWindow = window;
+    for (const stream of this.#streams.all()) stream.widen(more);
+  }
+
+  #ping(flags: number, id: number, payload: Buffer): void {
+    if (id !== 0) throw protocolError('PING must not name a stream');
+    checkSize(payload, 8);
+    if (flags & frameFlags.ack) return this.#silence.heard();
+    const answer = frameOf(frameTypes.ping, frameFlags.ack, 0, payload.length);
+    answer.set(payload, frameHeadBytes);
+    this.#writer.reply(answer);
+  }
+
+  #goaway(id: number, payload: Buffer): void {
+    if (id !== 0) throw protocolError('GOAWAY must not name a stream');
+    if (payload.length < 8) throw new Http2Error(errorCodes.frameSize, 'GOAWAY is incomplete');
+    const reason = payload.toString('latin1', 8);
+    const why = `the server is closing the connection${reason === '' ? '' : ` (${reason})`}`;
+    const lastId = payload.readUInt32BE(0) & windowMax;
+    this.#isUsedUp = lastId > 0 && this.#nextId > 1;
+    this.#retire(why, lastId);
+  }
+
+  #widen(id: number, payload: Buffer): void {
+    checkSize(payload, 4);
+    const bytes = payload.readUInt32BE(0) & windowMax;
+    if (bytes === 0) throw protocolError('WINDOW_UPDATE must not be 0');
+    if (id !== 0) this.#streamOf(id)?.widen(bytes);
+    else if (!this.#sendWindow.widen(bytes)) {
+      throw new Http2Error(errorCodes.flowControl, 'a flow-control window is too large');
+    }
+  }
+}
+
+function resetError(code: number): GrpcError {
+  // The server has too many concurrent streams and did not run the call.
+  return code === errorCodes.refusedStream
+    ? new GrpcError(grpcCodes.resourceExhausted, 'too many concurrent requests')
+    : new GrpcError(grpcCodes.unavailable, `the server reset the call (HTTP/2 error ${code})`);
+}

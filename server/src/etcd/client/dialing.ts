@@ -1,0 +1,69 @@
+import { connect, isIP } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import type { Clock } from '../../ports.ts';
+
+/** PEM certificates and key for a connection. */
+export interface EtcdTls {
+  /** Trusted certificate authorities; by default those of Node. */
+  readonly ca?: string | Uint8Array | undefined;
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+}
+
+/** What a client takes from its environment; by default from the operating system. */
+export interface ClientPorts {
+  readonly clock?: Clock | undefined;
+  /** Returns a stream that is connecting to a URL of {@link urlOf}. */
+  readonly dial?: ((url: string, tls: EtcdTls) => Duplex) | undefined;
+}
+
+const keepAliveMs = 10_000;
+
+/**
+ * Returns the URL of an endpoint, given as `host:port` or `host` with or without http:// or https://.
+ * @param isTls whether an endpoint without a scheme uses TLS.
+ * @throws Error with a valid example.
+ */
+export function urlOf(endpoint: string, isTls: boolean): string {
+  const hasScheme = /^[a-z]+:\/\//i.test(endpoint);
+  const text = hasScheme ? endpoint : `${isTls ? 'https' : 'http'}://${endpoint}`;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const isPlain = url?.pathname === '/' && url.search === '' && url.username === '';
+  if (url === undefined || !isPlain || !/^https?:$/.test(url.protocol) || /\s/.test(endpoint)) {
+    throw new Error(
+      `the endpoint "${endpoint}" is not a valid address: write host:port, for example 127.0.0.1:2379`,
+    );
+  }
+  const hasPort = url.port !== '' || /:(80|443)$/.test(text);
+  const port = url.port || (/:(80|443)$/.exec(text)?.[1] ?? '2379');
+  return `${url.protocol}//${url.hostname}:${hasPort ? port : '2379'}`;
+}
+
+/** Returns a socket that is connecting to a URL of {@link urlOf}. */
+export function dial(url: string, { ca, cert, key }: EtcdTls): Duplex {
+  const { protocol, hostname, port } = new URL(url);
+  const isTls = protocol === 'https:';
+  const host = hostname.replace(/^\[|\]$/g, '');
+  const target = { host, port: Number(port) || (isTls ? 443 : 80) };
+  const socket = isTls
+    ? connectTls({
+        ...target,
+        ALPNProtocols: ['h2'],
+        minVersion: 'TLSv1.2',
+        allowPartialTrustChain: true,
+        servername: isIP(host) === 0 ? host : undefined,
+        ca: ca && bytesOf(ca),
+        cert: cert && bytesOf(cert),
+        key: key && bytesOf(key),
+      })
+    : connect(target);
+  socket.setNoDelay(true);
+  // Finds crashed hosts while there are no calls.
+  socket.setKeepAlive(true, keepAliveMs);
+  return socket;
+}
+
+function bytesOf(pem: string | Uint8Array): string | Buffer {
+  return typeof pem === 'string' ? pem : Buffer.from(pem);
+}

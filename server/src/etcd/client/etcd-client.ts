@@ -1,0 +1,439 @@
+import { getHeapStatistics } from 'node:v8';
+import {
+  create,
+  type DescMethod,
+  type MessageInitShape,
+  type MessageShape,
+} from '@bufbuild/protobuf';
+import { SystemClock } from '../../io/system-clock.ts';
+import type { Clock } from '../../ports.ts';
+import { Health } from '../gen/health_pb.ts';
+import {
+  Auth,
+  Maintenance,
+  type StatusResponse,
+  StatusResponseSchema,
+  Watch,
+} from '../gen/rpc_pb.ts';
+import { encodeHeaders } from '../http2/header-encoder.ts';
+import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { NotSentError } from './call-status.ts';
+import { ClientConnection } from './client-connection.ts';
+import { type ClientPorts, dial, type EtcdTls, urlOf } from './dialing.ts';
+import { endpointFaultOf, isLearnersRefusal } from './endpoint-faults.ts';
+import { EtcdStream } from './etcd-stream.ts';
+import { decodeAnswer, encodeRequest } from './messages.ts';
+import { Patience } from './silence.ts';
+import { callUnary } from './unary-call.ts';
+
+export type EtcdUser =
+  | { readonly name: string; readonly password: string }
+  | { readonly token: string };
+
+export interface EtcdClientOptions extends ClientPorts {
+  /** At least one. If an endpoint fails, the client connects to the next endpoint. */
+  readonly endpoints: readonly string[];
+  readonly tls?: EtcdTls | undefined;
+  readonly user?: EtcdUser | undefined;
+  readonly callTimeoutMs: number;
+  /**
+   * Checks a member after connecting, before any other request. If it throws, or the member is a learner, the client uses
+   * the next endpoint, and the requests that waited for the connection fail with that error.
+   */
+  readonly checkMember?: ((status: StatusResponse, endpoint: string) => void) | undefined;
+  /**
+   * Checks the token of a call when the member is known. If the result is a promise, the call waits for it, and fails if it
+   * rejects.
+   */
+  readonly checkToken?: ((token: string | undefined) => Promise<void> | undefined) | undefined;
+}
+
+export interface CallOptions {
+  /** A token for this call, instead of that of the client's user. */
+  readonly token?: string | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A decoded response must fit in the heap. */
+const answerBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 2);
+/** Enough for thousands of watches with the usual limits of proxies, which are about 100 streams a connection. */
+const connectionsMax = 32;
+
+interface Connected {
+  readonly endpoint: string;
+  readonly connection: ClientConnection;
+  readonly headers: CallHeaders;
+  /** Set while the member is checked. */
+  checking?: Promise<void> | undefined;
+}
+
+/**
+ * A client for etcd's v3 API, which Lockstep also implements. Uses one endpoint at a time. Sends a call again only if no
+ * member has run it: once to each endpoint.
+ */
+export class EtcdClient {
+  readonly endpoints: readonly string[];
+  /** Why endpoints were left since the latest response to {@link status}. */
+  readonly reasons = new Map<string, string>();
+  readonly #urls: readonly string[];
+  readonly #options: EtcdClientOptions;
+  readonly #clock: Clock;
+  readonly #patience: Patience;
+  /**
+   * The connections to the current endpoint. Unary calls use the first. There are others only if the server limits the
+   * concurrent streams of a connection.
+   */
+  #connections: Connected[] = [];
+  readonly #reads = { bytes: 0 };
+  #at = 0;
+  #isClosed = false;
+  #token: string | undefined;
+
+  /** @throws Error if an endpoint is invalid. */
+  constructor(options: EtcdClientOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? new SystemClock();
+    this.#urls = options.endpoints.map((one) => urlOf(one, options.tls !== undefined));
+    this.#patience = new Patience(this.#urls.length);
+    this.endpoints = this.#urls.map((url) => url.replace(/^http:\/\//, ''));
+    if (options.user !== undefined && 'token' in options.user) this.#token = options.user.token;
+  }
+
+  get callTimeoutMs(): number {
+    return this.#options.callTimeoutMs;
+  }
+
+  get endpoint(): string {
+    return this.endpoints[this.#at % this.#urls.length] ?? '';
+  }
+
+  /**
+   * Runs a unary call.
+   * @throws GrpcError with the server's status; `unavailable` if the server cannot be reached,
+   * `deadlineExceeded` after a timeout, when the request may have run.
+   */
+  async call<Method extends DescMethod>(
+    method: Method,
+    request: MessageInitShape<Method['input']>,
+    options: CallOptions = {},
+  ): Promise<MessageShape<Method['output']>> {
+    return decodeAnswer(
+      method,
+      await this.callEncoded(method, encodeRequest(method, request), options),
+    );
+  }
+
+  /**
+   * Runs a unary call with an encoded request, and resolves with the encoded response.
+   * @param message must not change during the call.
+   * @throws GrpcError, see {@link call}.
+   */
+  callEncoded(method: DescMethod, message: Uint8Array, options: CallOptions = {}): Promise<Buffer> {
+    const answer = this.#send(method, message, options);
+    if (options.token !== undefined || this.#options.user === undefined) return answer;
+    return answer.catch((error: unknown) => {
+      if (!this.dropInvalidToken(error)) throw error;
+      return this.#send(method, message, options);
+    });
+  }
+
+  async #send(
+    method: DescMethod,
+    message: Uint8Array,
+    { token = this.#token, timeoutMs = this.#options.callTimeoutMs }: CallOptions,
+  ): Promise<Buffer> {
+    const used = token ?? (this.#options.user && (await this.#login()));
+    const begunAt = this.#clock.monotonicMs();
+    for (let endpointsLeft = this.#urls.length; ; ) {
+      const connected = this.#connected();
+      try {
+        if (connected.checking !== undefined) await connected.checking;
+        const held = this.#options.checkToken?.(used);
+        if (held !== undefined) await held;
+        return await this.#run(connected, method, message, { token: used, timeoutMs });
+      } catch (error) {
+        const isIgnored = error instanceof NotSentError && connected.connection.isUsedUp;
+        if (isIgnored && this.#clock.monotonicMs() - begunAt < timeoutMs) continue;
+        if (!this.#leaveFaulty(connected, error) || --endpointsLeft === 0) throw error;
+      }
+    }
+  }
+
+  #run(
+    { connection, headers }: Connected,
+    method: DescMethod,
+    message: Uint8Array,
+    { token, timeoutMs = this.#options.callTimeoutMs }: CallOptions,
+  ): Promise<Buffer> {
+    const block = headers.blockOf(method, token);
+    return callUnary(connection, block, message, {
+      timeoutMs,
+      answerBytesMax,
+      reads: method.name === 'Range' ? this.#reads : undefined,
+    });
+  }
+
+  /**
+   * Returns the status of the connected member. The version is empty if the member reports its status only to root.
+   * @throws GrpcError, see {@link call}.
+   */
+  async status(timeoutMs = this.callTimeoutMs): Promise<StatusResponse> {
+    const connected = this.#connected();
+    try {
+      if (connected.checking !== undefined) await connected.checking;
+      const status = await this.#statusOf(connected, timeoutMs);
+      this.reasons.clear();
+      return status;
+    } catch (error) {
+      this.#leaveFaulty(connected, error);
+      throw error;
+    }
+  }
+
+  async #statusOf(connected: Connected, timeoutMs: number): Promise<StatusResponse> {
+    const { status } = Maintenance.method;
+    const { connection, headers } = connected;
+    try {
+      const answer = await this.#run(connected, status, encodeRequest(status, {}), { timeoutMs });
+      return decodeAnswer(status, answer);
+    } catch (error) {
+      if (!needsUser(error)) throw error;
+      const block = headers.encode(Watch.method.watch, { hasleader: 'true' });
+      const options = { block, answerBytesMax, failed: () => {} };
+      const watch = new EtcdStream(Watch.method.watch, connection, options);
+      return statusFromWatch(watch, this.#clock, timeoutMs);
+    }
+  }
+
+  /** Opens a streaming call. @throws GrpcError, see {@link call}. */
+  async open<Method extends DescMethod>(
+    method: Method,
+    metadata: Readonly<Record<string, string>> = {},
+  ): Promise<EtcdStream<Method>> {
+    const token = metadata.token ?? this.#token ?? (await this.#login());
+    const all = token === undefined ? metadata : { ...metadata, token };
+    for (let endpointsLeft = this.#urls.length; ; ) {
+      const connected = this.#connectedForStream();
+      const { connection, headers } = connected;
+      try {
+        if (connected.checking !== undefined) await connected.checking;
+        await this.#options.checkToken?.(token);
+        await connection.established;
+        // Other calls may have taken the room meanwhile.
+        if (connection.isOpen && !connection.hasRoom) continue;
+        const block = headers.encode(method, all);
+        const failed = (error: GrpcError): void => void this.#leaveFaulty(connected, error);
+        return new EtcdStream(method, connection, { block, answerBytesMax, failed });
+      } catch (error) {
+        if (!this.#leaveFaulty(connected, error) || --endpointsLeft === 0) throw error;
+      }
+    }
+  }
+
+  /**
+   * Returns true if the error means that the token is invalid, because it expired or permissions changed. The
+   * token is then dropped, and the next call logs in again.
+   */
+  dropInvalidToken(error: unknown): boolean {
+    const { user } = this.#options;
+    if (user === undefined || 'token' in user || !(error instanceof GrpcError)) return false;
+    const isInvalid = /invalid auth token|revision of auth store is old/.test(error.message);
+    if (isInvalid) this.#token = undefined;
+    return isInvalid;
+  }
+
+  /** Returns a new token; undefined if the client has no name and password. */
+  async #login(): Promise<string | undefined> {
+    const { user } = this.#options;
+    if (user === undefined || 'token' in user) return undefined;
+    const { authenticate } = Auth.method;
+    const answer = await this.#send(authenticate, encodeRequest(authenticate, user), { token: '' });
+    this.#token = decodeAnswer(authenticate, answer).token;
+    return this.#token;
+  }
+
+  /**
+   * Uses the next endpoint if the error is a fault of this one. Returns whether the call can be sent there, because it has
+   * not run.
+   */
+  #leaveFaulty(connected: Connected, error: unknown): boolean {
+    const fault = endpointFaultOf(error);
+    if (fault === undefined) return false;
+    this.reasons.set(connected.endpoint, (error as GrpcError).message);
+    // A new connection to the same endpoint is no better, and a dead connection is found by its silence.
+    if (fault === 'silent' && this.#urls.length === 1) return false;
+    this.#disconnect(connected, fault !== 'silent');
+    return fault === 'refused';
+  }
+
+  #connected(): Connected {
+    const [first] = this.#connections;
+    if (first?.connection.isOpen) return first;
+    for (const { connection } of this.#connections) if (!connection.isOpen) connection.end();
+    this.#connections = this.#connections.filter(({ connection }) => connection.isOpen);
+    return this.#connections[0] ?? this.#connect();
+  }
+
+  /**
+   * Returns a connection with room for another streaming call. A server may limit the streams of a connection, but a client
+   * may then open another one (RFC 9113, 5.1.2).
+   * @throws GrpcError, see {@link checkRoom}.
+   */
+  #connectedForStream(): Connected {
+    this.#connected();
+    this.checkRoom();
+    return this.#connections.find(({ connection }) => connection.hasRoom) ?? this.#connect();
+  }
+
+  /** @throws GrpcError `resourceExhausted` if the server allows no further streaming call. */
+  checkRoom(): void {
+    const open = this.#connections.map(({ connection }) => connection);
+    if (open.length < connectionsMax && open[0]?.streamingMax !== 0) return;
+    if (open.some(({ hasRoom }) => hasRoom)) return;
+    const streams = open.reduce((sum, { streamingMax }) => sum + streamingMax, 0);
+    const sentence = `${this.endpoint} allows too few concurrent streams for another watch (connections: ${open.length}, watches: ${streams}): raise its limit (etcd: --max-concurrent-streams)`;
+    throw new GrpcError(grpcCodes.resourceExhausted, sentence);
+  }
+
+  #connect(): Connected {
+    if (this.#isClosed) throw new NotSentError(grpcCodes.unavailable, 'the client is closed');
+    const url = this.#urls[this.#at % this.#urls.length] ?? '';
+    const { tls = {}, dial: open = dial } = this.#options;
+    const headers = new CallHeaders(url);
+    const connection = new ClientConnection(open(url, tls), {
+      clock: this.#clock,
+      question: headers.encode(Health.method.check, {}),
+      patience: this.#patience,
+    });
+    const connected: Connected = { endpoint: this.endpoint, connection, headers };
+    this.#connections.push(connected);
+    const { checkMember } = this.#options;
+    if (checkMember !== undefined) this.#check(connected, checkMember);
+    return connected;
+  }
+
+  #check(connected: Connected, checkMember: NonNullable<EtcdClientOptions['checkMember']>): void {
+    const checked = this.#statusOf(connected, this.callTimeoutMs)
+      .then((status) => {
+        if (status.isLearner) {
+          throw new GrpcError(grpcCodes.unavailable, 'is a learner, which serves no requests');
+        }
+        checkMember(status, connected.endpoint);
+      })
+      .catch((error: unknown) => {
+        this.#disconnect(connected);
+        // No request was sent, apart from the one for the status.
+        if (!(error instanceof GrpcError)) throw error;
+        throw new NotSentError(error.code, error.message);
+      })
+      .finally(() => {
+        connected.checking = undefined;
+      });
+    // The requests that wait for the check handle its error.
+    checked.catch(() => {});
+    connected.checking = checked;
+  }
+
+  /** Closes the connection and switches to the next endpoint, unless another call has already done so. */
+  #disconnect(connected: Connected, isGraceful = false): void {
+    if (isGraceful) connected.connection.end();
+    else connected.connection.close();
+    if (!this.#connections.includes(connected)) return;
+    for (const other of this.#connections) other.connection.end();
+    this.#connections = [];
+    this.#at++;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { connection } of this.#connections) connection.close();
+    this.#connections = [];
+  }
+}
+
+/**
+ * Stands for no token, and makes etcd ignore the name in the client certificate, as for the requests of its own HTTP gateway.
+ * etcd logs a warning for each such request.
+ */
+export const withoutCertificate = 'without certificate';
+
+/** Tokens whose header blocks are kept. */
+const tokensMax = 1_000;
+
+/** Encodes the headers of calls to one endpoint, once for each token and method. */
+class CallHeaders {
+  readonly #target: Readonly<Record<string, string>>;
+  readonly #blocks = new Map<string, Map<DescMethod, Buffer>>();
+
+  /** @param url scheme, host and port. */
+  constructor(url: string) {
+    const [scheme = '', authority = ''] = url.split('://');
+    this.#target = { ':method': 'POST', ':scheme': scheme, ':authority': authority };
+  }
+
+  /** @throws GrpcError `unauthenticated` if the token has invalid characters. */
+  blockOf(method: DescMethod, token = ''): Buffer {
+    let blocks = this.#blocks.get(token);
+    if (blocks === undefined) {
+      if (this.#blocks.size >= tokensMax) this.#blocks.clear();
+      blocks = new Map();
+      this.#blocks.set(token, blocks);
+    }
+    let block = blocks.get(method);
+    if (block === undefined) {
+      block = this.encode(method, token === '' ? {} : { token });
+      blocks.set(method, block);
+    }
+    return block;
+  }
+
+  /** Returns the header block of one call. @throws GrpcError, see {@link blockOf}. */
+  encode(method: DescMethod, metadata: Readonly<Record<string, string>>): Buffer {
+    if (!/^[\x20-\x7e]*$/.test(metadata.token ?? '')) {
+      throw new GrpcError(grpcCodes.unauthenticated, 'etcdserver: invalid auth token');
+    }
+    const { token, ...others } = metadata;
+    return encodeHeaders({
+      ...this.#target,
+      ':path': `/${method.parent.typeName}/${method.name}`,
+      ...{ 'content-type': 'application/grpc', te: 'trailers' },
+      ...(token === withoutCertificate ? { ...others, 'grpcgateway-accept': '*/*' } : metadata),
+    });
+  }
+}
+
+/** Stands for a leader whose id is unknown. */
+const someLeader = '1';
+
+/** Returns true if the server answered, but requires a user. */
+function needsUser(error: unknown): boolean {
+  return error instanceof GrpcError && /user name is empty|permission denied/.test(error.message);
+}
+
+/**
+ * Returns the status of a member that reports it only to root, as etcd 3.5.30 does with authentication. Even a refused
+ * watch has a header with the ids and the revision of the member.
+ * @param stream a watch call with the metadata `hasleader`, which only a member with a leader answers.
+ */
+async function statusFromWatch(
+  stream: EtcdStream<typeof Watch.method.watch>,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<StatusResponse> {
+  const stopTimer = clock.every(timeoutMs, () => stream.cancel());
+  try {
+    const value = { key: new Uint8Array(1) };
+    stream.send({ requestUnion: { case: 'createRequest', value } });
+    for await (const { header } of stream.answers()) {
+      if (header === undefined) break;
+      return create(StatusResponseSchema, { header, leader: someLeader });
+    }
+    throw new GrpcError(grpcCodes.unavailable, 'the member does not tell its status');
+  } catch (error) {
+    if (!isLearnersRefusal(error)) throw error;
+    return create(StatusResponseSchema, { leader: someLeader, isLearner: true });
+  } finally {
+    stopTimer();
+    stream.cancel();
+  }
+}

@@ -1,0 +1,71 @@
+import type { Steps } from '../../core/base/steps.ts';
+import type { KeyValue } from '../../core/model.ts';
+
+const listLength = 4_096;
+
+/** Versions in the order of their revisions, in short lists: a single array of millions would block while it grows. */
+export type SortedVersions = readonly (readonly KeyValue[])[];
+
+/** Versions of the same revision keep their order. */
+export function* sortVersions(versions: Iterable<KeyValue>): Steps<SortedVersions> {
+  let runs: SortedVersions[] = [];
+  let list: KeyValue[] = [];
+  for (const kv of versions) {
+    if (list.push(kv) < listLength) continue;
+    runs.push([list.sort(byRevision)]);
+    list = [];
+    yield;
+  }
+  runs.push([list.sort(byRevision)]);
+  while (runs.length > 1) {
+    const longer: SortedVersions[] = [];
+    for (let at = 0; at < runs.length; at += 2) {
+      longer.push(yield* merge(runs[at] ?? [], runs[at + 1] ?? []));
+    }
+    runs = longer;
+  }
+  return runs[0] ?? [];
+}
+
+function byRevision(left: KeyValue, right: KeyValue): number {
+  return left.modRevision - right.modRevision;
+}
+
+function* merge(left: SortedVersions, right: SortedVersions): Steps<SortedVersions> {
+  const lists: KeyValue[][] = [];
+  let list: KeyValue[] = [];
+  const [ofLeft, ofRight] = [new Cursor(left), new Cursor(right)];
+  for (;;) {
+    const [l, r] = [ofLeft.present, ofRight.present];
+    const takesLeft = r === undefined || (l !== undefined && l.modRevision <= r.modRevision);
+    const next = takesLeft ? l : r;
+    if (next === undefined) break;
+    (takesLeft ? ofLeft : ofRight).advance();
+    if (list.push(next) < listLength) continue;
+    lists.push(list);
+    list = [];
+    yield;
+  }
+  lists.push(list);
+  return lists;
+}
+
+class Cursor {
+  readonly #lists: SortedVersions;
+  #list = 0;
+  #at = 0;
+
+  constructor(lists: SortedVersions) {
+    this.#lists = lists;
+  }
+
+  get present(): KeyValue | undefined {
+    return this.#lists[this.#list]?.[this.#at];
+  }
+
+  advance(): void {
+    if (++this.#at < (this.#lists[this.#list]?.length ?? 0)) return;
+    this.#list++;
+    this.#at = 0;
+  }
+}

@@ -1,0 +1,165 @@
+import type { Message } from '../../core/messages/message.ts';
+import { bytesOf } from './bytes.ts';
+import { countOf } from './numbers.ts';
+import { ProtoReader } from './proto-reader.ts';
+import { type ProtoWriter, varintBytes } from './proto-writer.ts';
+
+/** Writes a message of the store in protobuf, with the fields in the order of their numbers. */
+export function writeFields<Value extends object>(
+  writer: ProtoWriter,
+  { byNumber }: Message<Value>,
+  message: Value,
+): void {
+  const values = message as Readonly<Record<string, unknown>>;
+  for (const { name, kind, number, empty, words, inner } of byNumber) {
+    const value = values[name];
+    if (value === empty) continue;
+    switch (kind) {
+      case 'bytes':
+        writer.bytes(number, value as string);
+        break;
+      case 'count':
+        writer.number(number, value as number);
+        break;
+      case 'lease':
+        writer.big(number, BigInt(value as string));
+        break;
+      case 'choice':
+        writer.number(number, words.indexOf(value as string));
+        break;
+      case 'flag':
+      case 'bit':
+        writer.flag(number, value as boolean);
+        break;
+      case 'message':
+        writeNested(writer, number, inner as Message<object>, value as object);
+        break;
+      case 'messages':
+        for (const item of value as readonly object[]) {
+          writeNested(writer, number, inner as Message<object>, item);
+        }
+    }
+  }
+}
+
+export function writeNested<Value extends object>(
+  writer: ProtoWriter,
+  number: number,
+  described: Message<Value>,
+  message: Value,
+): void {
+  const start = writer.begin(number);
+  writeFields(writer, described, message);
+  writer.end(start);
+}
+
+/** Returns the number of bytes that {@link writeFields} writes, for a message without nested messages. */
+export function lengthOf<Value extends object>(
+  { byNumber }: Message<Value>,
+  message: Value,
+): number {
+  const values = message as Readonly<Record<string, unknown>>;
+  let length = 0;
+  for (const { name, kind, number, empty } of byNumber) {
+    const value = values[name];
+    if (value === empty) continue;
+    length += varintBytes(number * 8);
+    if (kind === 'bytes') {
+      const { length: bytes } = value as string;
+      length += varintBytes(bytes) + bytes;
+    } else if (kind === 'count') length += varintBytes(value as number);
+    else if (kind === 'lease') {
+      const bits = BigInt.asUintN(64, BigInt(value as string)).toString(2);
+      length += Math.ceil(bits.length / 7);
+    } else length++;
+  }
+  return length;
+}
+
+/** Reads a protobuf message and ignores unknown fields. @throws RangeError for invalid bytes. */
+export function readFields<Value extends object>(bytes: Buffer, described: Message<Value>): Value {
+  return readFrom(new ProtoReader(bytes), described);
+}
+
+function readFrom<Value extends object>(reader: ProtoReader, described: Message<Value>): Value {
+  const message = { ...described.empty } as Record<string, unknown>;
+  for (let number = reader.next(); number !== 0; number = reader.next()) {
+    const field = described.numbered[number];
+    if (field === undefined) {
+      reader.skip();
+      continue;
+    }
+    const { name, kind, words, inner, empty } = field;
+    switch (kind) {
+      case 'bytes':
+        message[name] = reader.latin1();
+        break;
+      case 'count':
+        message[name] = reader.number();
+        break;
+      case 'lease':
+        message[name] = String(reader.big());
+        break;
+      case 'choice':
+        message[name] = wordAt(words, reader.number());
+        break;
+      case 'flag':
+      case 'bit':
+        message[name] = reader.number() !== 0;
+        break;
+      case 'message':
+        message[name] = readNested(reader, inner as Message<object>);
+        break;
+      case 'messages': {
+        // The first item needs a list of its own.
+        if (message[name] === empty) message[name] = [];
+        const items = message[name] as object[];
+        items.push(readNested(reader, inner as Message<object>));
+      }
+    }
+  }
+  return message as Value;
+}
+
+function wordAt(words: readonly string[], at: number): string {
+  const word = words[at];
+  if (word === undefined) throw new RangeError(`a field has the unknown value ${at}`);
+  return word;
+}
+
+function readNested(reader: ProtoReader, described: Message<object>): object {
+  const outer = reader.enter();
+  const message = readFrom(reader, described);
+  reader.leave(outer);
+  return message;
+}
+
+/** Converts a message of the protobuf library. @throws RangeError for an unknown value of a `choice`. */
+export function messageOf<Value extends object>(
+  described: Message<Value>,
+  decoded: { readonly [Name in keyof Value]?: unknown },
+): Value {
+  const values: Readonly<Record<string, unknown>> = decoded;
+  const message = { ...described.empty } as Record<string, unknown>;
+  for (const { name, kind, words, inner } of described.fields) {
+    const value = values[name];
+    if (value === undefined) continue;
+    switch (kind) {
+      case 'bytes':
+        message[name] = bytesOf(value as Uint8Array);
+        break;
+      case 'count':
+        message[name] = countOf(value as bigint);
+        break;
+      case 'choice':
+        message[name] = wordAt(words, value as number);
+        break;
+      case 'message':
+        message[name] = messageOf(inner as Message<object>, value as object);
+        break;
+      default:
+        message[name] = value;
+    }
+  }
+  return message as Value;
+}

@@ -1,0 +1,11 @@
+/** Migrations from etcd or Lockstep, used by the `lockstep` command. */
+export type { EtcdTls } from '../client/dialing.ts';
+export type { EtcdClientOptions, EtcdUser } from '../client/etcd-client.ts';
+export {
+  MigrationError,
+  type MigrationEvent,
+  type MigrationResult,
+  type SideName,
+} from './events.ts';
+export { type LockHandling, Migration, type MigrationOptions } from './migration.ts';
+export { SideError, SilentError } from './side.ts';

@@ -1,0 +1,252 @@
+import { Lease, type LeaseTimeToLiveResponse } from '../gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../messages/status.ts';
+import type { Operation } from './marker.ts';
+import { pause, type Side } from './side.ts';
+
+/** Operations per transaction; must be below the limit of 128. */
+const detachedAtOnce = 120;
+const renewEveryMs = 1_000;
+/** TTLs are in whole seconds and slightly outdated, so that smaller differences do not show a renewal. */
+const renewedMs = 2_000;
+/** Time limit for a lease in its last second, which the source may revoke late. */
+const lastSecondMs = 5_000;
+const askAgainMs = 200;
+const atOnce = 16;
+
+export interface LeaseHost {
+  readonly source: Side;
+  readonly target: Side;
+  /** Writes to the target, together with the marker. */
+  write(operations: readonly Operation[]): Promise<void>;
+  /** Called with the target's revision after a lease was revoked. */
+  revoked(revision: number): void;
+}
+
+interface Kept {
+  /** The granted TTL in seconds. */
+  readonly ttl: number;
+  /** When the lease would have expired at the source without a renewal, as of the first request. */
+  readonly endsAt: number;
+  renewAt: number;
+}
+
+/**
+ * Copies the leases of copied keys with their ids. During the migration, this class renews the leases at the
+ * target. At the end, each lease gets the TTL that remains at the source.
+ */
+export class Leases {
+  readonly #host: LeaseHost;
+  readonly #kept = new Map<string, Kept>();
+  readonly #stop = new AbortController();
+  #renewing: Promise<void> | undefined;
+
+  constructor(host: LeaseHost) {
+    this.#host = host;
+  }
+
+  /** Grants the lease at the target if necessary. Returns false if the lease has expired at the source. */
+  async ensure(id: string): Promise<boolean> {
+    if (this.#kept.has(id)) return true;
+    const { source, target } = this.#host;
+    const { TTL, grantedTTL } = await source.call(Lease.method.leaseTimeToLive, { ID: id });
+    // A TTL of 0 means that less than a second remains.
+    if (TTL < 0n) return false;
+    const endsAt = endOf(TTL);
+    if (!(await this.#grant(id, grantedTTL))) {
+      const there = await target.call(Lease.method.leaseTimeToLive, { ID: id });
+      // An earlier run was interrupted after it had shortened the lease for the handover.
+      if (there.grantedTTL < grantedTTL) await this.#grantAnew(id, grantedTTL);
+    }
+    const ttl = Number(grantedTTL);
+    this.#kept.set(id, { ttl, endsAt, renewAt: renewalOf(ttl) });
+    this.#renewing ??= this.#renewDue().catch(() => {});
+    return true;
+  }
+
+  /** Returns false if the target already had the lease. */
+  async #grant(id: string, ttl: bigint): Promise<boolean> {
+    try {
+      await this.#host.target.call(Lease.method.leaseGrant, { ID: id, TTL: ttl });
+      return true;
+    } catch (error) {
+      // Granted by an earlier run, or by a request whose response was lost.
+      if (!(error instanceof GrpcError) || !/lease already exists/.test(error.message)) throw error;
+      return false;
+    }
+  }
+
+  /** Removes the leases from the list that have expired at the target because they were not renewed in time. */
+  async check(): Promise<void> {
+    const ids = [...this.#kept.keys()];
+    if (ids.length > 0) await this.#host.target.untilAnswered(() => this.#renew(ids));
+  }
+
+  /** Renews the leases even while the source is down. */
+  async #renewDue(): Promise<void> {
+    for (;;) {
+      await pause(renewEveryMs, this.#stop.signal);
+      const now = performance.now();
+      const due = [...this.#kept].filter(([, { renewAt }]) => renewAt <= now);
+      if (due.length === 0) continue;
+      // Retried after a second. A longer outage is reported by other calls.
+      await this.#renew(due.map(([id]) => id)).catch((error: unknown) => {
+        this.#host.target.client.dropInvalidToken(error);
+      });
+    }
+  }
+
+  /** @throws GrpcError if the target does not respond. */
+  async #renew(ids: readonly string[]): Promise<void> {
+    const { client, signal } = this.#host.target;
+    const stream = await client.open(Lease.method.leaseKeepAlive);
+    const stop = (): void => stream.cancel();
+    signal.addEventListener('abort', stop, { once: true });
+    if (signal.aborted) stop();
+    try {
+      for (const ID of ids) stream.send({ ID });
+      stream.end();
+      for await (const { ID, TTL } of stream.answers()) {
+        const kept = this.#kept.get(ID);
+        if (kept === undefined) continue;
+        if (TTL <= 0n) this.#kept.delete(ID);
+        else kept.renewAt = renewalOf(kept.ttl);
+      }
+    } finally {
+      signal.removeEventListener('abort', stop);
+    }
+  }
+
+  /**
+   * Revokes the leases at the target that have expired at the source.
+   * @param all also copies the leases without keys.
+   */
+  async follow(all: boolean): Promise<void> {
+    const living = await this.#listed(all);
+    if (all) for (const id of living) await this.ensure(id);
+    const missing = [...this.#kept.keys()].filter((id) => !living.has(id));
+    for (let at = 0; at < missing.length; at += atOnce) {
+      const some = missing.slice(at, at + atOnce);
+      const ended = await Promise.all(some.map((id) => this.#hasEnded(id)));
+      for (const [index, id] of some.entries()) if (ended[index]) await this.#revoke(id);
+    }
+  }
+
+  /**
+   * Returns the leases of the source. etcd 3.4.42, 3.5.28, 3.6.9 and later refuse the list to a user who may not read all
+   * keys with a lease. Then the result is empty, and each copied lease is requested, unless `all` leases are needed.
+   */
+  async #listed(all: boolean): Promise<ReadonlySet<string>> {
+    try {
+      const { leases } = await this.#host.source.call(Lease.method.leaseLeases, {});
+      return new Set(leases.map(({ ID }) => ID));
+    } catch (error) {
+      if (all || !isDenied(error)) throw error;
+      return new Set();
+    }
+  }
+
+  /**
+   * The list of leases comes from one member and may be outdated. The request for a single lease is answered
+   * by the leader.
+   */
+  async #hasEnded(id: string): Promise<boolean> {
+    return (await this.#timeOf(id)).TTL < 0n;
+  }
+
+  async #revoke(id: string): Promise<void> {
+    this.#kept.delete(id);
+    try {
+      const { header } = await this.#host.target.call(Lease.method.leaseRevoke, { ID: id });
+      this.#host.revoked(Number(header?.revision ?? 0n));
+    } catch (error) {
+      if (!isGone(error)) throw error;
+    }
+  }
+
+  /**
+   * Gives each lease the TTL that it has at the source. If the owner has renewed the lease since the first
+   * request, or most of its TTL remains, the lease gets its full TTL. Any other lease expires when it would
+   * have expired at the source.
+   * @returns the number of leases.
+   */
+  async handOver(): Promise<number> {
+    const ids = [...this.#kept.keys()];
+    const renewed: string[] = [];
+    let ended = 0;
+    for (let at = 0; at < ids.length; at += atOnce) {
+      const some = ids.slice(at, at + atOnce);
+      const left = await Promise.all(some.map((id) => this.#leftOf(id)));
+      for (const { ID: id, TTL, grantedTTL } of left) {
+        const endedAt = this.#kept.get(id)?.endsAt ?? 0;
+        if (TTL < 0n) {
+          ended++;
+          await this.#revoke(id);
+        } else if (2n * TTL >= grantedTTL || endOf(TTL) > endedAt + renewedMs) renewed.push(id);
+        else await this.#grantAnew(id, TTL || 1n);
+      }
+    }
+    if (renewed.length > 0) await this.#host.target.untilAnswered(() => this.#renew(renewed));
+    return ids.length - ended;
+  }
+
+  /**
+   * In its last second, a lease has a TTL of 0 but may still be renewed: repeats the request until the lease
+   * is renewed or gone.
+   */
+  async #leftOf(id: string): Promise<LeaseTimeToLiveResponse> {
+    const until = performance.now() + lastSecondMs;
+    for (;;) {
+      const left = await this.#timeOf(id);
+      if (left.TTL !== 0n || performance.now() >= until) return left;
+      await pause(askAgainMs, this.#host.source.signal);
+    }
+  }
+
+  #timeOf(id: string): Promise<LeaseTimeToLiveResponse> {
+    return this.#host.source.call(Lease.method.leaseTimeToLive, { ID: id });
+  }
+
+  /**
+   * A TTL cannot be shortened, so the lease is revoked and granted again. Its keys are detached before and
+   * attached after.
+   */
+  async #grantAnew(id: string, ttl: bigint): Promise<void> {
+    const { target } = this.#host;
+    const { keys } = await target.call(Lease.method.leaseTimeToLive, { ID: id, keys: true });
+    await this.#attach(keys, '0');
+    await this.#revoke(id);
+    await this.#grant(id, ttl);
+    await this.#attach(keys, id);
+  }
+
+  async #attach(keys: readonly Uint8Array[], lease: string): Promise<void> {
+    for (let at = 0; at < keys.length; at += detachedAtOnce) {
+      await this.#host.write(
+        keys.slice(at, at + detachedAtOnce).map((key) => ({
+          request: { case: 'requestPut', value: { key, lease, ignoreValue: true } },
+        })),
+      );
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort(new Error('the migration has ended'));
+    await this.#renewing;
+  }
+}
+
+function endOf(left: bigint): number {
+  return performance.now() + Number(left) * 1000;
+}
+
+function renewalOf(ttl: number): number {
+  return performance.now() + (ttl * 1000) / 3;
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof GrpcError && error.code === grpcCodes.permissionDenied;
+}
+
+function isGone(error: unknown): boolean {
+  return error instanceof GrpcError && error.code === grpcCodes.notFound;
+}

@@ -1,0 +1,69 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import { KV } from '../gen/rpc_pb.ts';
+import { arrayOf } from '../messages/bytes.ts';
+import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { MigrationError, type MigrationEvent } from './events.ts';
+import type { Side } from './side.ts';
+
+/** The target is raised again when its revision is less than this above the source's revision. */
+export const leadLeast = 5_000;
+/**
+ * How far the target is raised above the source: first `firstLead`, then twice the last lead up to
+ * `leadMost`, because each time compacts the whole target. A larger lead would make a migration back to etcd
+ * expensive, whose revision can only be raised by writes.
+ */
+export const firstLead = 10_000;
+export const leadMost = 160_000;
+/** The revision of etcd can only be raised by writes. This number of writes takes some minutes. */
+const writesMax = 1_000_000;
+const writesAtOnce = 100;
+const tellEveryWrites = 10_000;
+
+/**
+ * Raises the revision of an etcd cluster to `revision` by writes, one revision each, and compacts there.
+ * @returns the new revision.
+ * @throws MigrationError if too many writes are necessary.
+ */
+export async function raiseByWriting(
+  etcd: Side,
+  at: {
+    readonly now: number;
+    readonly revision: number;
+    readonly source: number;
+    readonly scratch: ByteString;
+    readonly tell: (event: MigrationEvent) => void;
+  },
+): Promise<number> {
+  const { now, revision, source } = at;
+  const missing = revision - now;
+  if (missing > writesMax) {
+    throw new MigrationError(
+      `the target's revision is ${now}, the source's ${source}: clients that remember revisions would miss ` +
+        'events, and a running etcd can only be raised by that many writes. Start with one that was restored with ' +
+        '"etcdutl snapshot restore --bump-revision", or add --lower-revision and restart all clients',
+    );
+  }
+  const key = arrayOf(at.scratch);
+  let reached = now;
+  let left = missing;
+  let written = 0;
+  const write = async (): Promise<void> => {
+    while (left > 0) {
+      left--;
+      const { header } = await etcd.call(KV.method.put, { key });
+      reached = Math.max(reached, Number(header?.revision ?? 0n));
+      if (++written % tellEveryWrites === 0)
+        at.tell({ type: 'raising', revision: reached, to: revision });
+    }
+  };
+  await Promise.all(Array.from({ length: writesAtOnce }, write));
+  const { header } = await etcd.call(KV.method.deleteRange, { key });
+  reached = Math.max(reached, Number(header?.revision ?? 0n));
+  try {
+    await etcd.call(KV.method.compact, { revision: BigInt(reached) });
+  } catch (error) {
+    // Another client has already compacted this revision, or the first response was lost.
+    if (!(error instanceof GrpcError) || error.code !== grpcCodes.outOfRange) throw error;
+  }
+  return reached;
+}

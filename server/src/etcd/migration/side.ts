@@ -1,0 +1,148 @@
+import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import type { ByteString } from '@lockstep/client/protocol';
+import { prefixEnd } from '@lockstep/client/protocol';
+import pRetry from 'p-retry';
+import type { KeyRange } from '../../core/model.ts';
+import { isTransient } from '../client/endpoint-faults.ts';
+import type { EtcdClient } from '../client/etcd-client.ts';
+import { KV } from '../gen/rpc_pb.ts';
+import { arrayOf } from '../messages/bytes.ts';
+import { GrpcError } from '../messages/status.ts';
+import type { MigrationEvent, SideName } from './events.ts';
+
+const waitMsMin = 50;
+const waitMsMax = 2_000;
+
+/** Returns the range of a prefix. etcd refuses an empty key, so the range of all keys starts at a zero byte. */
+export function rangeOfPrefix(prefix: ByteString): KeyRange {
+  return { key: prefix === '' ? ('\0' as ByteString) : prefix, rangeEnd: prefixEnd(prefix) };
+}
+
+/** An error response of the source or target. */
+export class SideError extends GrpcError {
+  readonly side: SideName;
+
+  constructor(side: SideName, { code, message }: GrpcError) {
+    super(code, message);
+    this.side = side;
+  }
+}
+
+/** No endpoint of the source or target has ever responded. */
+export class SilentError extends Error {
+  override readonly name = 'SilentError';
+
+  constructor(side: SideName, endpoints: readonly string[], why: string) {
+    super(`the ${side} does not answer at ${endpoints.join(', ')} (${why})`);
+  }
+}
+
+/** The source or target cluster. Requests are retried until the cluster responds. */
+export class Side {
+  readonly name: SideName;
+  readonly client: EtcdClient;
+  readonly signal: AbortSignal;
+  readonly #tell: (event: MigrationEvent) => void;
+  /**
+   * If a cluster has never responded, its address may be wrong. Later, the migration waits for the end of an
+   * outage.
+   */
+  #hasAnswered = false;
+  #isSilent = false;
+
+  constructor(
+    name: SideName,
+    client: EtcdClient,
+    options: { readonly signal: AbortSignal; readonly tell: (event: MigrationEvent) => void },
+  ) {
+    this.name = name;
+    this.client = client;
+    this.signal = options.signal;
+    this.#tell = options.tell;
+  }
+
+  /**
+   * Runs an idempotent request, and retries until there is a response.
+   * @throws SideError for an error response; SilentError if the cluster has never responded.
+   */
+  async call<Method extends DescMethod>(
+    method: Method,
+    request: MessageInitShape<Method['input']>,
+  ): Promise<MessageShape<Method['output']>> {
+    return this.untilAnswered(() => this.client.call(method, request));
+  }
+
+  async untilAnswered<Answer>(call: () => Promise<Answer>): Promise<Answer> {
+    const begunAt = performance.now();
+    const { endpoints, callTimeoutMs } = this.client;
+    const answer = await pRetry(call, {
+      ...{ retries: Infinity, minTimeout: waitMsMin, maxTimeout: waitMsMax, signal: this.signal },
+      onFailedAttempt: ({ error, attemptNumber }) => {
+        // Thrown errors end the retries.
+        if (!isTransient(error)) throw this.refusal(error);
+        // Try the other endpoints too: an unresponsive member may use up the time limit alone.
+        const hasTriedAll = attemptNumber >= endpoints.length;
+        if (!this.#hasAnswered && hasTriedAll && performance.now() - begunAt > callTimeoutMs) {
+          throw new SilentError(this.name, endpoints, error.message);
+        }
+        this.#reportSilence(error.message);
+      },
+    });
+    this.answered();
+    return answer;
+  }
+
+  /** Adds the name of the cluster to an error. */
+  refusal(error: unknown): unknown {
+    if (!(error instanceof GrpcError) || error instanceof SideError) return error;
+    return new SideError(this.name, error);
+  }
+
+  answered(): void {
+    this.#hasAnswered = true;
+    if (this.#isSilent) this.#tell({ type: 'answers', side: this.name });
+    this.#isSilent = false;
+  }
+
+  /** Reports an outage once, and waits. */
+  async silent(why: string, waitMs: number): Promise<void> {
+    this.#reportSilence(why);
+    await pause(waitMs, this.signal);
+  }
+
+  #reportSilence(why: string): void {
+    // An interrupted migration cancels all calls, which is not an outage.
+    this.signal.throwIfAborted();
+    if (this.#hasAnswered && !this.#isSilent) {
+      this.#isSilent = true;
+      this.#tell({ type: 'waiting', side: this.name, why });
+    }
+  }
+
+  /** Returns the newest revision, read with linearizability. */
+  async revision({ key }: KeyRange): Promise<number> {
+    return (await this.look(key)).revision;
+  }
+
+  async look(key: ByteString): Promise<{ revision: number; clusterId: string }> {
+    const request = { key: arrayOf(key), countOnly: true };
+    const { header } = await this.call(KV.method.range, request);
+    return { revision: Number(header?.revision ?? 0n), clusterId: String(header?.clusterId) };
+  }
+}
+
+/** @throws the reason of the signal if it is aborted. */
+export function pause(waitMs: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => {
+      clearTimeout(timer);
+      reject(signal.reason);
+    };
+    const timer = setTimeout(() => {
+      signal.removeEventListener('abort', stop);
+      resolve();
+    }, waitMs);
+    if (signal.aborted) stop();
+    else signal.addEventListener('abort', stop, { once: true });
+  });
+}

@@ -1,0 +1,139 @@
+import type { KeyRange } from '../../core/model.ts';
+import { isMarker } from './marker.ts';
+import { Pages } from './pages.ts';
+import type { Side } from './side.ts';
+import { type Change, WatchFeed } from './watch-feed.ts';
+
+/** Limit of recorded changes. A message names only one of them. */
+const keptMax = 100;
+
+/** Changes to the target's keys by other clients during the migration. */
+export interface Foreign {
+  /** The first put; undefined if keys were only deleted, for example because a lease expired. */
+  readonly put: Change | undefined;
+  /** True if the target compacted history before it was read, so that deletions may have been missed. */
+  readonly isUnknown: boolean;
+}
+
+/**
+ * The type of a request by the migration. Revoking a lease without keys changes nothing, so that the revision
+ * in the response belongs to the last write of any client.
+ */
+export type OwnRequest = 'write' | 'revoke';
+
+/**
+ * Watches the target's keys for changes by other clients after a revision. These changes have other revisions than
+ * the requests of the migration.
+ */
+export class TargetGuard {
+  readonly #side: Side;
+  readonly #range: KeyRange;
+  #feed: WatchFeed;
+  #isClosed = false;
+  readonly #done: Promise<void>;
+  /** Revisions of the migration's own requests whose events may still arrive. */
+  readonly #own = new Map<number, OwnRequest>();
+  /**
+   * The first change of each revision. The response to a request of the migration may still show that the
+   * change is its own.
+   */
+  readonly #seen = new Map<number, Change>();
+  #isUnknown = false;
+  #reached = 0;
+  #failure: unknown;
+  #wake: (() => void) | undefined;
+
+  constructor(side: Side, range: KeyRange, after: number) {
+    this.#side = side;
+    this.#range = range;
+    this.#feed = new WatchFeed(side, range, after);
+    this.#done = this.#read().catch((error: unknown) => {
+      this.#failure = error;
+      this.#wake?.();
+    });
+  }
+
+  async #read(): Promise<void> {
+    while (!this.#isClosed) {
+      for await (const item of this.#feed.items()) {
+        if (item.type === 'overtaken') await this.#checkKeys();
+        else if (item.type === 'progress') this.#reached = Math.max(this.#reached, item.revision);
+        else for (const change of item.changes) this.#check(change);
+        this.#wake?.();
+      }
+    }
+  }
+
+  /** After a compaction, the revision of each key still shows the puts that were missed. */
+  async #checkKeys(): Promise<void> {
+    const from = this.#feed.next;
+    // The next watch covers all later puts.
+    const now = await this.#side.revision(this.#range);
+    const pages = new Pages(this.#side, this.#range, 0, true);
+    await pages.next((pair) => {
+      if (pair.revision >= from) this.#record({ type: 'put', ...pair });
+      return this.#isClosed;
+    });
+    this.#isUnknown = true;
+    this.#feed = new WatchFeed(this.#side, this.#range, now);
+  }
+
+  #check(change: Change): void {
+    // Events arrive in the order of revisions, so that earlier revisions are complete.
+    for (const own of this.#own.keys()) {
+      if (own >= change.revision) break;
+      this.#own.delete(own);
+    }
+    this.#record(change);
+  }
+
+  #record(change: Change): void {
+    const { revision, key } = change;
+    if (isMarker(key) || isOf(this.#own.get(revision), change)) return;
+    const known = this.#seen.get(revision);
+    if (known === undefined ? this.#seen.size < keptMax : known.type === 'delete') {
+      this.#seen.set(revision, change);
+    }
+  }
+
+  /** Records the revision in the response to a request of the migration. */
+  own(revision: number, request: OwnRequest): void {
+    const seen = this.#seen.get(revision);
+    if (seen !== undefined && isOf(request, seen)) this.#seen.delete(revision);
+    // Further changes of the same write may follow.
+    if (this.#own.get(revision) !== 'write') this.#own.set(revision, request);
+  }
+
+  /**
+   * Returns the changes by other clients since the last call. No request of the migration may be in progress.
+   * @throws the error that closed the watch.
+   */
+  take(): Foreign | undefined {
+    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#seen.size === 0 && !this.#isUnknown) return undefined;
+    const put = [...this.#seen.values()].find(({ type }) => type === 'put');
+    const foreign = { put, isUnknown: this.#isUnknown };
+    this.#seen.clear();
+    this.#isUnknown = false;
+    return foreign;
+  }
+
+  /** Resolves when all events up to `revision` have arrived, or when the watch has failed. */
+  async reached(revision: number): Promise<void> {
+    while (this.#reached < revision && this.#failure === undefined) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#feed.close();
+    await this.#done;
+  }
+}
+
+function isOf(request: OwnRequest | undefined, { type }: Change): boolean {
+  return request === 'write' || (request === 'revoke' && type === 'delete');
+}

@@ -1,0 +1,131 @@
+import { type ByteString, errorTable } from '@lockstep/client/protocol';
+import { KV } from '../gen/rpc_pb.ts';
+import { arrayOf } from '../messages/bytes.ts';
+import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { MigrationError, textOf } from './events.ts';
+import type { Leases } from './leases.ts';
+import type { Marker, Operation } from './marker.ts';
+import type { Pair } from './pages.ts';
+import type { Side } from './side.ts';
+
+/** A transaction may have 128 operations, including the update of the marker. */
+const operationsMax = 120;
+/** Below the request limit of 1.5 MiB, which includes the other fields. */
+const batchBytesMax = 1024 * 1024;
+/** A larger pair does not fit into a request together with the marker. */
+const aloneBytes = 1_572_864 - 4_096;
+const leaseAttempts = 5;
+
+export interface WriterHost {
+  readonly target: Side;
+  readonly marker: Marker;
+  readonly leases: Leases;
+  own(revision: number): void;
+}
+
+/** Writes changes to the target in order, batched into transactions. */
+export class TargetWriter {
+  readonly #host: WriterHost;
+  /** The latest change of each key; undefined deletes the key. */
+  #batch = new Map<ByteString, Pair | undefined>();
+  #bytes = 0;
+  changes = 0;
+  puts = 0;
+
+  constructor(host: WriterHost) {
+    this.#host = host;
+  }
+
+  async put(pair: Pair): Promise<void> {
+    this.puts++;
+    await this.#add(pair.key, pair);
+  }
+
+  async remove(key: ByteString): Promise<void> {
+    await this.#add(key, undefined);
+  }
+
+  /** A transaction may write a key only once: the last change of a key replaces earlier changes in the batch. */
+  async #add(key: ByteString, pair: Pair | undefined): Promise<void> {
+    const bytes = key.length + (pair?.value.length ?? 0);
+    if (this.#batch.size >= operationsMax || this.#bytes + bytes > batchBytesMax)
+      await this.flush();
+    if (this.#batch.has(key)) this.#bytes -= key.length + (this.#batch.get(key)?.value.length ?? 0);
+    this.#batch.set(key, pair);
+    this.#bytes += bytes;
+    this.changes++;
+  }
+
+  /** @throws GrpcError if the target refuses the batch. */
+  async flush(): Promise<void> {
+    const batch = this.#batch;
+    const bytes = this.#bytes;
+    this.#batch = new Map();
+    this.#bytes = 0;
+    for (let attempt = 1; batch.size > 0; attempt++) {
+      await this.#dropEnded(batch);
+      try {
+        if (bytes > aloneBytes) await this.#writeAlone(batch);
+        else await this.write([...batch].map(([key, pair]) => operationOf(key, pair)));
+        return;
+      } catch (error) {
+        // A lease expired at the target because it was not renewed in time.
+        const isLease = error instanceof GrpcError && error.code === grpcCodes.notFound;
+        if (!isLease || attempt === leaseAttempts) throw error;
+        await this.#host.leases.check();
+      }
+    }
+  }
+
+  /** Deletes the keys whose leases have expired at the source. */
+  async #dropEnded(batch: Map<ByteString, Pair | undefined>): Promise<void> {
+    for (const [key, pair] of batch) {
+      if (pair === undefined || pair.lease === '0') continue;
+      if (!(await this.#host.leases.ensure(pair.lease))) batch.set(key, undefined);
+    }
+  }
+
+  /** Writes the operations and the marker in one transaction. */
+  async write(operations: readonly Operation[]): Promise<void> {
+    this.#host.own(await this.#host.marker.write(operations));
+  }
+
+  /** Writes a large pair without the marker, for which there is no space. The put may be repeated safely. */
+  async #writeAlone(batch: ReadonlyMap<ByteString, Pair | undefined>): Promise<void> {
+    const { target } = this.#host;
+    for (const [key, pair] of batch) {
+      if (pair === undefined) continue;
+      const { value, lease } = pair;
+      const put = target.call(KV.method.put, { key: arrayOf(key), value, lease });
+      const { header } = await put.catch((error: unknown) => {
+        throw isTooLarge(error) ? tooLarge(pair) : error;
+      });
+      this.#host.own(Number(header?.revision ?? 0n));
+      // Update the marker: otherwise a resumed migration would attribute this write to another client.
+      await this.write([]);
+    }
+  }
+}
+
+/** Returns true if the request exceeded the size limit of etcd or gRPC. */
+function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof GrpcError)) return false;
+  const { message } = error;
+  return message === errorTable.request_too_large.text || /message larger than max/.test(message);
+}
+
+function tooLarge({ key, value }: Pair): MigrationError {
+  return new MigrationError(
+    `${textOf(key)} is too large for the target: its value has ${value.length} bytes. Make it smaller at the ` +
+      'source, or remove it there',
+  );
+}
+
+function operationOf(key: ByteString, pair: Pair | undefined): Operation {
+  const bytes = arrayOf(key);
+  if (pair === undefined) {
+    return { request: { case: 'requestDeleteRange', value: { key: bytes } } };
+  }
+  const value = { key: bytes, value: pair.value, lease: pair.lease };
+  return { request: { case: 'requestPut', value } };
+}

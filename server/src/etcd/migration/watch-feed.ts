@@ -1,0 +1,141 @@
+import type { ByteString } from '@lockstep/client/protocol';
+import type { KeyRange } from '../../core/model.ts';
+import { isTransient } from '../client/endpoint-faults.ts';
+import type { EtcdStream } from '../client/etcd-stream.ts';
+import { Event_EventType as EventType } from '../gen/kv_pb.ts';
+import { Watch, type WatchResponse } from '../gen/rpc_pb.ts';
+import { arrayOf, bytesOf } from '../messages/bytes.ts';
+import { GrpcError } from '../messages/status.ts';
+import type { Pair } from './pages.ts';
+import type { Side } from './side.ts';
+
+export type Change =
+  | ({ readonly type: 'put' } & Pair)
+  | { readonly type: 'delete'; readonly revision: number; readonly key: ByteString };
+
+export type FeedItem =
+  | { readonly type: 'changes'; readonly changes: readonly Change[] }
+  | { readonly type: 'progress'; readonly revision: number }
+  /** The history was compacted before all changes were delivered. No items follow. */
+  | { readonly type: 'overtaken' };
+
+export function bytesOfItem(item: FeedItem): number {
+  if (item.type !== 'changes') return 0;
+  return item.changes.reduce((sum, change) => {
+    return sum + change.key.length + (change.type === 'put' ? change.value.length : 0);
+  }, 0);
+}
+
+const progressEveryMs = 250;
+const firstWaitMs = 50;
+const waitMsMax = 2_000;
+
+/**
+ * The changes of a range after a revision that exists. Reconnects after lost connections, also to other members.
+ * The changes of one revision may be delivered in parts, and again after a reconnect: they must be applied in the
+ * order of delivery.
+ */
+export class WatchFeed {
+  readonly #side: Side;
+  readonly #range: KeyRange;
+  readonly #after: number;
+  /**
+   * The start of the next watch. Never a future revision: etcd 3.4.38, 3.5.22, 3.6.2 and later do not report progress
+   * before the start revision of a watch exists.
+   */
+  #start: number;
+  #stream: EtcdStream<typeof Watch.method.watch> | undefined;
+  #isClosed = false;
+
+  constructor(side: Side, range: KeyRange, after: number) {
+    this.#side = side;
+    this.#range = range;
+    this.#after = after;
+    // etcd's first revision is 1, and a watch from 0 would start with the next revision.
+    this.#start = Math.max(1, after);
+  }
+
+  /** All changes before this revision were delivered, and possibly some changes of this revision. */
+  get next(): number {
+    return Math.max(this.#start, this.#after + 1);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stream?.cancel();
+  }
+
+  /** @throws GrpcError for a permanent error, such as a missing permission. */
+  async *items(): AsyncGenerator<FeedItem, void> {
+    let waitMs = firstWaitMs;
+    while (!this.#isClosed) {
+      try {
+        for await (const item of this.#itemsOfOneStream()) {
+          waitMs = firstWaitMs;
+          yield item;
+          if (item.type === 'overtaken') return;
+        }
+      } catch (error) {
+        if (this.#isClosed) return;
+        const { client } = this.#side;
+        if (!isTransient(error) && !client.dropInvalidToken(error)) throw this.#side.refusal(error);
+        await this.#side.silent((error as GrpcError).message, waitMs);
+        waitMs = Math.min(2 * waitMs, waitMsMax);
+      }
+    }
+  }
+
+  async *#itemsOfOneStream(): AsyncGenerator<FeedItem, void> {
+    // With `hasleader`, a member without a leader closes the watch.
+    const stream = await this.#side.client.open(Watch.method.watch, { hasleader: 'true' });
+    this.#stream = stream;
+    const stop = (): void => stream.cancel();
+    this.#side.signal.addEventListener('abort', stop, { once: true });
+    const value = {
+      ...{ key: arrayOf(this.#range.key), rangeEnd: arrayOf(this.#range.rangeEnd) },
+      ...{ startRevision: BigInt(this.#start), fragment: true },
+    };
+    stream.send({ requestUnion: { case: 'createRequest', value } });
+    const progressTimer = setInterval(() => {
+      stream.send({ requestUnion: { case: 'progressRequest', value: {} } });
+    }, progressEveryMs);
+    try {
+      for await (const answer of stream.answers()) {
+        this.#side.answered();
+        const item = this.#itemOf(answer);
+        if (item !== undefined) yield item;
+      }
+    } finally {
+      clearInterval(progressTimer);
+      this.#side.signal.removeEventListener('abort', stop);
+      stream.cancel();
+    }
+  }
+
+  #itemOf(answer: WatchResponse): FeedItem | undefined {
+    if (answer.canceled) {
+      if (answer.compactRevision > 0n) return { type: 'overtaken' };
+      throw new GrpcError(refusedCode, answer.cancelReason || 'the watch was cancelled');
+    }
+    if (answer.created) return undefined;
+    const revision = Number(answer.header?.revision ?? 0n);
+    // Progress does not change the start of the next watch: some versions of etcd report progress before the
+    // last events.
+    if (answer.events.length === 0) return { type: 'progress', revision };
+    const changes: Change[] = [];
+    for (const { type, kv } of answer.events) {
+      if (kv === undefined) continue;
+      const key = bytesOf(kv.key);
+      const at = Number(kv.modRevision);
+      if (at <= this.#after) continue;
+      // The next response may contain more changes of this revision, so that a new watch must start with this revision.
+      this.#start = Math.max(this.#start, at);
+      if (type === EventType.DELETE) changes.push({ type: 'delete', revision: at, key });
+      else changes.push({ type: 'put', revision: at, key, value: kv.value, lease: kv.lease });
+    }
+    return { type: 'changes', changes };
+  }
+}
+
+/** gRPC's FAILED_PRECONDITION: a permanent error. */
+const refusedCode = 9;

@@ -1,0 +1,224 @@
+import { createHmac, randomBytes } from 'node:crypto';
+import { TableError } from '@lockstep/client/protocol';
+import { Auth } from '../etcd/gen/rpc_pb.ts';
+import type { Authenticator, Login, Proofs, Ticket } from '../service/auth/authenticator.ts';
+import { anyone, type Caller } from '../service/caller.ts';
+import type { UpstreamUser } from '../store.ts';
+import type { UpstreamCalls } from './calls.ts';
+import { GatewayTokens, type ReadToken } from './tokens.ts';
+
+/** The lifetime of etcd's simple tokens, which begins again with each use. */
+const simpleTokenMs = 300_000;
+/** A login that was not used for this long is repeated, before its token expires. */
+const unusedMsMax = simpleTokenMs / 2;
+/** A login with a JWT is repeated this long before the JWT expires. */
+const marginMs = 5_000;
+/** Limit of the logins that are kept for requests with a password. */
+const loginsMax = 1_000;
+/** Each login takes a member of etcd a tenth of a second. */
+const runningMax = 64;
+
+export interface UpstreamAuthenticationOptions {
+  readonly calls: UpstreamCalls;
+  /** Returns whether the cluster has authentication enabled, as far as the gateway knows. */
+  readonly isAuthEnabled: () => boolean;
+  readonly wallMs: () => number;
+}
+
+interface KeptLogin {
+  readonly user: Promise<UpstreamUser>;
+  token: string | undefined;
+  /** When the login must be repeated, in milliseconds since 1970. */
+  repeatAtMs: number;
+}
+
+/**
+ * Identifies callers by the users of an etcd cluster, which verifies the token of each request. A client certificate
+ * cannot be forwarded, so it identifies no caller.
+ */
+export class UpstreamAuthentication implements Authenticator {
+  readonly secrets = undefined;
+  readonly #calls: UpstreamCalls;
+  readonly #isAuthEnabled: () => boolean;
+  readonly #wallMs: () => number;
+  readonly #tokens = new GatewayTokens();
+  readonly #fingerprintKey = randomBytes(32);
+  /** By the fingerprint of name and password, least recently used first. */
+  readonly #logins = new Map<string, KeptLogin>();
+  #running = 0;
+
+  constructor({ calls, isAuthEnabled, wallMs }: UpstreamAuthenticationOptions) {
+    this.#calls = calls;
+    this.#isAuthEnabled = isAuthEnabled;
+    this.#wallMs = wallMs;
+  }
+
+  get isEnabled(): boolean {
+    return this.#isAuthEnabled();
+  }
+
+  /** Does nothing: the cluster refuses a login while authentication is disabled, and this gateway may not know yet. */
+  requireEnabled(): void {}
+
+  identify({ token, basic }: Proofs): Caller | Promise<Caller> {
+    if (token !== undefined || basic === undefined) return this.identifyByToken({ token });
+    return this.#identifyByPassword(basic.name, basic.password);
+  }
+
+  identifyByToken({ token }: Omit<Proofs, 'basic'>): Caller {
+    if (token === undefined) return anyone;
+    const read = this.#tokens.read(token);
+    if (read !== undefined) return callerOf(read.user, read.expiresAtMs);
+    if (this.#isAuthEnabled()) throw new TableError('invalid_auth_token');
+    return anyone;
+  }
+
+  async #identifyByPassword(name: string, password: string): Promise<Caller> {
+    try {
+      const login = await this.#keptLogin(name, password);
+      const user = {
+        ...login,
+        logInAgain: async () => {
+          user.token = (await this.#keptLogin(name, password)).token;
+        },
+      };
+      return callerOf(user, undefined);
+    } catch (error) {
+      if (error instanceof TableError && error.code === 'auth_not_enabled') return anyone;
+      throw error;
+    }
+  }
+
+  /** Concurrent requests with the same password share a login. */
+  #keptLogin(name: string, password: string): Promise<UpstreamUser> {
+    const text = JSON.stringify([name, password]);
+    const fingerprint = createHmac('sha256', this.#fingerprintKey).update(text).digest('base64');
+    const known = this.#logins.get(fingerprint);
+    this.#logins.delete(fingerprint);
+    const now = this.#wallMs();
+    if (known !== undefined && now < known.repeatAtMs) {
+      this.#logins.set(fingerprint, known);
+      if (known.token !== undefined) known.repeatAtMs = this.#repeatAtMs(known.token);
+      return known.user;
+    }
+    const user = this.#logIn(name, password);
+    const login: KeptLogin = { user, token: undefined, repeatAtMs: now + unusedMsMax };
+    this.#logins.set(fingerprint, login);
+    const [oldest] = this.#logins.keys();
+    if (this.#logins.size > loginsMax && oldest !== undefined) this.#logins.delete(oldest);
+    user.then(
+      ({ token }) => {
+        login.token = token;
+        login.repeatAtMs = this.#repeatAtMs(token);
+      },
+      () => {
+        if (this.#logins.get(fingerprint) === login) this.#logins.delete(fingerprint);
+      },
+    );
+    return user;
+  }
+
+  /** Returns when a login must be repeated that is used now. */
+  #repeatAtMs(token: string): number {
+    const { expiresAtMs } = this.#read(token);
+    return expiresAtMs === undefined ? this.#wallMs() + unusedMsMax : expiresAtMs - marginMs;
+  }
+
+  /** Drops the kept login of a user whose token the cluster refused, so that the next request logs in again. */
+  forget({ token }: UpstreamUser): void {
+    for (const [fingerprint, login] of this.#logins) {
+      if (login.token === token) this.#logins.delete(fingerprint);
+    }
+  }
+
+  async #logIn(name: string, password: string): Promise<UpstreamUser> {
+    if (this.#running >= runningMax) {
+      throw new TableError(
+        'too_many_requests',
+        `etcdserver: too many requests; ${runningMax} logins are in progress; try again, or log in once and use the token`,
+      );
+    }
+    this.#running++;
+    try {
+      const request = { name, password };
+      const { token } = await this.#calls.call(Auth.method.authenticate, request, undefined);
+      return { name, token };
+    } catch (error) {
+      // etcd has a separate error for a user who logs in only with a certificate.
+      const isWithoutPassword = error instanceof Error && /no password user/.test(error.message);
+      throw isWithoutPassword ? new TableError('auth_failed') : error;
+    } finally {
+      this.#running--;
+    }
+  }
+
+  async login(name: string, password: string): Promise<Login> {
+    const user = await this.#logIn(name, password);
+    return this.#loginOf(user, this.#read(user.token).expiresAtMs);
+  }
+
+  async loginOf(token: string): Promise<Login> {
+    if (!this.#isAuthEnabled()) throw new TableError('auth_not_enabled');
+    const { user, claimedName, expiresAtMs } = this.#read(token);
+    await this.#verify(user, claimedName);
+    const name = claimedName ?? user.name;
+    if (claimedName === undefined) return { name, token, expiresInMs: simpleTokenMs };
+    return this.#loginOf({ name, token: user.token }, expiresAtMs);
+  }
+
+  #loginOf(user: UpstreamUser, expiresAtMs: number | undefined): Login {
+    const expiresInMs = this.#remainingMs(expiresAtMs);
+    return { name: user.name, token: this.#tokens.issue(user), expiresInMs };
+  }
+
+  #remainingMs(expiresAtMs: number | undefined): number {
+    return expiresAtMs === undefined ? simpleTokenMs : Math.max(0, expiresAtMs - this.#wallMs());
+  }
+
+  /**
+   * Asks the cluster for the roles of the user: each user may read its own, and only root those of others.
+   * @throws TableError (rejects) `invalid_auth_token` if the token is invalid or belongs to another user.
+   */
+  async #verify(user: UpstreamUser, claimedName: string | undefined): Promise<void> {
+    try {
+      await this.#calls.call(Auth.method.userGet, { name: claimedName ?? user.name }, user);
+    } catch (error) {
+      const code = error instanceof TableError ? error.code : undefined;
+      const isOther = code === 'permission_denied' || code === 'user_not_found';
+      if (!isOther) throw error;
+      // The cluster accepted a token without a name.
+      if (claimedName !== undefined) throw new TableError('invalid_auth_token');
+    }
+  }
+
+  /** @throws TableError `invalid_auth_token`. */
+  #read(token: string): ReadToken {
+    const read = this.#tokens.read(token);
+    if (read === undefined) throw new TableError('invalid_auth_token');
+    return read;
+  }
+
+  ticketOf({ upstreamUser, identity }: Caller, purpose: string): Ticket {
+    if (!this.#isAuthEnabled()) throw new TableError('auth_not_enabled');
+    if (upstreamUser === undefined) throw new TableError('user_name_empty');
+    const expiresInMs = this.#remainingMs(identity?.expiresAtMs);
+    const claims = { ...upstreamUser, expiresAtMs: this.#wallMs() + expiresInMs };
+    return { ticket: this.#tokens.issueTicket(claims, purpose), expiresInMs };
+  }
+
+  identifyByTicket(ticket: string, purpose: string): Caller {
+    if (!this.#isAuthEnabled()) return anyone;
+    const claims = this.#tokens.readTicket(ticket, purpose);
+    if (claims === undefined || claims.expiresAtMs <= this.#wallMs()) {
+      throw new TableError('invalid_auth_token');
+    }
+    const { name, token, expiresAtMs } = claims;
+    return callerOf({ name, token }, expiresAtMs);
+  }
+}
+
+/** The revision distinguishes the identity from that of a certificate; the cluster checks the token itself. */
+function callerOf(user: UpstreamUser, expiresAtMs: number | undefined): Caller {
+  const identity = { user: user.name, revision: 0, expiresAtMs };
+  return { name: user.name, identity, permits: undefined, upstreamUser: user };
+}

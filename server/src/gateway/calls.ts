@@ -1,0 +1,83 @@
+import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import type { ClusterId } from '@lockstep/client/protocol';
+import type { EtcdStream } from '../etcd/client/etcd-stream.ts';
+import type { Maintenance, StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
+import type {
+  ReplyOf,
+  RequestOf,
+  RunOptions,
+  Stamp,
+  Stamped,
+  StoreMethod,
+  UpstreamUser,
+} from '../store.ts';
+
+/** Sends requests to the upstream cluster, for a user or without one. */
+export interface UpstreamCalls {
+  /**
+   * True if the member of the latest {@link openWatch} answers progress requests after all earlier events. Before
+   * versions 3.4.25 and 3.5.8, etcd may answer too early.
+   */
+  readonly isProgressExact?: boolean;
+  /** Runs a unary call. @throws TableError (rejects) for an error response or a lost connection. */
+  call<Method extends DescMethod>(
+    method: Method,
+    request: MessageInitShape<Method['input']>,
+    user: UpstreamUser | undefined,
+  ): Promise<MessageShape<Method['output']>>;
+  /**
+   * Opens a watch call at one member, which ends when the member has no leader.
+   * @throws TableError (rejects) if no member can be reached.
+   */
+  openWatch(user: UpstreamUser | undefined): Promise<EtcdStream<typeof Watch.method.watch>>;
+  /** @throws TableError `too_many_requests` if the member allows no further watch call. */
+  checkRoom?(): void;
+}
+
+/** The upstream cluster, and what is known about it. */
+export interface Upstream extends UpstreamCalls {
+  /** The cluster of the first member that answered. */
+  readonly clusterId: ClusterId | undefined;
+  /** The latest revision and term in any response. */
+  readonly stamp: Stamp;
+  /** The status of the connected member; undefined if none answers. */
+  readonly status: StatusResponse | undefined;
+  readonly isAuthEnabled: boolean;
+  /** The user of the latest successful request, for requests that any user may make. */
+  readonly latestUser?: UpstreamUser | undefined;
+  /** Like {@link UpstreamCalls.call}, with an encoded request and response. */
+  callEncoded(
+    method: DescMethod,
+    message: Uint8Array,
+    user: UpstreamUser | undefined,
+  ): Promise<Buffer>;
+  /** Must be called with the stamp of each response to {@link callEncoded}. */
+  note(stamp: Stamp): void;
+  /** Returns the current revision of the connected member. Concurrent callers share a request. */
+  currentRevision(): Promise<number>;
+  /** Finds out whether the cluster has authentication enabled, which etcd 3.4 does not report. */
+  refreshAuth(): Promise<void>;
+  /** Resolves with the result of a linearizable read. @throws TableError (rejects) without a quorum. */
+  confirmLeader(user: UpstreamUser | undefined): Promise<Stamp>;
+  /** Opens the call that returns a snapshot of the connected member. @throws TableError (rejects) */
+  openSnapshot(
+    user: UpstreamUser | undefined,
+  ): Promise<EtcdStream<typeof Maintenance.method.snapshot>>;
+}
+
+/** Sends calls for one user. */
+export interface EtcdUser {
+  call<Method extends DescMethod>(
+    method: Method,
+    request: MessageInitShape<Method['input']>,
+  ): Promise<MessageShape<Method['output']>>;
+}
+
+/** The functions that run methods of the store as calls of etcd, which `etcd` sends. */
+export type EtcdHandlers<Etcd, Names extends StoreMethod> = {
+  readonly [Name in Names]: (
+    etcd: Etcd,
+    request: RequestOf<Name>,
+    options: RunOptions,
+  ) => Promise<Stamped<ReplyOf<Name>>>;
+};

@@ -1,0 +1,352 @@
+import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import { type ClusterId, emptyBytes, TableError } from '@lockstep/client/protocol';
+import type { ClientPorts, EtcdTls } from '../etcd/client/dialing.ts';
+import { EtcdClient } from '../etcd/client/etcd-client.ts';
+import type { EtcdStream } from '../etcd/client/etcd-stream.ts';
+import { decodeAnswer, encodeRequest } from '../etcd/client/messages.ts';
+import { KV, Maintenance, type StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
+import type { KeyRange, Stamp, UpstreamUser } from '../store.ts';
+import type { Upstream } from './calls.ts';
+import { tableErrorOf } from './errors.ts';
+import { HeldTokens } from './held-tokens.ts';
+import { rangeMessage, stampOf } from './messages.ts';
+import { withNewLogin } from './new-login.ts';
+import { tokenOf } from './token.ts';
+
+export interface UpstreamClusterOptions extends ClientPorts {
+  readonly endpoints: readonly string[];
+  readonly tls?: EtcdTls | undefined;
+  /** Called when a member of the cluster was connected. */
+  readonly connected?: (() => void) | undefined;
+  /** Called if an endpoint belongs to another cluster. It is not used. */
+  readonly foreign: (endpoint: string, clusterId: ClusterId) => void;
+  /**
+   * Called if all endpoints belong to one other cluster, which has taken the place of the first one.
+   * @param clusterId of the first cluster.
+   */
+  readonly replaced?: (clusterId: ClusterId) => void;
+  /** Called if the cluster refuses the token of a user. */
+  readonly refused?: (user: UpstreamUser) => void;
+}
+
+/** Longer than etcd's own limit for a request, which is 7 s with the default election timeout. */
+const callTimeoutMs = 10_000;
+const statusTimeoutMs = 2_000;
+/** A member that answers other requests holds one whose token it does not know yet. */
+const heldMs = 500;
+/** etcd checks the permissions before the revision, so that a read of this revision costs nothing. */
+const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
+const neverRevision = BigInt(Number.MAX_SAFE_INTEGER);
+
+/** The connections to an etcd cluster, and what is known about it. */
+export class UpstreamCluster implements Upstream {
+  readonly endpoints: readonly string[];
+  readonly #connected: UpstreamClusterOptions['connected'];
+  readonly #foreign: UpstreamClusterOptions['foreign'];
+  readonly #replaced: UpstreamClusterOptions['replaced'];
+  readonly #refused: UpstreamClusterOptions['refused'];
+  readonly #requests: EtcdClient;
+  /** A connection of their own, because events that are not read yet would delay the responses. */
+  readonly #watches: EtcdClient;
+  /** A connection of its own, because requests that are held look like those to a dead member. */
+  readonly #tokenChecks: EtcdClient;
+  readonly #heldTokens = new HeldTokens((token) => this.#isHeld(token));
+  readonly #tls: EtcdTls | undefined;
+  #clusterId: ClusterId | undefined;
+  /** The other clusters to which endpoints belong, by endpoint. */
+  readonly #foreignIds = new Map<string, ClusterId>();
+  #stamp: Stamp = { revision: 0, term: 0 };
+  #status: StatusResponse | undefined;
+  #isAuthEnabled = false;
+  /** From the latest status. */
+  #version = '';
+  #isProgressExact = false;
+  #latestUser: UpstreamUser | undefined;
+  #refreshing: Promise<number> | undefined;
+
+  /** @throws Error if an endpoint is invalid. */
+  constructor(options: UpstreamClusterOptions) {
+    const { endpoints, tls, clock, dial, connected, foreign, replaced, refused } = options;
+    this.#connected = connected;
+    this.#foreign = foreign;
+    this.#replaced = replaced;
+    this.#refused = refused;
+    const plain = { endpoints, tls, clock, dial, callTimeoutMs };
+    const checkToken = (token: string | undefined) => this.#heldTokens.check(token);
+    const shared = { ...plain, checkToken };
+    this.#requests = new EtcdClient({
+      ...shared,
+      checkMember: (status, endpoint) => this.#checkMember(status, endpoint),
+    });
+    this.#watches = new EtcdClient({
+      ...shared,
+      checkMember: (status, endpoint) => {
+        this.#checkMember(status, endpoint);
+        this.#isProgressExact = hasExactProgress(status.version);
+      },
+    });
+    this.#tokenChecks = new EtcdClient({ ...plain, callTimeoutMs: heldMs });
+    this.endpoints = this.#requests.endpoints;
+    this.#tls = tls;
+  }
+
+  get clusterId(): ClusterId | undefined {
+    return this.#clusterId;
+  }
+
+  get stamp(): Stamp {
+    return this.#stamp;
+  }
+
+  get status(): StatusResponse | undefined {
+    return this.#status;
+  }
+
+  /** The connected endpoint. */
+  get endpoint(): string {
+    return this.#requests.endpoint;
+  }
+
+  /** Why endpoints did not serve the latest requests. */
+  get reasons(): ReadonlyMap<string, string> {
+    return this.#requests.reasons;
+  }
+
+  get isProgressExact(): boolean {
+    return this.#isProgressExact;
+  }
+
+  /** The user of the latest successful request, for requests that any user may make. */
+  get latestUser(): UpstreamUser | undefined {
+    return this.#latestUser;
+  }
+
+  get isAuthEnabled(): boolean {
+    return this.#isAuthEnabled;
+  }
+
+  async call<Method extends DescMethod>(
+    method: Method,
+    request: MessageInitShape<Method['input']>,
+    user: UpstreamUser | undefined,
+  ): Promise<MessageShape<Method['output']>> {
+    const message = encodeRequest(method, request);
+    const answer = decodeAnswer(method, await this.callEncoded(method, message, user));
+    this.#noteHeader(answer);
+    return answer;
+  }
+
+  callEncoded(
+    method: DescMethod,
+    message: Uint8Array,
+    user: UpstreamUser | undefined,
+  ): Promise<Buffer> {
+    return this.#callOver(this.#requests, method, message, user);
+  }
+
+  #callOver(
+    client: EtcdClient,
+    method: DescMethod,
+    message: Uint8Array,
+    user: UpstreamUser | undefined,
+  ): Promise<Buffer> {
+    return withNewLogin(user, (current) => this.#callOnce(client, method, message, current));
+  }
+
+  async #callOnce(
+    client: EtcdClient,
+    method: DescMethod,
+    message: Uint8Array,
+    user: UpstreamUser | undefined,
+  ): Promise<Buffer> {
+    // etcd 3.4 refuses an invalid token also for a login, which needs no permission.
+    const token =
+      method.name === 'Authenticate' ? undefined : tokenOf(user, this.#tls, this.#version);
+    try {
+      const answer = await client.callEncoded(method, message, { token });
+      if (user !== undefined) this.#latestUser = user;
+      return answer;
+    } catch (error) {
+      throw this.#refusal(error, user);
+    }
+  }
+
+  async openWatch(user: UpstreamUser | undefined): Promise<EtcdStream<typeof Watch.method.watch>> {
+    const token = tokenOf(user, this.#tls, this.#version);
+    const metadata = { hasleader: 'true', ...(token === undefined ? {} : { token }) };
+    try {
+      return await this.#watches.open(Watch.method.watch, metadata);
+    } catch (error) {
+      throw this.#refusal(error, user);
+    }
+  }
+
+  checkRoom(): void {
+    try {
+      this.#watches.checkRoom();
+    } catch (error) {
+      throw tableErrorOf(error);
+    }
+  }
+
+  async openSnapshot(
+    user: UpstreamUser | undefined,
+  ): Promise<EtcdStream<typeof Maintenance.method.snapshot>> {
+    const token = tokenOf(user, this.#tls, this.#version);
+    try {
+      return await this.#watches.open(
+        Maintenance.method.snapshot,
+        token === undefined ? {} : { token },
+      );
+    } catch (error) {
+      throw this.#refusal(error, user);
+    }
+  }
+
+  /** Tries two endpoints, since one may be dead. If none answers at all, the token is not the reason. */
+  async #isHeld(token: string): Promise<boolean> {
+    const request = { ...rangeMessage(firstKey), revision: neverRevision, serializable: true };
+    const message = encodeRequest(KV.method.range, request);
+    for (const _ of ['one', 'other']) {
+      try {
+        await this.#tokenChecks.callEncoded(KV.method.range, message, { token });
+        return false;
+      } catch (error) {
+        const isLate = error instanceof GrpcError && error.code === grpcCodes.deadlineExceeded;
+        if (!isLate) return false;
+      }
+    }
+    return this.#tokenChecks.status().then(
+      () => true,
+      () => false,
+    );
+  }
+
+  #refusal(error: unknown, user: UpstreamUser | undefined): TableError {
+    const refusal = this.#tableErrorOf(error, user);
+    const isUnknown = refusal.code === 'invalid_auth_token' || refusal.code === 'user_name_empty';
+    if (isUnknown) this.#isAuthEnabled = true;
+    if (refusal.code === 'invalid_auth_token' && user !== undefined) this.#refused?.(user);
+    if (refusal.code === 'auth_not_enabled') this.#isAuthEnabled = false;
+    return isUnknown && user === undefined ? new TableError('user_name_empty') : refusal;
+  }
+
+  /** A JWT of etcd is valid until the next change of any user or role. Clients then log in again. */
+  #tableErrorOf(error: unknown, user: UpstreamUser | undefined): TableError {
+    const found = tableErrorOf(error);
+    const isOutdated = found.code === 'auth_revision_old' && user !== undefined;
+    return isOutdated ? new TableError('invalid_auth_token') : found;
+  }
+
+  /**
+   * Resolves if the user may watch the ranges. Asks the member that serves the watches, because simple tokens of etcd expire
+   * at each member on its own.
+   * @throws TableError (rejects) `permission_denied`, `invalid_auth_token`, `user_name_empty`.
+   */
+  async authorise(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void> {
+    await Promise.all(
+      ranges.map(async (range) => {
+        const request = { ...rangeMessage(range), revision: neverRevision, serializable: true };
+        try {
+          const message = encodeRequest(KV.method.range, request);
+          await this.#callOver(this.#watches, KV.method.range, message, user);
+        } catch (error) {
+          if (!(error instanceof TableError && error.code === 'future_revision')) throw error;
+          this.#latestUser = user ?? this.#latestUser;
+        }
+      }),
+    );
+  }
+
+  currentRevision(): Promise<number> {
+    this.#refreshing ??= this.refresh()
+      .then(({ header }) => Number(header?.revision ?? 0n))
+      .finally(() => {
+        this.#refreshing = undefined;
+      });
+    return this.#refreshing;
+  }
+
+  /** Reads the status of a member. @throws TableError (rejects) if no endpoint answers. */
+  async refresh(): Promise<StatusResponse> {
+    for (let triesLeft = this.endpoints.length; ; triesLeft--) {
+      try {
+        const status = await this.#requests.status(statusTimeoutMs);
+        this.#noteHeader(status);
+        this.#status = status;
+        this.#version = status.version;
+        return status;
+      } catch (error) {
+        if (triesLeft > 1) continue;
+        this.#status = undefined;
+        throw tableErrorOf(error);
+      }
+    }
+  }
+
+  async refreshAuth(): Promise<void> {
+    try {
+      await this.authorise(undefined, [firstKey]);
+      this.#isAuthEnabled = false;
+    } catch (error) {
+      if (!(error instanceof TableError && error.code === 'user_name_empty')) throw error;
+    }
+  }
+
+  async confirmLeader(user: UpstreamUser | undefined): Promise<Stamp> {
+    try {
+      return stampOf((await this.call(KV.method.range, rangeMessage(firstKey), user)).header);
+    } catch (error) {
+      // The cluster checks the permissions after it has confirmed the leader.
+      const isAnswer = error instanceof TableError && !error.kind.retryable;
+      if (!isAnswer) throw error;
+      return stampOf((await this.refresh()).header);
+    }
+  }
+
+  #checkMember({ header, raftAppliedIndex }: StatusResponse, endpoint: string): void {
+    const clusterId = String(header?.clusterId ?? '0');
+    this.#clusterId ??= clusterId;
+    if (clusterId === this.#clusterId) {
+      this.#foreignIds.delete(endpoint);
+      this.#heldTokens.connected(Number(raftAppliedIndex));
+      this.#connected?.();
+      return;
+    }
+    this.#foreign(endpoint, clusterId);
+    this.#foreignIds.set(endpoint, clusterId);
+    const isSame = [...this.#foreignIds.values()].every((other) => other === clusterId);
+    if (isSame && this.#foreignIds.size === this.endpoints.length)
+      this.#replaced?.(this.#clusterId);
+    throw new GrpcError(grpcCodes.unavailable, `belongs to another cluster, ${clusterId}`);
+  }
+
+  #noteHeader(answer: object): void {
+    const { header } = answer as Pick<StatusResponse, 'header'>;
+    if (header !== undefined) this.note(stampOf(header));
+  }
+
+  note({ revision, term }: Stamp): void {
+    const known = this.#stamp;
+    if (revision <= known.revision && term <= known.term) return;
+    this.#stamp = {
+      revision: Math.max(revision, known.revision),
+      term: Math.max(term, known.term),
+    };
+  }
+
+  close(): void {
+    this.#requests.close();
+    this.#watches.close();
+    this.#tokenChecks.close();
+  }
+}
+
+/** @param version of a member, such as `3.4.23` or `3.6.0-rc.1`; empty for newer ones that report it only to root. */
+export function hasExactProgress(version: string): boolean {
+  if (version === '') return true;
+  const [major = 0, minor = 0, patch = 0] = version.split(/[.-]/).map(Number);
+  if (major !== 3 || minor > 5) return major > 3 || minor > 5;
+  return (minor === 5 && patch >= 8) || (minor === 4 && patch >= 25);
+}

@@ -1,0 +1,74 @@
+/** Converts errors of etcd's API to the errors of the store. */
+import { type ErrorCode, errorTable, TableError } from '@lockstep/client/protocol';
+import { AnswerTooLargeError, NotSentError } from '../etcd/client/call-status.ts';
+import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
+
+/** etcd's sentences, and the codes of the errors with that text. */
+const codes: ReadonlyMap<string, ErrorCode> = new Map(
+  Object.entries(errorTable)
+    .filter(([, { text }]) => text.startsWith('etcdserver: '))
+    .map(([code, { text }]) => [text, code as ErrorCode]),
+);
+
+/** Sentences of which etcd has several forms, such as "request timed out, possibly due to connection lost". */
+const beginnings: readonly (readonly [string, ErrorCode])[] = [
+  ['etcdserver: request timed out', 'timeout'],
+  ['etcdserver: permission denied', 'permission_denied'],
+  ['etcdserver: invalid auth token', 'invalid_auth_token'],
+  ['etcdserver: too many requests', 'too_many_requests'],
+  ['etcdserver: rpc not supported for learner', 'not_leader'],
+  ['etcdserver: not capable', 'cluster_too_old'],
+  // A request: `tableErrorOf` recognises large responses before.
+  ['grpc: received message larger than max', 'request_too_large'],
+  // While the leadership is transferred, and of a leader that cannot write to its disk. The request has not run.
+  ['raft proposal dropped', 'no_leader'],
+  ['not a primary lessor', 'no_leader'],
+  ['auth: revision in header is old', 'auth_revision_old'],
+  ['auth: token is not provided', 'user_name_empty'],
+];
+
+const byStatus: ReadonlyMap<number, ErrorCode> = new Map([
+  [grpcCodes.invalidArgument, 'invalid_params'],
+  [grpcCodes.notFound, 'key_not_found'],
+  [grpcCodes.permissionDenied, 'permission_denied'],
+  [grpcCodes.unauthenticated, 'invalid_auth_token'],
+  [grpcCodes.resourceExhausted, 'too_many_requests'],
+  [grpcCodes.unimplemented, 'cluster_too_old'],
+  [grpcCodes.dataLoss, 'corrupt'],
+  [grpcCodes.deadlineExceeded, 'timeout'],
+  [grpcCodes.unavailable, 'timeout'],
+]);
+
+/** @param error a GrpcError, or an unexpected error, which becomes `internal`. */
+export function tableErrorOf(error: unknown): TableError {
+  if (error instanceof TableError) return error;
+  if (!(error instanceof GrpcError)) return new TableError('internal', String(error));
+  const { message, code: status } = error;
+  const sentence = `the upstream cluster does not answer: ${message}`;
+  if (error instanceof NotSentError) return new TableError('no_leader', sentence);
+  if (error instanceof AnswerTooLargeError) return new TableError('answer_too_large');
+  const code = codeOfText(message);
+  if (code !== undefined) return new TableError(code);
+  const isLost = status === grpcCodes.unavailable || status === grpcCodes.deadlineExceeded;
+  return new TableError(byStatus.get(status) ?? 'internal', isLost ? sentence : message);
+}
+
+/** Returns the code for an error text of etcd, such as the reason of a cancelled watch. */
+export function codeOfText(message: string): ErrorCode | undefined {
+  // Some versions put the text of the call's error around it.
+  const text = message.replace(/^rpc error: code = \w+ desc = /, '');
+  // Some calls of administrators return the errors of etcd's authentication as they are, such as "auth: permission denied".
+  const named = codes.get(text.replace(/^auth: /, 'etcdserver: '));
+  return named ?? beginnings.find(([beginning]) => text.startsWith(beginning))?.[1];
+}
+
+/** `user_name_empty` refuses requests without a user once authentication is enabled. */
+const refusals: readonly ErrorCode[] = [
+  'permission_denied',
+  'invalid_auth_token',
+  'user_name_empty',
+];
+
+export function isRefusal(error: unknown): boolean {
+  return error instanceof TableError && refusals.includes(error.code);
+}

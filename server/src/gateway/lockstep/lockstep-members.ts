@@ -1,0 +1,221 @@
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import {
+  type Epoch,
+  type HeartbeatParams,
+  isIdempotent,
+  type MemberHealth,
+  type MemberId,
+  type ParamsOf,
+  type ResultOf,
+  SeenEpochs,
+  TableError,
+  type UnaryMethodName,
+} from '@lockstep/client/protocol';
+import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import type { Clock } from '../../ports.ts';
+import type { AnswerRoom, History, SnapshotStream, UpstreamUser } from '../../store.ts';
+import { tokenOf } from '../token.ts';
+import { behindGateway, errorOf } from './answers.ts';
+import { MemberConnection } from './member-connection.ts';
+import type { MemberLink } from './member-link.ts';
+import { LostCallError, MemberRequests, textOf } from './member-requests.ts';
+import { MemberSnapshot } from './member-snapshot.ts';
+
+export interface LockstepMembersOptions {
+  /** The members as http://host:port or https://host:port. */
+  readonly urls: readonly string[];
+  readonly tls?: EtcdTls | undefined;
+  readonly clock: Clock;
+  /** Members of other clusters are not used. */
+  readonly clusterId: string;
+  /** Returns the state of the members for member lists. */
+  readonly health: () => ReadonlyMap<MemberId, MemberHealth>;
+  /** Called when the cluster has another history than before, so that all revisions that the gateway knows are wrong. */
+  readonly replaced: () => void;
+}
+
+/** The leader transfers its leadership within an election timeout, or refuses. */
+const transferMsMax = 10_000;
+
+/** Members run these methods for callers without a user. A token could have expired, and would be refused. */
+const openMethods: ReadonlySet<UnaryMethodName> = new Set<UnaryMethodName>([
+  ...(['auth.status', 'auth.login', 'maintenance.status'] as const),
+]);
+
+/** Runs methods of the JSON protocol at the members of a Lockstep cluster, one of which is used until it fails. */
+export class LockstepMembers {
+  readonly #options: LockstepMembersOptions;
+  readonly #requests: MemberRequests;
+  readonly #connection: MemberConnection;
+  #heartbeat: HeartbeatParams | undefined;
+  readonly #seen = new SeenEpochs();
+  #epochs: readonly Epoch[] = [];
+
+  constructor(options: LockstepMembersOptions) {
+    this.#options = options;
+    this.#requests = new MemberRequests(options.tls);
+    this.#connection = new MemberConnection({
+      ...options,
+      heartbeat: (heartbeat) => this.#note(heartbeat),
+    });
+  }
+
+  /** Undefined until a member has reported the history; released members do not. */
+  get history(): History | undefined {
+    const { historyId: id = '', formerClusterIds = [] } = this.#heartbeat ?? {};
+    return id === '' && formerClusterIds.length === 0
+      ? undefined
+      : { id, formerClusterIds, epochs: this.#epochs };
+  }
+
+  get epochs(): readonly Epoch[] {
+    return this.#epochs;
+  }
+
+  /** Revisions also arrive over other connections, so a later one may belong to a term that is not known yet. */
+  get epochsUntil(): number | undefined {
+    return this.#epochs.length === 0 ? undefined : this.#heartbeat?.revision;
+  }
+
+  #note(heartbeat: HeartbeatParams): void {
+    const known = this.#heartbeat?.historyId;
+    const { historyId, hasLeader } = heartbeat;
+    // A member without a leader may have been left behind by its cluster.
+    const isComparable = known !== undefined && historyId !== undefined && hasLeader;
+    const isSetBack = !this.#seen.continueWith(heartbeat.epochs ?? []);
+    if (isSetBack || (isComparable && historyId !== known)) return this.#options.replaced();
+    this.#heartbeat = { ...heartbeat, historyId: known ?? historyId };
+    this.#epochs = heartbeat.epochs ?? this.#epochs;
+    this.#seen.revision = Math.max(this.#seen.revision, heartbeat.revision);
+  }
+
+  /**
+   * Runs a method as a user. A call that a member cannot have received is sent to the next one.
+   * @param room tells when the client has room for the response.
+   * @throws TableError (rejects) the error of the member; `no_leader` if no member was reached; `timeout` if the call may
+   * have run.
+   */
+  async call<Name extends UnaryMethodName>(
+    name: Name,
+    params: ParamsOf<Name>,
+    user: UpstreamUser | undefined,
+    room: AnswerRoom,
+  ): Promise<ResultOf<Name>> {
+    const body = JSON.stringify(params);
+    const token = openMethods.has(name) ? undefined : tokenOf(user, this.#options.tls);
+    const post = async (url: string, started?: (call: ClientRequest) => void): Promise<string> => {
+      const headers = {
+        'content-type': 'application/json',
+        'content-length': Buffer.byteLength(body),
+        ...authorization(token),
+      };
+      const path = `/v1/${name}`;
+      const request = { url, method: 'POST', path, headers, body, started } as const;
+      const response = await this.#requests.send(request);
+      return bodyOf(response, room, !isIdempotent(name), user);
+    };
+    const text =
+      name === 'maintenance.moveLeader'
+        ? await this.#atLeader(post)
+        : await this.#atMember(({ url }, started) => post(url, started), isIdempotent(name));
+    // The member speaks the protocol, whose types are those of this method.
+    return behindGateway(name, JSON.parse(text), this.#options.health()) as ResultOf<Name>;
+  }
+
+  /** @throws TableError (rejects) like {@link call}. */
+  async snapshot(
+    serializable: boolean,
+    user: UpstreamUser | undefined,
+    term: number,
+  ): Promise<SnapshotStream> {
+    const path = `/v1/snapshot${serializable ? '?serializable=true' : ''}`;
+    const headers = authorization(tokenOf(user, this.#options.tls));
+    const response = await this.#atMember(
+      ({ url }, started) =>
+        this.#requests.send({ url, method: 'GET', path, headers, body: '', started }),
+      true,
+    );
+    if (response.statusCode !== 200) throw await refusalOf(response, user);
+    return new MemberSnapshot(response, term);
+  }
+
+  /** @param isRepeatable whether the request may run twice. */
+  async #atMember<Answer>(
+    send: (link: MemberLink, started: (call: ClientRequest) => void) => Promise<Answer>,
+    isRepeatable: boolean,
+  ): Promise<Answer> {
+    // A member that has just failed may be tried once more.
+    for (let triesLeft = this.#options.urls.length + 1; ; triesLeft--) {
+      const link = await this.#connection.link();
+      try {
+        return await send(link, (call) => link.watch(call));
+      } catch (error) {
+        if (!(error instanceof LostCallError)) throw error;
+        if (!error.isSent) this.#connection.leave(link, error.message);
+        if (triesLeft > 1 && (isRepeatable || !error.isSent)) continue;
+        throw lost(link.url, error);
+      }
+    }
+  }
+
+  /** Only the leader transfers its leadership; the other members refuse the call. */
+  async #atLeader(
+    post: (url: string, started: (call: ClientRequest) => void) => Promise<string>,
+  ): Promise<string> {
+    const limited = (call: ClientRequest): void => {
+      call.setTimeout(transferMsMax, () => call.destroy(new Error('the member does not respond')));
+    };
+    let refusal = new TableError('no_leader');
+    for (const url of this.#options.urls) {
+      try {
+        return await post(url, limited);
+      } catch (error) {
+        if (error instanceof LostCallError && error.isSent) throw lost(url, error);
+        if (error instanceof TableError && error.code !== 'not_leader') throw error;
+        if (error instanceof TableError) refusal = error;
+        else if (!(error instanceof LostCallError)) throw error;
+      }
+    }
+    throw refusal;
+  }
+
+  close(): void {
+    this.#connection.close();
+    this.#requests.close();
+  }
+}
+
+function authorization(token: string | undefined): { readonly authorization?: string } {
+  return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
+function lost(url: string, { isSent, message }: LostCallError): TableError {
+  const sentence = `the member at ${url} did not answer: ${message}`;
+  return new TableError(isSent ? 'timeout' : 'no_leader', sentence);
+}
+
+/** Reads the response when the client has room for it. @throws TableError (rejects) the error of the member. */
+async function bodyOf(
+  response: IncomingMessage,
+  room: AnswerRoom,
+  isWrite: boolean,
+  user: UpstreamUser | undefined,
+): Promise<string> {
+  if (response.statusCode !== 200) throw await refusalOf(response, user);
+  try {
+    await room.reserveAnswer?.(Number(response.headers['content-length'] ?? 0), isWrite);
+  } catch (error) {
+    response.destroy();
+    throw error;
+  }
+  return textOf(response);
+}
+
+async function refusalOf(
+  response: IncomingMessage,
+  user: UpstreamUser | undefined,
+): Promise<TableError> {
+  const error = errorOf(response.statusCode ?? 0, await textOf(response));
+  const isAnonymous = error.code === 'invalid_auth_token' && user === undefined;
+  return isAnonymous ? new TableError('user_name_empty') : error;
+}

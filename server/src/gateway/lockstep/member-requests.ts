@@ -1,0 +1,92 @@
+import {
+  Agent,
+  type ClientRequest,
+  request as httpRequest,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+} from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import { secureOptions } from './secure-options.ts';
+
+/** Members close a connection that is idle for 5 s; the gateway closes it earlier, so that no request is lost. */
+const idleMsMax = 4_000;
+/** Further requests wait for a connection. */
+const connectionsMax = 256;
+
+/** The connection to the member broke before its response was complete. */
+export class LostCallError extends Error {
+  /** False if the member cannot have received the request. */
+  readonly isSent: boolean;
+
+  constructor(reason: string, isSent: boolean) {
+    super(reason);
+    this.isSent = isSent;
+  }
+}
+
+export interface MemberRequest {
+  /** http://host:port or https://host:port */
+  readonly url: string;
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly headers: OutgoingHttpHeaders;
+  readonly body: string;
+  /** Called with the request before it is sent. */
+  readonly started?: ((request: ClientRequest) => void) | undefined;
+}
+
+/** Sends HTTP requests to members over kept connections. */
+export class MemberRequests {
+  readonly #plain: Agent;
+  readonly #secure: HttpsAgent;
+
+  constructor(tls: EtcdTls | undefined) {
+    const kept = { keepAlive: true, timeout: idleMsMax, maxSockets: connectionsMax } as const;
+    this.#plain = new Agent(kept);
+    this.#secure = new HttpsAgent({ ...kept, ...secureOptions(tls) });
+  }
+
+  /** Resolves with the start of the response. @throws LostCallError (rejects) */
+  send({ url, method, path, headers, body, started }: MemberRequest): Promise<IncomingMessage> {
+    const isTls = url.startsWith('https:');
+    const call = isTls
+      ? httpsRequest(`${url}${path}`, { method, headers, agent: this.#secure })
+      : httpRequest(`${url}${path}`, { method, headers, agent: this.#plain });
+    started?.(call);
+    return new Promise((resolve, reject) => {
+      let isSent = false;
+      call.on('socket', (socket) => {
+        if (call.reusedSocket) isSent = true;
+        socket.once(isTls ? 'secureConnect' : 'connect', () => {
+          isSent = true;
+        });
+      });
+      call.on('response', resolve);
+      call.on('error', (error) => reject(new LostCallError(reasonOf(error), isSent)));
+      call.end(body);
+    });
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#secure.destroy();
+  }
+}
+
+/** Reads the rest of a response. @throws LostCallError (rejects) */
+export function textOf(response: IncomingMessage): Promise<string> {
+  return new Promise((resolve, reject) => {
+    // The connection broke before this call.
+    if (response.destroyed) reject(new LostCallError('the connection broke', true));
+    const chunks: Buffer[] = [];
+    response.on('data', (chunk: Buffer) => chunks.push(chunk));
+    response.on('end', () => resolve(Buffer.concat(chunks).toString()));
+    response.on('error', (error) => reject(new LostCallError(reasonOf(error), true)));
+  });
+}
+
+/** A host name with several addresses has an error for each of them, and no message. */
+function reasonOf(error: NodeJS.ErrnoException): string {
+  return error.message || (error.code ?? 'the connection broke');
+}

@@ -1,0 +1,66 @@
+import { type ClientHttp2Session, connect, constants } from 'node:http2';
+import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import { secureOptions } from './secure-options.ts';
+
+const answerMsMax = 2_000;
+
+/** These stream errors say nothing about the server: it was busy or stopping. */
+const passing: ReadonlySet<number> = new Set([
+  constants.NGHTTP2_NO_ERROR,
+  constants.NGHTTP2_REFUSED_STREAM,
+  constants.NGHTTP2_CANCEL,
+]);
+
+/**
+ * Resolves with whether a server is a Lockstep member, of any version, or undefined if it does not answer. Uses HTTP/2,
+ * which etcd also serves on ports for gRPC only.
+ * @param url http://host:port or https://host:port
+ */
+export async function isLockstepMember(
+  url: string,
+  tls: EtcdTls | undefined,
+): Promise<boolean | undefined> {
+  const session = connect(url, url.startsWith('https:') ? secureOptions(tls) : {});
+  // The request fails as well.
+  session.on('error', () => {});
+  const timer = setTimeout(() => session.destroy(), answerMsMax);
+  try {
+    return await versionAnswer(session);
+  } finally {
+    clearTimeout(timer);
+    session.destroy();
+  }
+}
+
+function versionAnswer(session: ClientHttp2Session): Promise<boolean | undefined> {
+  return new Promise((resolve) => {
+    const stream = session.request({ ':path': '/version' });
+    let status = 0;
+    let text = '';
+    stream.setEncoding('utf8');
+    stream.on('response', (headers) => {
+      status = Number(headers[':status']);
+    });
+    stream.on('data', (chunk: string) => {
+      text += chunk;
+    });
+    stream.on('end', () => {
+      if (status !== 0) resolve(status >= 500 ? undefined : status === 200 && namesLockstep(text));
+    });
+    stream.on('error', () => {});
+    stream.on('close', () => {
+      // A server for gRPC only resets the stream and keeps the connection.
+      const isRefused = !session.destroyed && !passing.has(stream.rstCode ?? 0);
+      resolve(isRefused ? false : undefined);
+    });
+  });
+}
+
+function namesLockstep(text: string): boolean {
+  try {
+    const versions: unknown = JSON.parse(text);
+    return typeof versions === 'object' && versions !== null && 'lockstep' in versions;
+  } catch {
+    return false;
+  }
+}

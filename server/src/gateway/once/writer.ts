@@ -1,0 +1,32 @@
+import { type ByteString, TableError } from '@lockstep/client/protocol';
+import { Auth } from '../../etcd/gen/rpc_pb.ts';
+import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamCalls } from '../calls.ts';
+
+/** The user of numbered writes, to whom the numbers of a client belong [W-101]. */
+export interface Writer {
+  readonly token: string;
+  /** Returns the user's name as UTF-8. */
+  name(): Promise<ByteString>;
+}
+
+/** Asks the cluster for the user if the name is from a token of another gateway: only root may read other users. */
+export function writerOf(calls: UpstreamCalls, user: UpstreamUser | undefined): Writer | undefined {
+  if (user === undefined) return undefined;
+  const { name, token, claimedName } = user;
+  const confirmedName = async (): Promise<string> => {
+    if (claimedName === undefined) return name;
+    try {
+      await calls.call(Auth.method.userGet, { name: claimedName }, user);
+      return claimedName;
+    } catch (error) {
+      const code = error instanceof TableError ? error.code : undefined;
+      if (code === 'permission_denied' || code === 'user_not_found') return name;
+      throw error;
+    }
+  };
+  return {
+    token,
+    name: async () => Buffer.from(await confirmedName()).toString('latin1') as ByteString,
+  };
+}

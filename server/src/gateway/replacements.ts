@@ -1,0 +1,117 @@
+import { createHash } from 'node:crypto';
+import type { ByteString, ClusterId } from '@lockstep/client/protocol';
+import { KV } from '../etcd/gen/rpc_pb.ts';
+import { arrayOf, bytesOf } from '../etcd/messages/bytes.ts';
+import type { UpstreamUser } from '../store.ts';
+import type { UpstreamCalls } from './calls.ts';
+import { receiptPrefix } from './once/user-keys.ts';
+
+/** What a gateway remembers when it begins anew, because its cluster was replaced. */
+export interface Past {
+  /** How often the cluster was restored or emptied and kept its id. */
+  readonly replacements: number;
+  /** The ids of the clusters that had the same addresses before, the latest first. */
+  readonly clusterIds: readonly ClusterId[];
+}
+
+export const noPast: Past = { replacements: 0, clusterIds: [] };
+
+export interface ShownIds {
+  readonly clusterId: ClusterId;
+  /** Clients that know one of these ids read their keys again. */
+  readonly formerClusterIds: readonly ClusterId[];
+  /** True if `clusterId` may be an earlier id, because no user has logged in yet who can read the count. */
+  readonly mayBeReplaced: boolean;
+}
+
+/** The value is the number of replacements, in digits. The key is missing before the first one. */
+const countKey = arrayOf(`${receiptPrefix}replacements` as ByteString);
+
+/** So many other ids are told to clients. */
+const othersMax = 3;
+
+/**
+ * Counts how often an etcd cluster was replaced. A cluster that is restored at the same addresses keeps its id, so the
+ * gateways show their clients another id after each replacement. They share the count in a key of the cluster.
+ */
+export class Replacements {
+  readonly #past: Past;
+  readonly #replaced: (past: Past) => void;
+  #count: number;
+  #isCertain: boolean;
+  #isOver = false;
+
+  /** @param replaced called once, with what the next gateway must know. */
+  constructor(past: Past, replaced: (past: Past) => void) {
+    this.#past = past;
+    this.#replaced = replaced;
+    this.#count = past.replacements;
+    this.#isCertain = past.replacements > 0;
+  }
+
+  /** The cluster has another history than before, but the same id. */
+  noticed(): void {
+    this.#end({ ...this.#past, replacements: this.#count + 1 });
+  }
+
+  /** Another cluster has taken the place of this one. */
+  byOther(clusterId: ClusterId): void {
+    const before = shownId(clusterId, this.#count);
+    this.#end({ replacements: 0, clusterIds: [before, ...this.#past.clusterIds] });
+  }
+
+  #end(past: Past): void {
+    if (!this.#isOver) this.#replaced(past);
+    this.#isOver = true;
+  }
+
+  /** Reads the count before the ids are shown to the first client. With authentication, only a user can read it. */
+  async begin(calls: UpstreamCalls): Promise<void> {
+    try {
+      this.#count = Math.max(this.#count, await storedCount(calls, undefined));
+      this.#isCertain = true;
+    } catch {
+      // `share` reads it again.
+    }
+  }
+
+  /** Must be called before a user continues a watch, whose revision may belong to an earlier history. */
+  async settle(calls: UpstreamCalls, user: UpstreamUser | undefined): Promise<void> {
+    // Without the permission, the ids stay uncertain.
+    if (!this.#isCertain) await this.share(calls, user).catch(() => {});
+  }
+
+  /** Tells the other gateways of a replacement, or learns of one that this gateway could not notice. */
+  async share(calls: UpstreamCalls, user: UpstreamUser | undefined): Promise<void> {
+    const stored = await storedCount(calls, user);
+    if (stored > this.#count) return this.#end({ ...this.#past, replacements: stored });
+    this.#isCertain = true;
+    if (stored === this.#count) return;
+    const value = arrayOf(String(this.#count) as ByteString);
+    await calls.call(KV.method.put, { key: countKey, value }, user);
+  }
+
+  shownIds(clusterId: ClusterId): ShownIds {
+    const mayBeReplaced = !this.#isCertain;
+    const latest = mayBeReplaced ? this.#count + othersMax : this.#count;
+    const formerClusterIds: ClusterId[] = [];
+    for (let count = latest; count >= Math.max(0, this.#count - othersMax); count--) {
+      if (count !== this.#count) formerClusterIds.push(shownId(clusterId, count));
+    }
+    formerClusterIds.push(...this.#past.clusterIds.slice(0, othersMax));
+    return { clusterId: shownId(clusterId, this.#count), formerClusterIds, mayBeReplaced };
+  }
+}
+
+function shownId(clusterId: ClusterId, replacements: number): ClusterId {
+  if (replacements === 0) return clusterId;
+  const hash = createHash('sha256').update(`${clusterId}/${replacements}`).digest();
+  return String(hash.readBigUInt64BE());
+}
+
+async function storedCount(calls: UpstreamCalls, user: UpstreamUser | undefined): Promise<number> {
+  const request = { key: countKey, serializable: true };
+  const { kvs } = await calls.call(KV.method.range, request, user);
+  const [found] = kvs;
+  return found === undefined ? 0 : Number(bytesOf(found.value));
+}

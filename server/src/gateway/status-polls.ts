@@ -1,0 +1,72 @@
+import type { StatusResponse } from '../etcd/gen/rpc_pb.ts';
+import { SystemClock } from '../io/system-clock.ts';
+import type { Cancel, Clock } from '../ports.ts';
+import type { UpstreamCluster } from './cluster.ts';
+
+/** The interval of the requests for the status, which clients receive with heartbeats. */
+const statusMs = 1_000;
+/** While no member answers, the reason is reported at this interval. */
+const reminderMs = 60_000;
+
+export interface StatusReports {
+  /** A member answers for the first time, or again. */
+  found(endpoint: string, status: StatusResponse): void;
+  /** No member answers. Reported at first and then once a minute, with the reason for each endpoint. */
+  lost(reasons: ReadonlyMap<string, string>): void;
+}
+
+/** Keeps the status of a cluster current. */
+export class StatusPolls {
+  /** Resolves when a member answers. */
+  readonly answered: Promise<void>;
+  /** Resolves when the cluster has a leader. */
+  readonly led: Promise<void>;
+  readonly #cluster: UpstreamCluster;
+  readonly #reports: StatusReports;
+  readonly #clock: Clock;
+  readonly #stopTimer: Cancel;
+  #isAsking = false;
+  #isFound = false;
+  #reportedAtMs = Number.NEGATIVE_INFINITY;
+  #setAnswered = (): void => {};
+  #setLed = (): void => {};
+
+  constructor(cluster: UpstreamCluster, reports: StatusReports, clock: Clock = new SystemClock()) {
+    this.#clock = clock;
+    this.#cluster = cluster;
+    this.#reports = reports;
+    this.answered = new Promise((resolve) => {
+      this.#setAnswered = resolve;
+    });
+    this.led = new Promise((resolve) => {
+      this.#setLed = resolve;
+    });
+    this.#stopTimer = clock.every(statusMs, () => void this.#ask());
+    void this.#ask();
+  }
+
+  async #ask(): Promise<void> {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    try {
+      const status = await this.#cluster.refresh();
+      if (!this.#isFound) this.#reports.found(this.#cluster.endpoint, status);
+      this.#isFound = true;
+      this.#reportedAtMs = Number.NEGATIVE_INFINITY;
+      this.#setAnswered();
+      if (status.leader !== '0') this.#setLed();
+    } catch {
+      this.#isFound = false;
+      const now = this.#clock.monotonicMs();
+      if (now - this.#reportedAtMs < reminderMs) return;
+      this.#reportedAtMs = now;
+      this.#reports.lost(this.#cluster.reasons);
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  close(): void {
+    this.#stopTimer();
+  }
+}

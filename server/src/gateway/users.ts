@@ -1,0 +1,127 @@
+import { randomBytes } from 'node:crypto';
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { type ByteString, TableError } from '@lockstep/client/protocol';
+import { Permission_Type as Kind, type Permission } from '../etcd/gen/auth_pb.ts';
+import { Auth, Maintenance, type ResponseHeader } from '../etcd/gen/rpc_pb.ts';
+import { bytesOf } from '../etcd/messages/bytes.ts';
+import { checkedHash, refuseLong } from '../service/auth/password-hash.ts';
+import type { AuthPermission, Stamped, StoreMethod } from '../store.ts';
+import type { EtcdHandlers, EtcdUser } from './calls.ts';
+import { rangeMessage, stampOf } from './messages.ts';
+
+const { method } = Auth;
+
+type UserMethod = Exclude<Extract<StoreMethod, `auth.${string}`>, 'auth.status'>;
+
+/** The users and roles of an etcd cluster, which checks the permissions of the caller. */
+export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
+  'auth.enable': (etcd) => change(etcd, method.authEnable, {}),
+  'auth.disable': (etcd) => change(etcd, method.authDisable, {}),
+  'auth.userAdd': async (etcd, { name, password }) => {
+    if (password === undefined) {
+      return change(etcd, method.userAdd, { name, options: { noPassword: true } });
+    }
+    if ('password' in password) {
+      refuseLong(password.password);
+      return change(etcd, method.userAdd, { name, ...password });
+    }
+    return addWithHash(etcd, name, await hashFor(etcd, password.passwordHash));
+  },
+  'auth.userDelete': (etcd, { name }) => change(etcd, method.userDelete, { name }),
+  'auth.userChangePassword': async (etcd, { name, password }) => {
+    if ('passwordHash' in password) {
+      const hashedPassword = await hashFor(etcd, password.passwordHash);
+      return change(etcd, method.userChangePassword, { name, hashedPassword });
+    }
+    refuseLong(password.password);
+    return change(etcd, method.userChangePassword, { name, ...password });
+  },
+  'auth.userGrantRole': (etcd, { name, role }) =>
+    change(etcd, method.userGrantRole, { user: name, role }),
+  'auth.userRevokeRole': (etcd, { name, role }) =>
+    change(etcd, method.userRevokeRole, { name, role }),
+  'auth.userGet': async (etcd, { name }) => {
+    const { roles, header } = await etcd.call(method.userGet, { name });
+    return { roles, stamp: stampOf(header) };
+  },
+  'auth.userList': async (etcd) => {
+    const { users, header } = await etcd.call(method.userList, {});
+    return { users, stamp: stampOf(header) };
+  },
+  'auth.roleAdd': (etcd, { role }) => change(etcd, method.roleAdd, { name: role }),
+  'auth.roleDelete': (etcd, { role }) => change(etcd, method.roleDelete, { role }),
+  'auth.roleGrantPermission': (etcd, { role, permission }) => {
+    const perm = { permType: types[permission.kind], ...rangeMessage(permission) };
+    return change(etcd, method.roleGrantPermission, { name: role, perm });
+  },
+  'auth.roleRevokePermission': (etcd, { role, range }) =>
+    change(etcd, method.roleRevokePermission, { role, ...rangeMessage(range) }),
+  'auth.roleGet': async (etcd, { role }) => {
+    const { perm, header } = await etcd.call(method.roleGet, { role });
+    return { permissions: perm.map(permissionOf), stamp: stampOf(header) };
+  },
+  'auth.roleList': async (etcd) => {
+    const { roles, header } = await etcd.call(method.roleList, {});
+    return { roles, stamp: stampOf(header) };
+  },
+};
+
+async function change<Method extends ChangeMethod>(
+  etcd: EtcdUser,
+  called: Method,
+  request: MessageInitShape<Method['input']>,
+): Promise<Stamped<object>> {
+  const { header }: { header?: ResponseHeader | undefined } = await etcd.call(called, request);
+  return { stamp: stampOf(header) };
+}
+
+/**
+ * etcd ignores the hash for a new user, who could then log in with an empty password. So the user begins with a
+ * random password.
+ */
+async function addWithHash(
+  etcd: EtcdUser,
+  name: string,
+  hashedPassword: string,
+): Promise<Stamped<object>> {
+  const password = randomBytes(32).toString('base64url');
+  await change(etcd, method.userAdd, { name, password });
+  try {
+    return await change(etcd, method.userChangePassword, { name, hashedPassword });
+  } catch (error) {
+    await change(etcd, method.userDelete, { name }).catch(() => {});
+    throw error;
+  }
+}
+
+/** Returns a hash as etcd expects it. @throws TableError (rejects) `invalid_params`, `cluster_too_old`. */
+async function hashFor(etcd: EtcdUser, passwordHash: string): Promise<string> {
+  const checked = checkedHash(passwordHash);
+  // Some versions report it only to root, who manages the users.
+  const { version } = await etcd.call(Maintenance.method.status, {});
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (!(major > 3 || (major === 3 && minor >= 5))) {
+    throw new TableError(
+      'cluster_too_old',
+      `a password hash needs etcd 3.5, and the version of the upstream cluster is ${version || 'unknown'}: set a password instead`,
+    );
+  }
+  return Buffer.from(checked, 'latin1').toString('base64');
+}
+
+/** The methods whose response is only a header. */
+type ChangeMethod = (typeof method)[
+  | `auth${'Enable' | 'Disable'}`
+  | `user${'Add' | 'Delete' | 'ChangePassword' | 'GrantRole' | 'RevokeRole'}`
+  | `role${'Add' | 'Delete' | 'GrantPermission' | 'RevokePermission'}`];
+
+const types = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;
+/** Indexed by etcd's enum. */
+const kinds = ['read', 'write', 'readwrite'] as const;
+const firstKey = '\0' as ByteString;
+
+/** The role root has an empty key, which means the first key. */
+function permissionOf({ permType, key, rangeEnd }: Permission): AuthPermission {
+  const kind = kinds[permType] ?? 'read';
+  return { kind, key: bytesOf(key) || firstKey, rangeEnd: bytesOf(rangeEnd) };
+}

@@ -1,0 +1,349 @@
+import { TableError, type WatchEndReason } from '@lockstep/client/protocol';
+import type { WatchBatch } from '../../core/model.ts';
+import { GrpcError } from '../../etcd/messages/status.ts';
+import type { Clock } from '../../ports.ts';
+import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamCalls } from '../calls.ts';
+import type { ClusterHistory } from '../cluster-history.ts';
+import { isRefusal } from '../errors.ts';
+import type { DeliveryQueue } from './delivery-queue.ts';
+import type { GatewayWatch, WatchFeed, WatchOwner } from './gateway-watch.ts';
+import type { LogMemory } from './log-memory.ts';
+import type { RevisionBatches } from './revision-batches.ts';
+import { type FeedRevision, RevisionLog } from './revision-log.ts';
+import { type CallItem, type TopicPlan, WatchCall } from './watch-call.ts';
+
+const retryMsMin = 100;
+const retryMsMax = 2_000;
+/** A member also ends its watches after a few seconds without a leader. */
+const silentMsMax = 5_000;
+const idleMsMax = 5_000;
+
+/** What all feeds share. */
+export interface FeedSetup {
+  readonly calls: UpstreamCalls;
+  readonly clock: Clock;
+  readonly batches: RevisionBatches;
+  readonly memory: LogMemory;
+  readonly queue: DeliveryQueue;
+  readonly history: Pick<ClusterHistory, 'confirm' | 'lost' | 'received'>;
+  readonly waitingBytesMax: number;
+}
+
+/** The topic of a feed. */
+export interface FeedOwner {
+  readonly plan: TopicPlan;
+  readonly user: UpstreamUser | undefined;
+  /** The feed has received events or progress. */
+  advanced(feed: Feed): void;
+  closed(feed: Feed): void;
+  /** The cluster refused a watch of the feed. */
+  refused(): void;
+}
+
+/** One upstream watch, its latest events, and the clients' watches that are up to date with it. */
+export class Feed implements WatchFeed {
+  readonly log: RevisionLog;
+  complete: number;
+  /** True once the feed has received all events from before it was opened. */
+  isCaughtUp = false;
+  readonly #setup: FeedSetup;
+  readonly #owner: FeedOwner;
+  readonly #live = new Map<WatchOwner, Set<GatewayWatch>>();
+  #call: WatchCall | undefined;
+  #isReading = false;
+  #isClosed = false;
+  #failures = 0;
+  #retryAt = 0;
+  /** Since when no member has answered. */
+  #silentSince: number | undefined;
+  /** As at a member, watches end when the leader is lost, but not those that are created without one. */
+  #hadLeader = false;
+  #idleSince: number | undefined;
+  #goal = 0;
+  /** The revision at which the next progress notification is due. */
+  #notifyAt: number | undefined;
+  #wake: (() => void) | undefined;
+
+  /** @param next the first revision to read. */
+  constructor(setup: FeedSetup, owner: FeedOwner, next: number) {
+    this.#setup = setup;
+    this.#owner = owner;
+    this.log = new RevisionLog(next);
+    this.complete = next - 1;
+    this.#silentSince = setup.clock.monotonicMs();
+    setup.memory.add(this.log);
+  }
+
+  get isOpen(): boolean {
+    return this.#call !== undefined;
+  }
+
+  /** Returns whether the feed has had no watches for some seconds. */
+  get isUnused(): boolean {
+    return (
+      this.#idleSince !== undefined &&
+      this.#setup.clock.monotonicMs() - this.#idleSince >= idleMsMax
+    );
+  }
+
+  /** Returns the watches that are up to date. */
+  watches(): GatewayWatch[] {
+    return [...this.#live.values()].flatMap((watches) => [...watches]);
+  }
+
+  /** Starts at an earlier revision, if the feed has not begun to read. */
+  startAt(next: number): boolean {
+    if (this.#isReading || this.log.length > 0 || this.isCaughtUp) return false;
+    this.log.first = next;
+    this.complete = next - 1;
+    return true;
+  }
+
+  join(watch: GatewayWatch): void {
+    watch.feed = this;
+    const others = this.#live.get(watch.owner);
+    if (others === undefined) this.#live.set(watch.owner, new Set([watch]));
+    else others.add(watch);
+    this.#idleSince = undefined;
+    this.#wake?.();
+  }
+
+  leave(watch: GatewayWatch): void {
+    const watches = this.#live.get(watch.owner);
+    watches?.delete(watch);
+    if (watches?.size === 0) this.#live.delete(watch.owner);
+    watch.feed = undefined;
+    if (this.#live.size === 0) this.#idleSince = this.#setup.clock.monotonicMs();
+  }
+
+  /**
+   * Closes the feed. Its watches continue with other feeds.
+   * @param loggedFrom the first revision in the log of the next feed. The watches read it again from there, in case an
+   * answer to a progress request was wrong.
+   */
+  dissolve(loggedFrom = Number.POSITIVE_INFINITY): void {
+    this.close();
+    for (const watch of this.watches()) {
+      const next = Math.min(watch.position, Math.max(watch.next, loggedFrom));
+      this.leave(watch);
+      watch.next = next;
+      this.#setup.queue.add(watch);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#setup.memory.delete(this.log);
+    this.#call?.close();
+    this.#wake?.();
+    this.#owner.closed(this);
+  }
+
+  endAll(reason: WatchEndReason): void {
+    for (const watch of this.watches()) {
+      if (reason === 'no_leader' && watch.owner.sink.staysWithoutLeader === true) continue;
+      const end = { reason, resumeRevision: watch.position, compactRevision: undefined };
+      watch.owner.end(watch, end);
+    }
+  }
+
+  reach(revision: number): void {
+    this.#goal = Math.max(this.#goal, revision);
+    this.#call?.reach(this.#goal);
+  }
+
+  /** Sends progress notifications when all events up to `revision` were received. */
+  notify(revision: number): void {
+    this.#notifyAt = revision;
+    this.reach(revision);
+    this.#notifyIfDue();
+  }
+
+  tick(): void {
+    const now = this.#setup.clock.monotonicMs();
+    const isSilent = this.#silentSince !== undefined && now - this.#silentSince >= silentMsMax;
+    if (isSilent && this.#hadLeader) {
+      this.#hadLeader = false;
+      this.endAll('no_leader');
+    }
+    if (this.#live.size === 0) return;
+    if (this.#call !== undefined) this.#call.tick();
+    else this.open();
+  }
+
+  /** Begins to read, unless the feed is already reading or waits after a failure. */
+  open(): void {
+    if (this.#isReading || this.#isClosed) return;
+    if (this.#setup.clock.monotonicMs() >= this.#retryAt) void this.#read();
+  }
+
+  async #read(): Promise<void> {
+    this.#isReading = true;
+    const { calls, clock, history, waitingBytesMax } = this.#setup;
+    const { user, plan } = this.#owner;
+    try {
+      await history.confirm(user, this.log.lastEvent);
+      const stream = await calls.openWatch(user);
+      if (this.#isClosed) return stream.cancel();
+      const whole = { ...plan, waitingBytesMax, start: this.complete + 1 };
+      this.#call = new WatchCall(stream, whole, clock, calls.isProgressExact);
+      this.#call.reach(this.#goal);
+      for await (const item of this.#call.items()) {
+        if (this.#isClosed || !this.#take(item)) break;
+        // Slow clients slow down the cluster's member instead of filling the log.
+        if (this.#live.size === 0) await this.#wanted();
+      }
+    } catch (error) {
+      if (!(error instanceof TableError || error instanceof GrpcError)) throw error;
+      if (isRefusal(error)) this.#owner.refused();
+      // Another gateway may have room. Clients that try again here are told the reason.
+      if (error instanceof TableError && error.code === 'too_many_requests') {
+        this.endAll('server_stopped');
+      }
+    } finally {
+      this.#call?.close();
+      this.#call = undefined;
+      this.#isReading = false;
+      this.#lost();
+    }
+  }
+
+  #wanted(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+
+  #lost(): void {
+    const { clock, history } = this.#setup;
+    if (!this.#isClosed) history.lost();
+    const now = clock.monotonicMs();
+    this.#silentSince ??= now;
+    const waitMs = this.#failures === 0 ? 0 : retryMsMin * 2 ** Math.min(this.#failures, 10);
+    this.#retryAt = now + Math.min(waitMs, retryMsMax);
+    this.#failures++;
+  }
+
+  /** Returns false if the call must end. */
+  #take(item: CallItem): boolean {
+    switch (item.type) {
+      case 'created':
+        this.#silentSince = undefined;
+        this.#hadLeader = true;
+        this.#failures = 0;
+        return true;
+      case 'revisions':
+        this.#publish(item.revisions, item.complete);
+        // Without this, idle clients could resume at a compacted revision.
+        if (item.isNotification) this.#sendProgress(true);
+        return true;
+      case 'late':
+        this.#endLate(item.revision);
+        return false;
+      case 'compacted':
+        this.#endCompacted(item.compactRevision);
+        return false;
+      case 'cancelled':
+        this.#owner.refused();
+        return false;
+    }
+  }
+
+  #publish(revisions: readonly FeedRevision[], complete: number): void {
+    for (const revision of revisions) {
+      this.log.append(revision);
+      this.#setup.memory.limit(this.log);
+      this.#deliver(revision);
+    }
+    if (revisions.length > 0) {
+      this.#setup.memory.limitTotal();
+      const { lastEvent } = this.log;
+      if (lastEvent !== undefined) this.#setup.history.received(lastEvent, this.#owner.user);
+    }
+    this.complete = Math.max(this.complete, complete);
+    this.isCaughtUp ||= this.#call?.isCaughtUp === true;
+    this.#notifyIfDue();
+    this.#owner.advanced(this);
+  }
+
+  #deliver(revision: FeedRevision): void {
+    for (const [owner, watches] of this.#live) {
+      const byBatch = new Map<WatchBatch, GatewayWatch[]>();
+      for (const watch of watches) {
+        if (watch.next > revision.revision) continue;
+        const [batch] = this.#setup.batches.of(revision, watch.request);
+        if (batch === undefined) continue;
+        const others = byBatch.get(batch);
+        if (others === undefined) byBatch.set(batch, [watch]);
+        else others.push(watch);
+      }
+      if (byBatch.size === 0) continue;
+      const isReady = owner.sink.ready();
+      for (const [batch, receivers] of byBatch) {
+        if (isReady && !batch.more) this.#send(owner, receivers, batch);
+        else for (const watch of receivers) this.#fallBehind(watch, revision.revision);
+      }
+    }
+  }
+
+  #send(owner: WatchOwner, receivers: readonly GatewayWatch[], batch: WatchBatch): void {
+    const open = receivers.filter(({ isClosed }) => !isClosed);
+    for (const watch of open) {
+      watch.delivered(batch.revision);
+      if (!watch.canReceive) this.leave(watch);
+    }
+    const ids = open.map(({ id }) => id);
+    if (ids.length > 0) owner.sink.events(ids, batch);
+  }
+
+  /** The watch continues with the log, when its client is ready. */
+  #fallBehind(watch: GatewayWatch, revision: number): void {
+    if (watch.isClosed) return;
+    this.leave(watch);
+    watch.next = revision;
+    this.#setup.queue.add(watch);
+  }
+
+  #notifyIfDue(): void {
+    if (this.#notifyAt === undefined || this.complete < this.#notifyAt) return;
+    this.#notifyAt = undefined;
+    this.#sendProgress(false);
+  }
+
+  /** @param isForServed also notify watches that had an event since the last notification. */
+  #sendProgress(isForServed: boolean): void {
+    for (const [owner, watches] of this.#live) {
+      const ids: number[] = [];
+      for (const watch of watches) {
+        const isDue = watch.request.progressNotify && (isForServed || !watch.isServed);
+        if (isDue && watch.next <= this.complete + 1) ids.push(watch.id);
+        watch.isServed = false;
+      }
+      if (ids.length > 0 && owner.sink.ready()) owner.sink.progress(ids, this.complete);
+    }
+  }
+
+  #endCompacted(compactRevision: number): void {
+    for (const watch of this.watches()) {
+      if (watch.position >= compactRevision) continue;
+      const end = {
+        reason: 'compacted',
+        resumeRevision: compactRevision,
+        compactRevision,
+      } as const;
+      watch.owner.end(watch, end);
+    }
+    this.dissolve();
+  }
+
+  /** An answer to a progress request was wrong, so that the clients must read the missed revision again. */
+  #endLate(revision: number): void {
+    for (const watch of this.watches()) {
+      if (watch.start > revision) continue;
+      const end = { resumeRevision: revision, compactRevision: undefined };
+      watch.owner.end(watch, { reason: 'no_leader', ...end });
+    }
+    this.dissolve();
+  }
+}

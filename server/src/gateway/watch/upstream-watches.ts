@@ -1,0 +1,310 @@
+import { type ByteString, TableError } from '@lockstep/client/protocol';
+import { type KeySpan, spanOf, unite } from '../../core/key-spans.ts';
+import { watchMessage } from '../../core/messages/requests.ts';
+import type { KeyRange, WatchRequest, WatchSink } from '../../core/model.ts';
+import { KV } from '../../etcd/gen/rpc_pb.ts';
+import { arrayOf } from '../../etcd/messages/bytes.ts';
+import { GrpcError } from '../../etcd/messages/status.ts';
+import type { Cancel, Clock } from '../../ports.ts';
+import type { UpstreamUser, WatchStream } from '../../store.ts';
+import type { UpstreamCalls } from '../calls.ts';
+import type { ClusterHistory } from '../cluster-history.ts';
+import { userRange } from '../once/user-keys.ts';
+import { DeliveryQueue } from './delivery-queue.ts';
+import { FreshRevision } from './fresh-revision.ts';
+import { GatewayStream, type StreamHost } from './gateway-stream.ts';
+import { LogMemory } from './log-memory.ts';
+import { RevisionBatches } from './revision-batches.ts';
+import { RightsChecks } from './rights-checks.ts';
+import { Topic, type TopicSetup } from './topic.ts';
+import { WatchCall } from './watch-call.ts';
+
+const tickMs = 100;
+/** The interval of progress notifications, as in a member. */
+const notifyMs = 10_000;
+/** How often the gateway checks the permissions of watches, and how far an idle feed may be behind. */
+const refreshMs = 60_000;
+const mebibyte = 1024 * 1024;
+
+export interface UpstreamWatchesOptions {
+  readonly calls: UpstreamCalls;
+  readonly clock: Clock;
+  readonly history: ClusterHistory;
+  /** Returns the revision of the cluster with one cheap request, which concurrent callers share. */
+  currentRevision(): Promise<number>;
+  /** Rejects with `permission_denied` or `invalid_auth_token` if the user may not read the ranges. */
+  authorise(user: UpstreamUser | undefined, ranges: readonly KeyRange[]): Promise<void>;
+  /** Returns the part of a range that clients may see; by default the part without the receipts of numbered writes. */
+  readonly visible?: ((range: KeyRange) => KeyRange) | undefined;
+  /** Limit of the events that are kept for each upstream watch; 16 MiB by default. */
+  readonly logBytesMax?: number | undefined;
+  /** Limit of all kept events; 128 MiB by default. */
+  readonly totalBytesMax?: number | undefined;
+  /** Limit of the events of one range that wait for the other ranges of their watch; 8 MiB by default. */
+  readonly waitingBytesMax?: number | undefined;
+}
+
+export interface WatchCounts {
+  readonly streams: number;
+  readonly watches: number;
+  /** Watches that have not received all events, for instance because their clients are slow. */
+  readonly behind: number;
+  /** Open watch calls to the cluster. */
+  readonly upstream: number;
+}
+
+/**
+ * The watches of a gateway. All watches of a user for the same ranges share an upstream watch, or a few while some of
+ * them read past events.
+ */
+export class UpstreamWatches {
+  readonly #options: UpstreamWatchesOptions;
+  readonly #topics = new Map<string, Topic>();
+  readonly #streams = new Set<GatewayStream>();
+  /** Streams with unanswered calls of `whenSynced`. */
+  readonly #syncing = new Set<GatewayStream>();
+  readonly #queue: DeliveryQueue;
+  readonly #topicSetup: TopicSetup;
+  readonly #streamHost: StreamHost;
+  readonly #stopTicks: Cancel;
+  readonly #revision: FreshRevision;
+  readonly #rights: RightsChecks;
+  #watches = 0;
+  #latest = 0;
+  #notifyAt: number;
+  #refreshAt: number;
+
+  constructor(options: UpstreamWatchesOptions) {
+    this.#options = options;
+    const { calls, clock, history } = options;
+    this.#revision = new FreshRevision(() => options.currentRevision());
+    this.#rights = new RightsChecks((user, ranges) => options.authorise(user, ranges));
+    const batches = new RevisionBatches();
+    this.#queue = new DeliveryQueue(clock, batches);
+    const memory = new LogMemory({
+      logBytesMax: options.logBytesMax ?? 16 * mebibyte,
+      totalBytesMax: options.totalBytesMax ?? 128 * mebibyte,
+    });
+    this.#topicSetup = {
+      calls,
+      clock,
+      batches,
+      memory,
+      history,
+      queue: this.#queue,
+      waitingBytesMax: options.waitingBytesMax ?? 8 * mebibyte,
+      latest: () => this.#latest,
+      refused: (topic) => void this.#rights.refused(topic),
+      advanced: () => this.#settle(),
+    };
+    this.#streamHost = this.#hostOfStreams();
+    this.#notifyAt = clock.monotonicMs() + notifyMs;
+    this.#refreshAt = clock.monotonicMs() + refreshMs;
+    this.#stopTicks = clock.every(tickMs, () => this.#tick());
+  }
+
+  /** Cheap, except for `behind` and `upstream`, which are counted when they are read. */
+  counts(): WatchCounts {
+    const [streams, topics] = [this.#streams, this.#topics];
+    return {
+      streams: streams.size,
+      watches: this.#watches,
+      get behind() {
+        let count = 0;
+        for (const stream of streams) count += stream.behind;
+        return count;
+      },
+      get upstream() {
+        let count = 0;
+        for (const { feeds } of topics.values())
+          count += feeds.filter((feed) => feed.isOpen).length;
+        return count;
+      },
+    };
+  }
+
+  openWatchStream(sink: WatchSink): WatchStream {
+    const stream = new GatewayStream(this.#streamHost, sink);
+    this.#streams.add(stream);
+    return stream;
+  }
+
+  /**
+   * Ends the watches of clients that would continue after a revision of an earlier history, as after a compaction: they
+   * read the keys again. The other clients do so when they connect again.
+   */
+  endReplaced(): void {
+    for (const { watches } of this.#topics.values()) {
+      for (const watch of [...watches]) {
+        if (watch.owner.sink.comparesHistory === true) continue;
+        const { position } = watch;
+        const end = { resumeRevision: position, compactRevision: position };
+        watch.owner.end(watch, { reason: 'compacted', ...end });
+      }
+    }
+  }
+
+  /** Closes all upstream watches. Clients are not notified. */
+  close(): void {
+    this.#stopTicks();
+    for (const stream of [...this.#streams]) stream.close();
+    for (const { feeds } of this.#topics.values()) for (const feed of feeds) feed.close();
+    this.#topics.clear();
+  }
+
+  #hostOfStreams(): StreamHost {
+    const latest = (): number => this.#latest;
+    return {
+      get latest() {
+        return latest();
+      },
+      queue: this.#queue,
+      currentRevision: () => this.#currentRevision(),
+      prepare: (request, user) => this.#prepare(request, user),
+      topicOf: (request, user) => this.#topicOf(request, user),
+      counted: (change) => {
+        this.#watches += change;
+      },
+      setSyncing: (stream, is) => {
+        if (is) this.#syncing.add(stream);
+        else this.#syncing.delete(stream);
+      },
+      forget: (stream) => this.#streams.delete(stream),
+    };
+  }
+
+  async #currentRevision(): Promise<number> {
+    const revision = await this.#revision.read();
+    this.#latest = Math.max(this.#latest, revision);
+    return revision;
+  }
+
+  async #prepare(request: WatchRequest, user: UpstreamUser | undefined): Promise<void> {
+    const ranges = this.#rangesOf(request);
+    await Promise.all([this.#currentRevision(), this.#options.authorise(user, ranges)]);
+    // The logs of the feeds may belong to an earlier history.
+    await this.#options.history.confirm(user);
+    const topic = this.#topicOf(request, user);
+    if (topic.feeds.length === 0) this.#options.calls.checkRoom?.();
+    const { startRevision } = request;
+    if (startRevision === 0 || startRevision > this.#latest) return;
+    if (topic.ranges.length === 0 || topic.covers(startRevision)) return;
+    await checkHistory(this.#options.calls, user, { ranges: topic.ranges, startRevision });
+  }
+
+  #rangesOf({ ranges }: Pick<WatchRequest, 'ranges'>): readonly KeyRange[] {
+    const { visible = userRange } = this.#options;
+    return ranges.map(visible);
+  }
+
+  #topicOf({ ranges, prevKv }: WatchRequest, user: UpstreamUser | undefined): Topic {
+    // Previous values double the traffic, and etcd reads each from its disk, so only watches that need them pay for them.
+    const plan = { ranges: disjoint(this.#rangesOf({ ranges })), prevKv };
+    const name = JSON.stringify([user?.name, plan]);
+    let topic = this.#topics.get(name);
+    if (topic === undefined) {
+      topic = new Topic(this.#topicSetup, plan, user);
+      this.#topics.set(name, topic);
+    }
+    topic.user = user;
+    return topic;
+  }
+
+  #settle(): void {
+    for (const stream of this.#syncing) stream.settle();
+  }
+
+  #tick(): void {
+    const now = this.#options.clock.monotonicMs();
+    for (const [name, topic] of this.#topics) {
+      topic.tick();
+      if (topic.isUnused) this.#topics.delete(name);
+    }
+    this.#settle();
+    if (now >= this.#notifyAt) {
+      this.#notifyAt = now + notifyMs;
+      void this.#notify(now >= this.#refreshAt);
+    }
+    if (now < this.#refreshAt) return;
+    this.#refreshAt = now + refreshMs;
+    void this.#rights.checkAll(this.#topics.values());
+  }
+
+  /** Requests the progress of feeds with watches that need it, or of all feeds. */
+  async #notify(isForAll: boolean): Promise<void> {
+    const topics = [...this.#topics.values()].filter((topic) => isForAll || topic.isNotified);
+    if (topics.length === 0) return;
+    try {
+      const revision = await this.#currentRevision();
+      for (const { feeds } of topics) for (const feed of feeds) feed.notify(revision);
+    } catch {
+      // Watches without an answer end after some seconds, and the next notifications follow in any case.
+    }
+  }
+}
+
+interface Start {
+  /** At least one. */
+  readonly ranges: readonly KeyRange[];
+  readonly startRevision: number;
+}
+
+/** Rejects with TableError `compacted` if the events from the start revision on are compacted. */
+async function checkHistory(
+  calls: UpstreamCalls,
+  user: UpstreamUser | undefined,
+  { ranges, startRevision }: Start,
+): Promise<void> {
+  const key = arrayOf(ranges[0]?.key ?? ('\0' as KeyRange['key']));
+  const request = { key, revision: BigInt(startRevision), countOnly: true, serializable: true };
+  try {
+    await calls.call(KV.method.range, request, user);
+  } catch (error) {
+    if (!(error instanceof TableError)) throw error;
+    // The member that answers may be behind.
+    if (error.code === 'future_revision') return;
+    if (error.code !== 'compacted' || error.compactRevision !== undefined) throw error;
+    const compactRevision = await compactRevisionAt(calls, user, { ranges, startRevision });
+    if (compactRevision !== undefined) {
+      throw new TableError('compacted', undefined, { compactRevision });
+    }
+  }
+}
+
+/** No progress is requested. */
+const noClock = { monotonicMs: () => 0, every: () => () => {} };
+
+/** Only a watch returns the compact revision. Returns undefined if the member of the watch still has the events. */
+async function compactRevisionAt(
+  calls: UpstreamCalls,
+  user: UpstreamUser | undefined,
+  { ranges, startRevision }: Start,
+): Promise<number | undefined> {
+  const watch = watchMessage.of({ ranges: ranges.slice(0, 1) });
+  const plan = { ...watch, start: startRevision, waitingBytesMax: 0 };
+  const call = new WatchCall(await calls.openWatch(user), plan, noClock);
+  try {
+    for await (const item of call.items()) {
+      if (item.type === 'compacted') return item.compactRevision;
+      if (item.type !== 'created') return undefined;
+    }
+  } catch (error) {
+    // The client's watch ends with `compacted` later.
+    if (!(error instanceof GrpcError)) throw error;
+  }
+  return undefined;
+}
+
+/** Returns sorted ranges with the same keys that do not overlap; none if no key can match. */
+function disjoint(ranges: readonly KeyRange[]): readonly KeyRange[] {
+  return unite(ranges.map(spanOf).filter(isPossible)).map(rangeOf);
+}
+
+function isPossible({ start, end }: KeySpan): boolean {
+  return end === undefined || start < end;
+}
+
+function rangeOf({ start, end }: KeySpan): KeyRange {
+  const isKey = end === `${start}\0`;
+  return { key: start as ByteString, rangeEnd: (isKey ? '' : (end ?? '\0')) as ByteString };
+}

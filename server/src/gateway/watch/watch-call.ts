@@ -1,0 +1,210 @@
+import { eventMessage } from '../../core/messages/requests.ts';
+import type { KeyRange, WatchRequest } from '../../core/model.ts';
+import type { EtcdStream } from '../../etcd/client/etcd-stream.ts';
+import type { Watch, WatchResponse } from '../../etcd/gen/rpc_pb.ts';
+import { arrayOf } from '../../etcd/messages/bytes.ts';
+import { messageOf } from '../../etcd/messages/proto-form.ts';
+import type { Cancel, Clock } from '../../ports.ts';
+import { ProgressProof } from './progress-proof.ts';
+import type { FeedRevision } from './revision-log.ts';
+import { RevisionMerger } from './revision-merger.ts';
+
+/** Members since 3.4.25 and 3.5.8 do not answer a progress request while a watch is behind. */
+const [askAgainMsMin, askAgainMsMax] = [10, 250];
+
+type CallClock = Pick<Clock, 'monotonicMs' | 'every'>;
+
+export type UpstreamStream = EtcdStream<typeof Watch.method.watch>;
+
+/** The ranges do not overlap. Each has an upstream watch of its own. */
+export type TopicPlan = Pick<WatchRequest, 'ranges' | 'prevKv'>;
+
+export interface CallPlan extends TopicPlan {
+  readonly start: number;
+  /** With several ranges, a watch pauses when this many bytes wait for the events of the other watches. */
+  readonly waitingBytesMax: number;
+}
+
+/**
+ * A watch pauses by a cancellation, and is created again when its waiting events were taken. The states show what the
+ * member has confirmed.
+ */
+type Pause = 'cancelling' | 'cancelled' | 'creating';
+
+export type CallItem =
+  | { readonly type: 'created' }
+  /** All events up to `complete` were received. */
+  | {
+      readonly type: 'revisions';
+      readonly revisions: readonly FeedRevision[];
+      readonly complete: number;
+      /** True if the member has sent a progress notification. Lockstep members send one after each compaction. */
+      readonly isNotification: boolean;
+    }
+  /** An event arrived after later ones. */
+  | { readonly type: 'late'; readonly revision: number }
+  | { readonly type: 'compacted'; readonly compactRevision: number }
+  /** The cluster refused or cancelled a watch, for instance because of a missing permission. */
+  | { readonly type: 'cancelled'; readonly reason: string };
+
+/** The watches of a feed in one call to a member. */
+export class WatchCall {
+  readonly #stream: UpstreamStream;
+  readonly #plan: CallPlan;
+  readonly #clock: CallClock;
+  readonly #merger: RevisionMerger;
+  readonly #proof: ProgressProof;
+  /** The revision of the member when it created each watch. */
+  readonly #createdAt = new Map<number, number>();
+  readonly #paused = new Map<number, Pause>();
+  /** Set while a progress request has no answer: stops the timer that repeats the request. */
+  #cancelRepeat: Cancel | undefined;
+  #askAgainMs = askAgainMsMin;
+  /** Progress is requested until the feed is complete up to this revision. */
+  #goal = 0;
+
+  /** @param isExact see {@link ProgressProof}. */
+  constructor(stream: UpstreamStream, plan: CallPlan, clock: CallClock, isExact = false) {
+    this.#stream = stream;
+    this.#plan = plan;
+    this.#clock = clock;
+    const count = plan.ranges.length;
+    this.#merger = new RevisionMerger(count, plan.start - 1);
+    this.#proof = new ProgressProof(count, plan.start, isExact);
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#proof.isCaughtUp;
+  }
+
+  close(): void {
+    this.#answered();
+    this.#stream.cancel();
+  }
+
+  /** Requests progress, also with later ticks, until all events up to `revision` were received. */
+  reach(revision: number): void {
+    if (revision <= this.#goal) return;
+    this.#goal = revision;
+    this.tick();
+  }
+
+  tick(): void {
+    if (this.#goal > this.#merger.complete && this.#createdAt.size > 0) this.#ask();
+  }
+
+  #ask(): void {
+    if (this.#cancelRepeat !== undefined) return;
+    this.#stream.send({ requestUnion: { case: 'progressRequest', value: {} } });
+    const pauseMs = this.#askAgainMs;
+    this.#cancelRepeat = this.#clock.every(pauseMs, () => {
+      this.#answered();
+      this.#askAgainMs = Math.min(2 * pauseMs, askAgainMsMax);
+      this.tick();
+    });
+  }
+
+  #answered(): void {
+    this.#cancelRepeat?.();
+    this.#cancelRepeat = undefined;
+    this.#askAgainMs = askAgainMsMin;
+  }
+
+  async *items(): AsyncGenerator<CallItem, void> {
+    const { ranges, start } = this.#plan;
+    for (const watch of ranges.keys()) this.#create(watch, start);
+    for await (const answer of this.#stream.answers()) {
+      const item = this.#itemOf(answer);
+      if (item !== undefined) yield item;
+    }
+  }
+
+  #create(watch: number, start: number): void {
+    const { key, rangeEnd } = this.#plan.ranges[watch] as KeyRange;
+    const value = {
+      ...{ key: arrayOf(key), rangeEnd: arrayOf(rangeEnd), startRevision: BigInt(start) },
+      ...{ watchId: BigInt(watch + 1), prevKv: this.#plan.prevKv, progressNotify: true },
+      // Without fragments, up to 1,000 large revisions can come in one response.
+      fragment: true,
+    };
+    this.#stream.send({ requestUnion: { case: 'createRequest', value } });
+  }
+
+  #itemOf(answer: WatchResponse): CallItem | undefined {
+    const revision = Number(answer.header?.revision ?? 0n);
+    const watch = Number(answer.watchId) - 1;
+    if (answer.canceled) {
+      if (this.#paused.get(watch) === 'cancelling') return this.#confirmPause(watch);
+      if (answer.compactRevision === 0n) return { type: 'cancelled', reason: answer.cancelReason };
+      return { type: 'compacted', compactRevision: Number(answer.compactRevision) };
+    }
+    if (answer.created) return this.#created(watch, revision);
+    if (answer.events.length > 0) return this.#received(watch, answer);
+    if (watch >= 0) {
+      // A member sends these notifications only for watches that have received all events.
+      this.#proof.caughtUp(watch);
+      this.#pass(watch, revision);
+      return this.#takeRevisions(true);
+    }
+    this.#answered();
+    this.#proof.answered(revision, this.#clock.monotonicMs(), (each, upTo) =>
+      this.#pass(each, upTo),
+    );
+    // Another answer can prove this one at once. Otherwise the next request waits for a tick.
+    if (this.#proof.isCaughtUp && revision >= this.#goal) this.tick();
+    return this.#takeRevisions();
+  }
+
+  #created(watch: number, revision: number): CallItem | undefined {
+    this.#createdAt.set(watch, revision);
+    if (this.#paused.delete(watch)) this.#proof.restarted(watch);
+    if (this.#createdAt.size < this.#plan.ranges.length) return undefined;
+    this.#proof.created(revision - this.#plan.start + 1);
+    // Each event needs an answer. Find out now whether the watches are behind, so that the first event waits for one only.
+    if (this.#plan.ranges.length > 1) this.#ask();
+    else this.tick();
+    return { type: 'created' };
+  }
+
+  #received(watch: number, answer: WatchResponse): CallItem {
+    const events = answer.events.map((event) => messageOf(eventMessage, event));
+    const late = this.#merger.add(watch, events, !answer.fragment);
+    if (late !== undefined) return { type: 'late', revision: late };
+    this.#proof.served(watch);
+    const last = events.at(-1)?.kv.modRevision ?? 0;
+    if (last > (this.#createdAt.get(watch) ?? 0)) this.#proof.caughtUp(watch);
+    // The other watches may have events of the same revision.
+    if (this.#plan.ranges.length > 1) this.reach(last);
+    const item = this.#takeRevisions();
+    if (this.#merger.waitingBytes(watch) > this.#plan.waitingBytesMax) this.#pause(watch);
+    return item;
+  }
+
+  /** A member confirms the progress of the other watches only when all remaining watches have caught up. */
+  #pause(watch: number): void {
+    if (this.#paused.has(watch)) return;
+    this.#paused.set(watch, 'cancelling');
+    const value = { watchId: BigInt(watch + 1) };
+    this.#stream.send({ requestUnion: { case: 'cancelRequest', value } });
+  }
+
+  #confirmPause(watch: number): CallItem {
+    this.#paused.set(watch, 'cancelled');
+    return this.#takeRevisions();
+  }
+
+  /** An answer does not include a paused watch, also if the answer arrives before the watch is created again. */
+  #pass(watch: number, revision: number): void {
+    if (!this.#paused.has(watch)) this.#merger.pass(watch, revision);
+  }
+
+  #takeRevisions(isNotification = false): CallItem {
+    const revisions = this.#merger.take();
+    for (const [watch, pause] of this.#paused) {
+      if (pause !== 'cancelled' || this.#merger.waitingBytes(watch) > 0) continue;
+      this.#paused.set(watch, 'creating');
+      this.#create(watch, this.#merger.nextOf(watch));
+    }
+    return { type: 'revisions', revisions, complete: this.#merger.complete, isNotification };
+  }
+}

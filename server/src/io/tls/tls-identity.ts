@@ -1,0 +1,262 @@
+import type { X509Certificate } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
+import { type AllowedNames, nameRefusal } from './certificate-names.ts';
+import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
+import { isRevoked, type RevocationList, readRevocationLists } from './revocation-list.ts';
+
+/** All files are in PEM format; revocation lists may also be in DER. */
+export interface TlsIdentityOptions {
+  /** The certificate, followed by its intermediate certificates. */
+  readonly certFile: string;
+  readonly keyFile: string;
+  /** Trusted CA certificates. If set, the peer must present a certificate that one of them has signed. */
+  readonly caFile?: string | undefined;
+  readonly crlFile?: string | undefined;
+  readonly allowedNames?: AllowedNames | undefined;
+  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
+  readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
+  /** Allowed ciphers in OpenSSL's format; undefined for those of Node. */
+  readonly ciphers?: string | undefined;
+}
+
+export interface TlsIdentityEvents {
+  reloaded(sentence: string): void;
+  /** The new files cannot be used, so the old ones stay in use, or the current certificate expires soon. */
+  warned(sentence: string): void;
+}
+
+const checkMsDefault = 1_000;
+/** A check delays a connection by at most this time. */
+const waitMsMax = 500;
+const dayMs = 24 * 60 * 60 * 1_000;
+/** Warnings begin two weeks before a certificate expires, or in the last quarter of a shorter validity. */
+const warnMsMax = 14 * dayMs;
+
+/**
+ * A certificate with its private key, and the requirements for the peer's certificate. The files are checked for
+ * changes when a connection begins, so that renewed certificates are used without a restart.
+ */
+export class TlsIdentity {
+  readonly #options: TlsIdentityOptions;
+  readonly #events: TlsIdentityEvents;
+  readonly #checkMs: number;
+  #loaded: Loaded;
+  #generation = 0;
+  #checkedAt = performance.now();
+  #refusedStamp = '';
+  #warnedAt = 0;
+  #checking: Promise<void> | undefined;
+
+  static async open(
+    options: TlsIdentityOptions,
+    events: TlsIdentityEvents,
+    checkMs = checkMsDefault,
+  ): Promise<TlsIdentity> {
+    const identity = new TlsIdentity(options, events, checkMs, await load(options));
+    identity.#warnOfExpiry();
+    return identity;
+  }
+
+  private constructor(
+    options: TlsIdentityOptions,
+    events: TlsIdentityEvents,
+    checkMs: number,
+    loaded: Loaded,
+  ) {
+    this.#options = options;
+    this.#events = events;
+    this.#checkMs = checkMs;
+    this.#loaded = loaded;
+  }
+
+  get context(): SecureContextOptions {
+    return this.#loaded.context;
+  }
+
+  /** Incremented when {@link context} changes. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  get requiresCertificate(): boolean {
+    return this.#options.caFile !== undefined;
+  }
+
+  /** The first certificate that expires: of the own chain, and of the trusted CA certificates. */
+  get firstToExpire(): FirstToExpire {
+    return this.#loaded.firstToExpire;
+  }
+
+  /** Returns why the peer's certificate is refused although a trusted CA signed it, or undefined if it is accepted. */
+  refusal(socket: TLSSocket): string | undefined {
+    const { allowedNames } = this.#options;
+    const { revoked } = this.#loaded;
+    if (revoked.size > 0 && isRevoked(socket, revoked)) return 'its certificate was revoked';
+    return allowedNames === undefined ? undefined : nameRefusal(socket, allowedNames);
+  }
+
+  /** Reloads the files if they have changed. Resolves after half a second at most, and never rejects. */
+  refresh(): Promise<void> {
+    const now = performance.now();
+    if (this.#checking === undefined && now - this.#checkedAt >= this.#checkMs) {
+      this.#checkedAt = now;
+      // Only one check runs at a time, even if the file system does not respond.
+      this.#checking = this.#check().finally(() => {
+        this.#checking = undefined;
+      });
+    }
+    return this.#checking === undefined ? Promise.resolve() : withinLimit(this.#checking);
+  }
+
+  /** Reloads the files if they have changed, and warns once a day of certificates that expire soon. Never rejects. */
+  async check(): Promise<void> {
+    await this.#check();
+    if (Date.now() - this.#warnedAt >= dayMs) this.#warnOfExpiry();
+  }
+
+  async #check(): Promise<void> {
+    const stamp = await stampOf(this.#options);
+    if (stamp === this.#loaded.stamp || stamp === this.#refusedStamp) return;
+    try {
+      this.#loaded = await load(this.#options);
+      this.#refusedStamp = '';
+      this.#generation++;
+      this.#events.reloaded(
+        `new connections use the new certificate in ${this.#options.certFile}, valid until ${this.#loaded.firstToExpire.own.validTo}`,
+      );
+      this.#warnOfExpiry();
+    } catch (error) {
+      // Do not report the same files again. The next change triggers another attempt.
+      this.#refusedStamp = stamp;
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#events.warned(
+        `the old certificate stays in use, because the new files are invalid: ${reason}`,
+      );
+    }
+  }
+
+  #warnOfExpiry(): void {
+    const { own, ca } = this.#loaded.firstToExpire;
+    this.#warnOf(this.#options.certFile, own);
+    if (ca !== undefined) this.#warnOf(`the CA certificate in ${this.#options.caFile}`, ca);
+    for (const { thisUpdate, nextUpdate } of this.#loaded.lists) {
+      if (nextUpdate === undefined) continue;
+      const times = { validFrom: thisUpdate.toUTCString(), validTo: nextUpdate.toUTCString() };
+      this.#warnOf(`the revocation list in ${this.#options.crlFile}`, times);
+    }
+  }
+
+  #warnOf(
+    what: string,
+    { validFrom, validTo }: Pick<X509Certificate, 'validFrom' | 'validTo'>,
+  ): void {
+    const now = Date.now();
+    const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
+    let problem: string;
+    if (to < now) problem = `has expired: it was valid until ${validTo}`;
+    else if (from > now) problem = `is not valid before ${validFrom}; check the system clock`;
+    else if (to - now < Math.min(warnMsMax, (to - from) / 4)) {
+      problem = `expires on ${validTo}: replace the file (no restart needed)`;
+    } else return;
+    this.#warnedAt = now;
+    this.#events.warned(`${what} ${problem}`);
+  }
+}
+
+interface FirstToExpire {
+  readonly own: X509Certificate;
+  readonly ca: X509Certificate | undefined;
+}
+
+interface Loaded {
+  readonly context: SecureContextOptions;
+  readonly stamp: string;
+  readonly firstToExpire: FirstToExpire;
+  readonly lists: readonly RevocationList[];
+  /** The serial numbers in all lists. */
+  readonly revoked: ReadonlySet<string>;
+}
+
+async function load(options: TlsIdentityOptions): Promise<Loaded> {
+  // Compute the stamp before reading: if a file is replaced in the meantime, the stamp differs and the files are read
+  // again.
+  const stamp = await stampOf(options);
+  const { certFile, keyFile, caFile, crlFile, minVersion, maxVersion, ciphers } = options;
+  const [cert, key, ca, lists] = await Promise.all([
+    readTextOf('certificate', certFile),
+    readTextOf('private key', keyFile),
+    caFile === undefined ? undefined : readTextOf('trusted authority', caFile),
+    crlFile === undefined ? [] : readLists(crlFile),
+  ]);
+  const chain = certificatesIn(cert, certFile);
+  const trusted = ca && caFile ? certificatesIn(ca, caFile) : [];
+  const [leaf] = chain;
+  checkKeyPair(chain, key, { certFile, keyFile });
+  const context = {
+    cert,
+    key,
+    minVersion,
+    maxVersion,
+    ciphers,
+    ca: ca === undefined ? undefined : trusted.map(trustAnchor).join(''),
+  };
+  try {
+    createSecureContext(context);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new Error(`${certFile} cannot be used: ${reason}`, { cause: error });
+  }
+  const [own = leaf, firstCa] = [chain, trusted].map(
+    (all) => [...all].sort((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo))[0],
+  );
+  const revoked = new Set(lists.flatMap(({ serials }) => serials));
+  return { context, stamp, firstToExpire: { own, ca: firstCa }, lists, revoked };
+}
+
+/** The trust settings of OpenSSL for a certificate (X509_CERT_AUX): trusted for any extended key usage. */
+const trustedForAll = Buffer.from('300830060604551d2500', 'hex');
+
+/**
+ * Returns the certificate in OpenSSL's format for trusted certificates. Without it OpenSSL accepts only self-signed ones
+ * as the end of a chain, not an intermediate CA. The option `allowPartialTrustChain` has no effect on Node's servers.
+ */
+function trustAnchor({ raw }: X509Certificate): string {
+  const base64 = Buffer.concat([raw, trustedForAll]).toString('base64');
+  const lines = base64.match(/.{1,64}/g) ?? [];
+  const label = 'TRUSTED CERTIFICATE';
+  return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');
+}
+
+async function readLists(file: string): Promise<readonly RevocationList[]> {
+  const bytes = await readFileOf('revocation list', file);
+  try {
+    return readRevocationLists(bytes);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new Error(`${file} contains no valid revocation list: ${reason}`, { cause: error });
+  }
+}
+
+/** Returns a string that changes when a file is written or replaced, also through a symbolic link. */
+async function stampOf(options: TlsIdentityOptions): Promise<string> {
+  const { certFile, keyFile, caFile, crlFile } = options;
+  const files = [certFile, keyFile, caFile, crlFile].filter((file) => file !== undefined);
+  const stamps = await Promise.all(
+    files.map((file) =>
+      stat(file).then(
+        ({ dev, ino, size, mtimeMs, ctimeMs }) => [dev, ino, size, mtimeMs, ctimeMs].join(':'),
+        () => 'missing',
+      ),
+    ),
+  );
+  return stamps.join(' ');
+}
+
+async function withinLimit(checking: Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, waitMsMax);
+  });
+  await Promise.race([checking, late]).finally(() => clearTimeout(timer));
+}
