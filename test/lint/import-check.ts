@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { computedImports, entryPoints, modules } from './import-rules.ts';
 import { importsOf } from './imports.ts';
 import type { ModuleRule } from './module-rule.ts';
+import { read } from './sources.ts';
 
 export interface FileReport {
   /** `file:line: fault` for each import that the rules forbid. */
@@ -44,11 +45,17 @@ function contains(pattern: string, file: string): boolean {
   return file === pattern || file.startsWith(`${pattern}/`);
 }
 
-/** Returns the folder of the package that contains the file. Recipes are one level deeper than other packages. */
-function packageOf(file: string): string {
-  const [top = '', next = ''] = file.split('/');
-  return top === 'recipes' ? `${top}/${next}` : top;
+/** Returns the folder of the package that builds the file. The command and the console build those folders of a recipe. */
+export function packageOf(file: string): string {
+  const [, part] = /^recipes\/[\w-]+\/(command|console)\//.exec(file) ?? [];
+  if (part !== undefined) return part === 'command' ? 'cli' : part;
+  return workspaces.find((folder) => file.startsWith(`${folder}/`)) ?? file.split('/')[0] ?? '';
 }
+
+/** The innermost first. */
+const workspaces: readonly string[] = JSON.parse(read('package.json'))
+  .workspaces.toSorted()
+  .toReversed();
 
 /** Returns the path of a project file or the name of a library; undefined if the specifier is computed. */
 function targetOf(file: string, specifier: string | undefined): string | undefined {

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { modules as cli } from '../../cli/import-rules.ts';
+import { modules as editing } from '../../client/editing/import-rules.ts';
 import { modules as client } from '../../client/import-rules.ts';
 import { modules as console } from '../../console/import-rules.ts';
-import { modules as demo } from '../../demo/import-rules.ts';
-import { modules as editing } from '../../editing/import-rules.ts';
+import { modules as demo } from '../../examples/fleet-demo/import-rules.ts';
 import { modules as examples } from '../../examples/import-rules.ts';
 import { modules as recipes } from '../../recipes/import-rules.ts';
 import { modules as reboots } from '../../recipes/reboot-coordinator/import-rules.ts';
@@ -14,7 +14,7 @@ import { files, read } from './sources.ts';
 /** A file belongs to the first module whose rule matches it. */
 export const modules: readonly ModuleRule[] = [
   ...[...client, ...server, ...cli, ...recipes, ...reboots],
-  ...[...examples, ...demo, ...console, ...editing],
+  ...[...demo, ...examples, ...console, ...editing],
 ];
 
 /** Maps each specifier in the `exports` and `imports` of a package.json to its source file. */

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { test } from 'node:test';
 import { version } from '../../server/src/version.ts';
 import { packageTable } from './documents.ts';
+import { packageOf } from './import-check.ts';
 import { importsOf } from './imports.ts';
 import { isGenerated } from './shape.ts';
 import { files, read, shippedSources } from './sources.ts';
@@ -157,9 +158,9 @@ test('published packages do not use import.meta.resolve, which Node 20.0 lacks',
 function librariesOf(folder: string): string[] {
   const sources = files.filter(
     (file) =>
-      file.startsWith(`${folder}/`) &&
+      packageOf(file) === folder &&
       /\.[cm]?[jt]s$/.test(file) &&
-      (folder === 'test' || !file.endsWith('.test.ts')) &&
+      (folder === 'test' || !/\.test\.ts$|\/test\//.test(file)) &&
       file !== `${folder}/build.js` &&
       !isGenerated(file),
   );

@@ -14,7 +14,7 @@ export function read(file: string): string {
 export function shippedSources(): Map<string, string> {
   const shipped = files.filter(
     (file) =>
-      /^(client|server|cli|console|editing|recipes|examples|demo)\//.test(file) &&
+      /^(client|server|cli|console|recipes|examples)\//.test(file) &&
       /\.[cm]?[jt]sx?$/.test(file) &&
       !file.endsWith('.test.ts') &&
       !file.endsWith('/import-rules.ts') &&

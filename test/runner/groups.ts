@@ -22,7 +22,7 @@ export interface Group {
 }
 
 const packages = [
-  ...['client', 'server', 'cli', 'console', 'editing'],
+  ...['client', 'server', 'cli', 'console'],
   ...['locks', 'election', 'reboot-coordinator', 'redis', 'rendezvous'].map(
     (name) => `recipes/${name}`,
   ),
@@ -42,7 +42,7 @@ export const groups: readonly Group[] = [
     name: 'unit',
     folders: [
       ...packages,
-      ...['examples', 'demo', 'test/bench', 'test/support', 'test/system/chaos/gateways'],
+      ...['examples', 'test/bench', 'test/support', 'test/system/chaos/gateways'],
     ],
     slow: ['schedule-by-the-minute'],
   },
@@ -53,9 +53,7 @@ export const groups: readonly Group[] = [
   },
   {
     name: 'members',
-    folders: packages
-      .filter((at) => at !== 'console' && at !== 'editing')
-      .map((at) => `${at}/test`),
+    folders: packages.filter((at) => at !== 'console').map((at) => `${at}/test`),
     slow: [
       ...['wal-crash', 'auth-rights-random', 'json-and-grpc', 'grpc-limits', 'test-cluster'],
       ...['lock-safety', 'cron-job', 'random', 'departures', 'outages', 'application', 'patched'],

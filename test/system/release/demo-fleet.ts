@@ -4,7 +4,9 @@ import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../../support/processes.ts';
 
-const program = fileURLToPath(new URL('../../../demo/dist/fleet/main.js', import.meta.url));
+const program = fileURLToPath(
+  new URL('../../../examples/fleet-examples/fleet-demo/dist/main.js', import.meta.url),
+);
 
 export interface Outcome {
   readonly code: number | null;

@@ -1,10 +1,10 @@
-import type { ModuleRule } from '../test/lint/module-rule.ts';
+import type { ModuleRule } from '../../test/lint/module-rule.ts';
 
 /** The modules of this package and their allowed imports. It runs in browsers, so it imports nothing of Node. */
 export const modules: readonly ModuleRule[] = [
   {
     name: 'editing',
-    files: ['editing/src'],
+    files: ['client/editing/src'],
     modules: ['client', 'protocol'],
     libraries: [
       'jsonc-parser',

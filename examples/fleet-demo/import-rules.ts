@@ -1,7 +1,12 @@
-import type { ModuleRule } from '../test/lint/module-rule.ts';
+import type { ModuleRule } from '../../test/lint/module-rule.ts';
 
 /** The modules of this package and their allowed imports. A file belongs to the first module that lists it. */
 export const modules: readonly ModuleRule[] = [
   // Imports only public entry points, as applications do.
-  { name: 'demo', files: ['demo'], modules: ['client', 'recipes/reboot-coordinator'], node: ['*'] },
+  {
+    name: 'demo',
+    files: ['examples/fleet-demo'],
+    modules: ['client', 'recipes/reboot-coordinator'],
+    node: ['*'],
+  },
 ];
