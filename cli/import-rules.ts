@@ -4,7 +4,7 @@ import type { ModuleRule } from '../test/lint/module-rule.ts';
 export const modules: readonly ModuleRule[] = [
   {
     name: 'cli',
-    files: ['cli/src', 'cli/bin'],
+    files: ['cli/src', 'cli/bin', 'recipes/reboot-coordinator/command'],
     modules: [
       ...['client', 'protocol', 'main', 'config', 'backup', 'recipes/locks', 'recipes/election'],
       ...['migration', 'recipes/reboot-coordinator', 'reboot: policy', 'reboot: description'],

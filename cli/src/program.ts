@@ -1,6 +1,7 @@
 /** Defines the commands and global options. The module that implements a command is loaded when the command runs. */
 
 import { type Argument, Command, Option } from 'commander';
+import { addRebootCommands } from '../../recipes/reboot-coordinator/command/commands/reboot.ts';
 import { addRightsCommands } from './auth/commands.ts';
 import { addCertificateCommands } from './certificates/commands.ts';
 import { addClusterCommands } from './cluster/commands/cluster.ts';
@@ -14,7 +15,6 @@ import { addJobsCommand } from './locks/commands/jobs.ts';
 import { addLockCommand } from './locks/commands/lock.ts';
 import { addSemaphoreCommands } from './locks/commands/semaphore.ts';
 import { addUnlockCommand } from './locks/commands/unlock.ts';
-import { addRebootCommands } from './reboot/commands/reboot.ts';
 import { addSchemaCommands } from './schemas/commands.ts';
 import { addMemberCommands } from './serve/commands.ts';
 import { durationMs } from './shell/arguments.ts';

@@ -1,9 +1,9 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
 import { emptyBytes } from '@lockstep/client/protocol';
+import { FleetBoard } from '../../recipes/reboot-coordinator/console/fleet-board.ts';
 import { KeyWriter } from './editor/key-writer.ts';
 import { NewKey } from './editor/new-key.ts';
 import { OpenKey } from './editor/open-key.ts';
-import { FleetBoard } from './fleet/fleet-board.ts';
 import { RecentChanges } from './history/recent-changes.ts';
 import { KeyBrowser } from './keys/key-browser.ts';
 import { KeyFeed } from './keys/key-feed.ts';

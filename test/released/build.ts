@@ -15,7 +15,7 @@ import { alias } from '../../packaging/bundle.js';
 const entry = `
   import { realpathSync } from 'node:fs';
   import { fileURLToPath } from 'node:url';
-  import { runProcess } from './cli/dist/main.js';
+  import { runProcess } from './cli/src/main.ts';
   export * as backup from '@lockstep/server/backup';
   export * as client from '@lockstep/client';
   export * as election from '@lockstep/election';

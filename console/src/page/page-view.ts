@@ -1,8 +1,8 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
+import { fleetPanel } from '../../../recipes/reboot-coordinator/console/fleet-view.ts';
 import type { Console } from '../console.ts';
 import { keyPanel } from '../editor/key-view.ts';
 import { newKeyPanel } from '../editor/new-key-view.ts';
-import { fleetPanel } from '../fleet/fleet-view.ts';
 import { eventsPanel } from '../history/events-view.ts';
 import { listPanel } from '../keys/list-view.ts';
 import { treePanel } from '../keys/tree-view.ts';

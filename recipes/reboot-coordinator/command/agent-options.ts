@@ -9,8 +9,8 @@ import {
   readMachineId,
 } from '@lockstep/reboot-coordinator/node';
 import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
-import { durationMs } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
+import { durationMs } from '../../../cli/src/shell/arguments.ts';
+import { UsageError } from '../../../cli/src/shell/failure.ts';
 import { labelsOf } from './labelled-hosts.ts';
 import { orUsageError } from './policy-options.ts';
 

@@ -2,9 +2,9 @@ import type { Client } from '@lockstep/client';
 import type { HostSign } from '@lockstep/reboot-coordinator/description';
 import { FleetFeed } from '@lockstep/reboot-coordinator/feed';
 import { type Fleet, FleetKeys, statusOf, voterFault } from '@lockstep/reboot-coordinator/policy';
-import type { ClusterBoard } from '../members/cluster-board.ts';
-import { pause } from '../page/pause.ts';
-import { failureText } from '../page/wording.ts';
+import type { ClusterBoard } from '../../../console/src/members/cluster-board.ts';
+import { pause } from '../../../console/src/page/pause.ts';
+import { failureText } from '../../../console/src/page/wording.ts';
 import { type FleetPicture, pictureOf } from './fleet-picture.ts';
 
 const retryMs = 1_000;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type Cli, withExamples } from '../../shell/commands.ts';
+import { type Cli, withExamples } from '../../../../cli/src/shell/commands.ts';
 import type { AgentRoleOptions } from '../agent-role.ts';
 
 export function addRebootAgentRole(reboot: Command, { context, run }: Cli): void {

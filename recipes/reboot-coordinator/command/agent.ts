@@ -10,16 +10,16 @@ import {
   StateDirectory,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
-import { json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { answerAlive } from '../shell/alive.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
-import { onReload } from '../shell/on-reload.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
-import { SystemdNotifications } from '../systemd/notifications.ts';
+import { json, refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { answerAlive } from '../../../cli/src/shell/alive.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes } from '../../../cli/src/shell/failure.ts';
+import { print, warn } from '../../../cli/src/shell/io.ts';
+import { onReload } from '../../../cli/src/shell/on-reload.ts';
+import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
+import { SystemdNotifications } from '../../../cli/src/systemd/notifications.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './agent-options.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
 import { closeWithoutStore } from './close-without-store.ts';

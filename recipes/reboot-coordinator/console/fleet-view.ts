@@ -12,10 +12,10 @@ import type { Block, GroupStatus, HostStatus } from '@lockstep/reboot-coordinato
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Console } from '../console.ts';
-import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { tool } from '../page/parts.ts';
-import { countOf, countText, momentText, secondsText } from '../page/wording.ts';
+import type { Console } from '../../../console/src/console.ts';
+import { fragmentOf, keyAddress, viewAddress } from '../../../console/src/page/address.ts';
+import { tool } from '../../../console/src/page/parts.ts';
+import { countOf, countText, momentText, secondsText } from '../../../console/src/page/wording.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { type FleetPicture, type GroupPicture, symbols } from './fleet-picture.ts';
 

@@ -5,7 +5,7 @@ import {
   signsOf,
 } from '@lockstep/reboot-coordinator/description';
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
-import { countOf, countText } from '../page/wording.ts';
+import { countOf, countText } from '../../../console/src/page/wording.ts';
 
 /** One character per sign, because colours alone are not accessible. */
 export const symbols: Readonly<Record<HostSign, string>> = {

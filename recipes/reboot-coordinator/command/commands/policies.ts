@@ -1,6 +1,6 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/description';
 import type { Command } from 'commander';
-import { type Cli, withExamples } from '../../shell/commands.ts';
+import { type Cli, withExamples } from '../../../../cli/src/shell/commands.ts';
 import type { ReasonOption } from '../orders.ts';
 import { type SettingOptions, withSettings } from '../setting-options.ts';
 

@@ -19,14 +19,14 @@ import {
   Schedule,
   summerTimeWarning,
 } from '@lockstep/reboot-coordinator/policy';
-import { json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { table } from '../output/table.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { ourName } from '../shell/identity.ts';
-import { print, warn } from '../shell/io.ts';
+import { json, refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { table } from '../../../cli/src/output/table.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes } from '../../../cli/src/shell/failure.ts';
+import { ourName } from '../../../cli/src/shell/identity.ts';
+import { print, warn } from '../../../cli/src/shell/io.ts';
 import { lengthOf, type ReasonOption } from './orders.ts';
 import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './policy-effects.ts';
 import { fleetChange, groupChange } from './policy-options.ts';

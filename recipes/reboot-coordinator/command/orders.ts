@@ -1,15 +1,15 @@
 import { Operator, type Scope } from '@lockstep/reboot-coordinator';
 import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
 import { policyDefaults, showLabels } from '@lockstep/reboot-coordinator/policy';
-import { counted, json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { durationMs } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { ourName } from '../shell/identity.ts';
-import { print, warn } from '../shell/io.ts';
-import { isAffirmed } from '../shell/question.ts';
+import { counted, json, refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { durationMs } from '../../../cli/src/shell/arguments.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
+import { ourName } from '../../../cli/src/shell/identity.ts';
+import { print, warn } from '../../../cli/src/shell/io.ts';
+import { isAffirmed } from '../../../cli/src/shell/question.ts';
 import { hostsWith, labelsOf } from './labelled-hosts.ts';
 
 export interface TargetOptions {

@@ -1,16 +1,16 @@
 import type { Client } from '@lockstep/client';
 import { type HistoryEntry, Operator } from '@lockstep/reboot-coordinator';
 import { entryReason, historyLine, utcTime } from '@lockstep/reboot-coordinator/description';
-import { json } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { table } from '../output/table.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { ourName } from '../shell/identity.ts';
-import { print, warn } from '../shell/io.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
+import { json } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { table } from '../../../cli/src/output/table.ts';
+import { wholeNumber } from '../../../cli/src/shell/arguments.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
+import { ourName } from '../../../cli/src/shell/identity.ts';
+import { print, warn } from '../../../cli/src/shell/io.ts';
+import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
 
 export interface HistoryOptions {
   readonly host?: string | undefined;

@@ -26,17 +26,17 @@ import {
   versionText,
 } from '@lockstep/reboot-coordinator/description';
 import { type Labels, showLimit } from '@lockstep/reboot-coordinator/policy';
-import { coloursOf } from '../output/colours.ts';
-import { json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { Screen } from '../output/screen.ts';
-import { table } from '../output/table.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { ourName } from '../shell/identity.ts';
-import { type Io, print } from '../shell/io.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
+import { coloursOf } from '../../../cli/src/output/colours.ts';
+import { json, refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { Screen } from '../../../cli/src/output/screen.ts';
+import { table } from '../../../cli/src/output/table.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
+import { ourName } from '../../../cli/src/shell/identity.ts';
+import { type Io, print } from '../../../cli/src/shell/io.ts';
+import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
 import { hostsWith, labelsOf } from './labelled-hosts.ts';
 import { statusLines } from './status-lines.ts';
 

@@ -1,11 +1,11 @@
 import { type AgentRole, setAgentRole } from '@lockstep/reboot-coordinator';
-import { shellWord } from '../differences/apply.ts';
-import { json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
+import { shellWord } from '../../../cli/src/differences/apply.ts';
+import { json, refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes } from '../../../cli/src/shell/failure.ts';
+import { print } from '../../../cli/src/shell/io.ts';
 
 export interface AgentRoleOptions {
   readonly group?: string;

@@ -5,14 +5,14 @@ import {
   type OtherCoordinator,
   readSlotsElsewhere,
 } from '@lockstep/reboot-coordinator/policy';
-import { json, refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { readGivenFile } from '../shell/given-file.ts';
-import { ourName } from '../shell/identity.ts';
-import { print } from '../shell/io.ts';
+import { json, refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { withClient } from '../../../cli/src/shell/client.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
+import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
+import { ourName } from '../../../cli/src/shell/identity.ts';
+import { print } from '../../../cli/src/shell/io.ts';
 import { orUsageError } from './policy-options.ts';
 
 export interface ImportOptions {

@@ -1,12 +1,12 @@
 import pRetry from 'p-retry';
-import { refuseTable } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { waitTime } from '../shell/arguments.ts';
-import { signalCode } from '../shell/child-process.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { readGivenFile } from '../shell/given-file.ts';
-import { type StopSignal, stopSignals, warn } from '../shell/io.ts';
+import { refuseTable } from '../../../cli/src/output/format.ts';
+import { printableText } from '../../../cli/src/output/printable.ts';
+import { waitTime } from '../../../cli/src/shell/arguments.ts';
+import { signalCode } from '../../../cli/src/shell/child-process.ts';
+import type { Context } from '../../../cli/src/shell/context.ts';
+import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
+import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
+import { type StopSignal, stopSignals, warn } from '../../../cli/src/shell/io.ts';
 import { callFleetLock, type FleetLockReply, type FleetLockTarget } from './fleetlock-call.ts';
 
 export interface FleetLockOptions {

@@ -1,7 +1,7 @@
 import type { OtherCoordinator } from '@lockstep/reboot-coordinator/policy';
 import { Argument, type Command } from 'commander';
-import { repeated } from '../../shell/arguments.ts';
-import { type Cli, withExamples } from '../../shell/commands.ts';
+import { repeated } from '../../../../cli/src/shell/arguments.ts';
+import { type Cli, withExamples } from '../../../../cli/src/shell/commands.ts';
 import type { ImportOptions } from '../import.ts';
 
 export function addRebootImport(reboot: Command, { context, run }: Cli): void {

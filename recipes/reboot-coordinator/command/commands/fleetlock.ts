@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type Cli, withExamples } from '../../shell/commands.ts';
+import { type Cli, withExamples } from '../../../../cli/src/shell/commands.ts';
 import type { FleetLockOptions } from '../fleetlock.ts';
 import type { RebootServeOptions } from '../serve.ts';
 

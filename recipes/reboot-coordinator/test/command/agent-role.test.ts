@@ -11,8 +11,8 @@ import {
   type HostStatus,
   Operator,
 } from '@lockstep/reboot-coordinator';
-import { type Running, startLockstep } from '../../test/support/command.ts';
-import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { type Running, startLockstep } from '../../../../test/support/command.ts';
+import { CommandedMember } from '../../../../test/support/commanded-member.ts';
 
 const steps = [
   ...['granted', 'draining', 'rebooting', 'verifying', 'done'],

@@ -8,7 +8,7 @@ import {
   unsetText,
 } from '@lockstep/reboot-coordinator/description';
 import type { Command } from 'commander';
-import { repeated } from '../shell/arguments.ts';
+import { repeated } from '../../../cli/src/shell/arguments.ts';
 
 /** The values of the options, by their names in camel case. */
 export type SettingOptions = Readonly<Record<string, string | readonly string[] | boolean>>;

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { repeated } from '../../shell/arguments.ts';
-import { type Cli, withExamples } from '../../shell/commands.ts';
+import { repeated } from '../../../../cli/src/shell/arguments.ts';
+import { type Cli, withExamples } from '../../../../cli/src/shell/commands.ts';
 import type { HistoryOptions } from '../history.ts';
 import type {
   ConfirmOptions,

@@ -14,9 +14,9 @@ import {
   Schedule,
   storedCalendar,
 } from '@lockstep/reboot-coordinator/policy';
-import { durationMs, wholeNumber } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
-import { readGivenFile } from '../shell/given-file.ts';
+import { durationMs, wholeNumber } from '../../../cli/src/shell/arguments.ts';
+import { UsageError } from '../../../cli/src/shell/failure.ts';
+import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 
 /** @throws UsageError */

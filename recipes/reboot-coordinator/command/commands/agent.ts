@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { repeated } from '../../shell/arguments.ts';
-import { type Cli, withExamples } from '../../shell/commands.ts';
+import { repeated } from '../../../../cli/src/shell/arguments.ts';
+import { type Cli, withExamples } from '../../../../cli/src/shell/commands.ts';
 import type { AgentOptions } from '../agent-options.ts';
 
 export function addRebootAgent(reboot: Command, { context, run }: Cli): void {
