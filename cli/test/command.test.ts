@@ -4,8 +4,8 @@ import { type TestContext, test } from 'node:test';
 import { ended, spawnLockstep } from '../../test/support/built-command.ts';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
-import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
 import { TestStore } from '../../test/support/test-store.ts';
+import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 type Command = (...args: string[]) => Promise<Outcome>;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { lockstep, type Outcome } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
-import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
+import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 interface Started {
   readonly member: FakeMember;

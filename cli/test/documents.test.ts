@@ -9,8 +9,8 @@ import { Auth } from '@lockstep/client';
 import { startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
-import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
 import { turn } from '../../test/support/turn.ts';
+import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 async function start(t: TestContext) {
   const member = await startMember(t);

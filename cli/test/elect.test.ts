@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { Election, inspectElection } from '@lockstep/election';
+import { rawCandidate } from '../../recipes/election/test/support/elections.ts';
 import { startLockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
-import { rawCandidate } from '../../test/support/elections.ts';
 
 describe('elect and inspect election', () => {
   const member = new CommandedMember();

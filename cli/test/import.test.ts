@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type CommandOptions, lockstep, type Outcome } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
-import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
+import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 interface Started {
   readonly member: FakeMember;

@@ -3,7 +3,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Auth } from '@lockstep/client';
 import { inspectJob, type JobTask, PeriodicJob } from '@lockstep/election';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
-import { rowsOf } from '../../test/support/outcomes.ts';
+import { rowsOf } from './support/outcomes.ts';
 
 describe('jobs', () => {
   const member = new CommandedMember();

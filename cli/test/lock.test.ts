@@ -6,7 +6,7 @@ import { before, describe, type TestContext, test } from 'node:test';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
-import { assertEnds, rowsOf } from '../../test/support/outcomes.ts';
+import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('lock and inspect lock', () => {
   const member = new CommandedMember();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type StartOptions, startMember } from '@lockstep/server';
 import { lockstep, type Outcome } from '../../test/support/command.ts';
-import { assertEnds } from '../../test/support/outcomes.ts';
+import { assertEnds } from './support/outcomes.ts';
 
 type At = (line: string, input?: string) => Promise<Outcome>;
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { lockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
-import { assertEnds, assertPrints } from '../../test/support/outcomes.ts';
+import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 async function start(t: TestContext) {
   const member = await FakeMember.start();

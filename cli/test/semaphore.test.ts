@@ -4,7 +4,7 @@ import { Session } from '@lockstep/client';
 import { inspectRwLock, inspectSemaphore, RwLock, Semaphore } from '@lockstep/locks';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
-import { assertEnds, rowsOf } from '../../test/support/outcomes.ts';
+import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('semaphore, inspect semaphore and inspect rwlock', () => {
   const member = new CommandedMember();

@@ -6,8 +6,8 @@ import { type TestContext, test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
 import { openApis } from '../../test/support/apis.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { assertEnds } from '../../test/support/outcomes.ts';
 import { backupOf, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { assertEnds } from './support/outcomes.ts';
 
 function directory(t: TestContext): string {
   const made = mkdtempSync(join(tmpdir(), 'lockstep-save-'));

@@ -4,6 +4,7 @@ import { Auth, Client } from '@lockstep/client';
 import { schemaKeyStart } from '@lockstep/client/protocol';
 import { FleetKeys } from '@lockstep/reboot-coordinator';
 import type { Command, CommanderError } from 'commander';
+import { holding, writeHost } from '../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { files, read, shippedSources } from '../../test/lint/sources.ts';
 import {
   argumentsOf,
@@ -14,7 +15,6 @@ import {
 } from '../../test/lint/suggested-commands.ts';
 import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
-import { holding, writeHost } from '../../test/support/written-fleet.ts';
 import { buildProgram } from '../src/program.ts';
 import { processIo } from '../src/shell/io.ts';
 

@@ -12,9 +12,9 @@ import {
 } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
 import { connect, startMember } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
 import type { FakeMember } from '../../test/support/fake-member.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 async function open(
   t: TestContext,

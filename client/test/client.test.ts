@@ -20,7 +20,7 @@ import {
   startPair,
   take,
 } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 test('put, get, range and delete return the data of the store', async (t) => {
   const client = connect(t, await startMember(t));

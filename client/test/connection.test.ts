@@ -21,8 +21,8 @@ import {
   startPair,
   take,
 } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 test('calls succeed when the first endpoint accepts connections but does not respond', async (t) => {
   const [silent, good] = await startPair(t);

@@ -10,8 +10,8 @@ import {
 } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
 import { startCluster } from '../../test/support/contenders.ts';
-import { balance, clientsOf } from '../../test/support/contention.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
+import { balance, clientsOf } from './support/contention.ts';
 
 test('a counter adds each amount once, even when responses are lost', async (t) => {
   const cluster = await startCluster(t, 3, 11);

@@ -3,11 +3,11 @@ import { type TestContext, test } from 'node:test';
 import { Client, type ClientOptions, type Dial, Maintenance } from '@lockstep/client';
 import { openApis } from '../../test/support/apis.ts';
 import { connect, startPair } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
 import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
 import { httpGet as getInBrowser } from '../src/connection/http-get-browser.ts';
 import { httpGet as getOnNode } from '../src/connection/http-get-node.ts';
 import { dialNode } from '../src/connection/transport-node.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 const parts = ['one', 'two'].map((text) => new TextEncoder().encode(text));
 

@@ -8,8 +8,8 @@ import {
 } from '@lockstep/client';
 import { limits } from '@lockstep/client/protocol';
 import { connect, startMember, startPair } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
 import type { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 function onceParamsOf(member: FakeMember): unknown[] {
   return member.seenOf('kv.put').map(({ params }) => params.once);

@@ -10,9 +10,9 @@ import {
 } from '@lockstep/client';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { connect, iterate, startMember, startPair } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
 import type { FakeMember } from '../../test/support/fake-member.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 async function startCluster(t: TestContext): Promise<TestCluster> {
   const cluster = await createTestCluster();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Client, stm, type Transaction } from '@lockstep/client';
 import fc from 'fast-check';
 import { startCluster } from '../../test/support/contenders.ts';
-import { balance, clientsOf, once } from '../../test/support/contention.ts';
+import { balance, clientsOf, once } from './support/contention.ts';
 
 for (const [what, change] of [
   ['appears in', (other: Client) => other.put('seats/3', 'late')],

@@ -13,7 +13,7 @@ import {
   type Transaction,
 } from '@lockstep/client';
 import { startCluster } from '../../test/support/contenders.ts';
-import { balance, clientsOf, once } from '../../test/support/contention.ts';
+import { balance, clientsOf, once } from './support/contention.ts';
 
 test('stm() runs the function once when there is no conflict', async (t) => {
   const cluster = await startCluster(t, 1, 11);

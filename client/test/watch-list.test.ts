@@ -10,8 +10,8 @@ import {
   startPair,
   take,
 } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 function text(item: WatchItem | undefined): string {
   assert.ok(item !== undefined, 'the watch has ended');

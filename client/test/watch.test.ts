@@ -4,7 +4,7 @@ import { WatchCompactedError } from '@lockstep/client';
 import { formatNotification, limits } from '@lockstep/client/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 import { connect, iterate, startMember, startPair, take } from '../../test/support/clients.ts';
-import { FakeClock } from '../../test/support/fake-clock.ts';
+import { FakeClock } from './support/fake-clock.ts';
 
 test('a watch delivers all events in order, one batch per revision', async (t) => {
   const client = connect(t, await startMember(t));

@@ -4,10 +4,10 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { limits } from '@lockstep/client/protocol';
 import { connect, http, type OpenApis, openApis } from '../../test/support/apis.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
 import { TestStore } from '../../test/support/test-store.ts';
 import { startApis } from '../src/api/connections/listen.ts';
 import { Service } from '../src/service/service.ts';
+import { closeOf } from './support/socket-close.ts';
 
 async function tcp(t: TestContext, { apis }: OpenApis): Promise<Socket> {
   const socket = connectTcp(apis.port, '127.0.0.1');

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { promisify } from 'node:util';
 import { isUnaryMethodName, methodNames } from '@lockstep/client/protocol';
 import { connect, http, type OpenApis, open, openApis } from '../../test/support/apis.ts';
-import { blocksOf, eventsOf } from '../../test/support/event-stream.ts';
+import { blocksOf, eventsOf } from './support/event-stream.ts';
 
 const put = (apis: OpenApis, path: string, body: string | Uint8Array) =>
   http(apis, path, { method: 'PUT', body });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { refuses, throughEveryApi } from '../../test/support/every-api.ts';
+import { refuses, throughEveryApi } from './support/every-api.ts';
 
 throughEveryApi((scenario) => {
   scenario('[W-70] a lease has the requested id and the granted TTL', async (api) => {

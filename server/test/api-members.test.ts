@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { refuses, throughEveryApi } from '../../test/support/every-api.ts';
 import { TestStore } from '../../test/support/test-store.ts';
 import { JsonApi } from '../src/api/json/json-api.ts';
 import { Service } from '../src/service/service.ts';
+import { refuses, throughEveryApi } from './support/every-api.ts';
 
 const peerAddress = '10.0.0.4:2380';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { limits } from '@lockstep/client/protocol';
-import { refuses, throughEveryApi } from '../../test/support/every-api.ts';
+import { refuses, throughEveryApi } from './support/every-api.ts';
 
 throughEveryApi((scenario) => {
   scenario('[W-60] a range is filtered, sorted and then limited', async ({ call, refusal }) => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { TableError } from '@lockstep/client/protocol';
 import { http } from '../../test/support/apis.ts';
-import { refuses, throughEveryApi } from '../../test/support/every-api.ts';
 import { readMetrics } from '../../test/support/metrics-text.ts';
+import { refuses, throughEveryApi } from './support/every-api.ts';
 
 throughEveryApi((scenario) => {
   scenario(

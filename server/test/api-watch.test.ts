@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect, openApis } from '../../test/support/apis.ts';
-import type { Answer } from '../../test/support/every-api.ts';
+import type { Answer } from './support/every-api.ts';
 
 describe('watch options', () => {
   test('[W-37] a watch of several ranges gets each matching event once, and can filter events and omit values', async (t) => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { PermissionKind, TxnOperation, TxnParams } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { AuthRig } from '../../test/support/auth-rig.ts';
 import { anyone } from '../src/service/caller.ts';
+import { AuthRig } from './support/auth-rig.ts';
 
 /** Compares the authorisation of a whole request with a simple check of each single key. */
 describe('the authorisation of a random request gives the same result as a check of each single key', () => {

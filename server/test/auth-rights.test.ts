@@ -8,8 +8,8 @@ import {
   type UnaryMethodName,
   type WatchEndReason,
 } from '@lockstep/client/protocol';
-import { AuthRig } from '../../test/support/auth-rig.ts';
 import { anyone, type Caller } from '../src/service/caller.ts';
+import { AuthRig } from './support/auth-rig.ts';
 
 const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'kv.range': { key: 'a' },

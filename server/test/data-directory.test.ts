@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diskKinds, finished } from '../../test/support/disks.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
 import type { Disk } from '../src/ports.ts';
 import {
   checkDataDirectory,
@@ -11,6 +9,8 @@ import {
   writeDataDirectory,
 } from '../src/storage/data-directory.ts';
 import { SimDisk } from '../testing/sim-disk.ts';
+import { diskKinds, finished } from './support/disks.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 const identity = { clusterId: '11', memberId: '22', directoryId: 'abc', name: 'a', token: 't' };
 

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { diskSuite } from '../../test/support/disk-suite.ts';
-import { diskKinds, finished } from '../../test/support/disks.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
 import { SystemDisk } from '../src/io/system-disk.ts';
 import { SimDisk } from '../testing/sim-disk.ts';
+import { diskSuite } from './support/disk-suite.ts';
+import { diskKinds, finished } from './support/disks.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 for (const { kind, make } of diskKinds) diskSuite(kind, make);
 

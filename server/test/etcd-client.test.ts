@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorTable } from '@lockstep/client/protocol';
-import { MigrationSide } from '../../test/support/migration-rig.ts';
 import { EtcdClient } from '../src/etcd/client/etcd-client.ts';
 import { KV, Watch } from '../src/etcd/gen/rpc_pb.ts';
 import { GrpcError } from '../src/etcd/messages/status.ts';
+import { MigrationSide } from './support/migration-rig.ts';
 
 test('closing a watch keeps the connection and its other calls', async (t) => {
   const { proxy } = await MigrationSide.start(t);

@@ -3,8 +3,8 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { type Answer, http, type OpenApis, openApis } from '../../test/support/apis.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
 import { turn } from '../../test/support/turn.ts';
+import { closeOf } from './support/socket-close.ts';
 
 function post(apis: OpenApis, path: string, body: object): Promise<Answer> {
   return http(apis, path, { method: 'POST', body: JSON.stringify(body) });

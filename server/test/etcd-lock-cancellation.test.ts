@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { AuthRig } from '../../test/support/auth-rig.ts';
 import type { Call } from '../src/api/etcd/grpc/method.ts';
 import { electionHandlers } from '../src/api/etcd/services/election.ts';
 import { lockHandlers } from '../src/api/etcd/services/lock.ts';
+import { AuthRig } from './support/auth-rig.ts';
 
 const name = Buffer.from('job');
 const all = { key: 'job/' as ByteString, rangeEnd: 'job0' as ByteString };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { connect, http, type OpenApis, open, openApis } from '../../test/support/apis.ts';
-import { eventsOf, PageValues } from '../../test/support/event-stream.ts';
 import { enforceRights } from '../../test/support/secured-apis.ts';
 import { turn } from '../../test/support/turn.ts';
+import { eventsOf, PageValues } from './support/event-stream.ts';
 
 const put = (apis: OpenApis, key: string, body: string) =>
   http(apis, `/v1/kv/${key}`, { method: 'PUT', body });

@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import {
-  byteMutations,
-  fuzz,
-  fuzzRuns,
-  largestArrayAllocated,
-  mutatedBytes,
-} from '../../test/support/fuzz.ts';
-import { envelopes, frames, replies } from '../../test/support/fuzz-values.ts';
 import { DecodeError, Reader, Writer } from '../src/core/base/codec.ts';
 import { ClusterVersionError, thisBuild } from '../src/core/cluster/cluster-version.ts';
 import { type Command, commands } from '../src/core/commands/command.ts';
@@ -17,6 +9,14 @@ import { readReply, writeReply } from '../src/core/commands/reply-codec.ts';
 import { Machine } from '../src/core/machine.ts';
 import { MachineRestorer } from '../src/core/machine-restorer.ts';
 import { decodeFrame, encodeFrame } from '../src/member/peers/frame.ts';
+import {
+  byteMutations,
+  fuzz,
+  fuzzRuns,
+  largestArrayAllocated,
+  mutatedBytes,
+} from './support/fuzz/fuzz.ts';
+import { envelopes, frames, replies } from './support/fuzz/values.ts';
 
 const { highest } = thisBuild.versions;
 

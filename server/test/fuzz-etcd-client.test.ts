@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { byteMutations, fuzz, mutatedBytes } from '../../test/support/fuzz.ts';
-import { data, frame, frameTypes, reset } from '../../test/support/http2-frames.ts';
-import { ScriptedSocket } from '../../test/support/scripted-socket.ts';
 import { turn } from '../../test/support/turn.ts';
 import { ClientConnection } from '../src/etcd/client/client-connection.ts';
 import { withPrefix } from '../src/etcd/client/messages.ts';
@@ -11,6 +8,9 @@ import { callUnary } from '../src/etcd/client/unary-call.ts';
 import { numbersFrame, settingIds, settingsFrame } from '../src/etcd/http2/frames.ts';
 import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
 import { GrpcError } from '../src/etcd/messages/status.ts';
+import { byteMutations, fuzz, mutatedBytes } from './support/fuzz/fuzz.ts';
+import { data, frame, frameTypes, reset } from './support/http2-frames.ts';
+import { ScriptedSocket } from './support/scripted-socket.ts';
 
 const block = encodeHeaders({ ':method': 'POST', ':path': '/service/method' });
 const header = encodeHeaders({ ':status': 200, 'content-type': 'application/grpc' });

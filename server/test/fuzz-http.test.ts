@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { errorTable, methodNames } from '@lockstep/client/protocol';
 import fc from 'fast-check';
 import { http, type OpenApis, openApis } from '../../test/support/apis.ts';
-import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from '../../test/support/fuzz.ts';
-import { sampleCalls } from '../../test/support/fuzz-calls.ts';
-import { jsonMutations, mutatedJson } from '../../test/support/fuzz-json.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
-import { assertTableError } from '../../test/support/wire-error-check.ts';
+import { sampleCalls } from './support/fuzz/calls.ts';
+import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from './support/fuzz/fuzz.ts';
+import { jsonMutations, mutatedJson } from './support/fuzz/json.ts';
+import { closeOf } from './support/socket-close.ts';
+import { assertTableError } from './support/wire-error-check.ts';
 
 /**
  * HTTP statuses that a request can cause: the success statuses, and all error statuses except those of

@@ -4,7 +4,8 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { http, type OpenApis, openApis } from '../../test/support/apis.ts';
-import { byteMutations, fuzz, mutatedBytes } from '../../test/support/fuzz.ts';
+import { turn } from '../../test/support/turn.ts';
+import { byteMutations, fuzz, mutatedBytes } from './support/fuzz/fuzz.ts';
 import {
   data,
   frame,
@@ -13,9 +14,8 @@ import {
   headers,
   opening,
   reset,
-} from '../../test/support/http2-frames.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
-import { turn } from '../../test/support/turn.ts';
+} from './support/http2-frames.ts';
+import { closeOf } from './support/socket-close.ts';
 
 const streams = fc.constantFrom(1, 1, 1, 3, 3, 5, 7, 2, 0, 2 ** 31 - 1);
 const paths = fc.constantFrom(

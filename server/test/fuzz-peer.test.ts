@@ -4,10 +4,6 @@ import { connect } from 'node:net';
 import { describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from '../../test/support/fuzz.ts';
-import { FuzzedCluster, strangerId } from '../../test/support/fuzz-cluster.ts';
-import { frames as anyFrames, type MessageParts, talkOf } from '../../test/support/fuzz-values.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
 import { InvariantError } from '../src/core/base/assert.ts';
 import { DecodeError } from '../src/core/base/codec.ts';
 import { crc32c } from '../src/core/base/crc32c.ts';
@@ -15,6 +11,10 @@ import { encodeCommand } from '../src/core/commands/command-codec.ts';
 import type { Message } from '../src/core/raft/message.ts';
 import { TcpPeerNetwork } from '../src/io/tcp-peer-network.ts';
 import { decodeFrame, encodeFrame, type PeerFrame } from '../src/member/peers/frame.ts';
+import { FuzzedCluster, strangerId } from './support/fuzz/cluster.ts';
+import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from './support/fuzz/fuzz.ts';
+import { frames as anyFrames, type MessageParts, talkOf } from './support/fuzz/values.ts';
+import { closeOf } from './support/socket-close.ts';
 
 /** Terms and indexes close to those of the cluster, and extreme values. */
 const near = fc.oneof(

@@ -1,27 +1,27 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import {
-  byteMutations,
-  fuzz,
-  fuzzRuns,
-  largestArrayAllocated,
-  mutatedBytes,
-} from '../../test/support/fuzz.ts';
+import type { SnapshotMeta } from '../src/core/raft/types.ts';
+import { readDataDirectory, writeDataDirectory } from '../src/storage/data-directory.ts';
+import { CorruptionError, DataDirectoryError } from '../src/storage/errors.ts';
+import { SnapshotFiles } from '../src/storage/snapshots/snapshot-files.ts';
+import { SimDisk } from '../testing/sim-disk.ts';
 import {
   diskWith,
   type Files,
   fileMutations,
   filesOf,
   mutatedFiles,
-} from '../../test/support/fuzz-files.ts';
-import { testIdentity } from '../../test/support/logs.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
-import type { SnapshotMeta } from '../src/core/raft/types.ts';
-import { readDataDirectory, writeDataDirectory } from '../src/storage/data-directory.ts';
-import { CorruptionError, DataDirectoryError } from '../src/storage/errors.ts';
-import { SnapshotFiles } from '../src/storage/snapshots/snapshot-files.ts';
-import { SimDisk } from '../testing/sim-disk.ts';
+} from './support/fuzz/files.ts';
+import {
+  byteMutations,
+  fuzz,
+  fuzzRuns,
+  largestArrayAllocated,
+  mutatedBytes,
+} from './support/fuzz/fuzz.ts';
+import { testIdentity } from './support/logs.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 const membership = {
   voters: ['1', '2', '3'],

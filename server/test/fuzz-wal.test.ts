@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { fuzz, fuzzRuns, largestArrayAllocated } from '../../test/support/fuzz.ts';
+import type { Entry, HardState } from '../src/core/raft/types.ts';
+import { CorruptionError, DataDirectoryError } from '../src/storage/errors.ts';
+import { createWal, openWal, type RecoveredLog } from '../src/storage/wal/open.ts';
+import { segmentName } from '../src/storage/wal/segment.ts';
+import type { Wal, WalWrite } from '../src/storage/wal/wal.ts';
+import { SimDisk } from '../testing/sim-disk.ts';
 import {
   diskWith,
   endOf,
@@ -10,15 +15,10 @@ import {
   filesOf,
   firstChange,
   mutatedFiles,
-} from '../../test/support/fuzz-files.ts';
-import { entryOf, testIdentity, unexpected } from '../../test/support/logs.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
-import type { Entry, HardState } from '../src/core/raft/types.ts';
-import { CorruptionError, DataDirectoryError } from '../src/storage/errors.ts';
-import { createWal, openWal, type RecoveredLog } from '../src/storage/wal/open.ts';
-import { segmentName } from '../src/storage/wal/segment.ts';
-import type { Wal, WalWrite } from '../src/storage/wal/wal.ts';
-import { SimDisk } from '../testing/sim-disk.ts';
+} from './support/fuzz/files.ts';
+import { fuzz, fuzzRuns, largestArrayAllocated } from './support/fuzz/fuzz.ts';
+import { entryOf, testIdentity, unexpected } from './support/logs.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 const segmentBytes = 4096;
 const none = { index: 0, term: 0 };

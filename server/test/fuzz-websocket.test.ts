@@ -5,12 +5,12 @@ import { describe, test } from 'node:test';
 import { jsonRefusal, limits } from '@lockstep/client/protocol';
 import fc from 'fast-check';
 import { connect, type OpenApis, openApis } from '../../test/support/apis.ts';
-import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from '../../test/support/fuzz.ts';
-import { sampleCalls } from '../../test/support/fuzz-calls.ts';
-import { jsonMutations, mutatedJson } from '../../test/support/fuzz-json.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
-import { assertTableError } from '../../test/support/wire-error-check.ts';
 import { createTestCluster, type TestCluster } from '../testing/index.ts';
+import { sampleCalls } from './support/fuzz/calls.ts';
+import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from './support/fuzz/fuzz.ts';
+import { jsonMutations, mutatedJson } from './support/fuzz/json.ts';
+import { closeOf } from './support/socket-close.ts';
+import { assertTableError } from './support/wire-error-check.ts';
 
 interface Received {
   readonly jsonrpc: unknown;

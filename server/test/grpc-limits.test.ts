@@ -5,15 +5,6 @@ import { connect as connectSocket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { http, openApis } from '../../test/support/apis.ts';
 import { GrpcClient } from '../../test/support/grpc-client.ts';
-import {
-  connectFrames,
-  data,
-  frame,
-  frameTypes,
-  headers,
-  reset,
-} from '../../test/support/http2-frames.ts';
-import { openHttp2 } from '../../test/support/http2-server.ts';
 import { TcpProxy } from '../../test/support/tcp-proxy.ts';
 import { turn } from '../../test/support/turn.ts';
 import { ByteBudget } from '../src/api/byte-budget.ts';
@@ -30,6 +21,8 @@ import { UnreadBytes } from '../src/api/unread-bytes.ts';
 import { Health } from '../src/etcd/gen/health_pb.ts';
 import { KV, Lease } from '../src/etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../src/etcd/messages/status.ts';
+import { connectFrames, data, frame, frameTypes, headers, reset } from './support/http2-frames.ts';
+import { openHttp2 } from './support/http2-server.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -5,11 +5,11 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { connect as connectWire, openApis } from '../../test/support/apis.ts';
 import { GrpcClient } from '../../test/support/grpc-client.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
 import { TcpProxy } from '../../test/support/tcp-proxy.ts';
 import { openPort } from '../src/api/connections/listen.ts';
 import { Health } from '../src/etcd/gen/health_pb.ts';
 import { KV, Watch } from '../src/etcd/gen/rpc_pb.ts';
+import { closeOf } from './support/socket-close.ts';
 
 function plainSession(t: TestContext, address: string): ClientHttp2Session {
   const session = connect(`http://${address}`);

@@ -3,17 +3,10 @@ import { constants } from 'node:http2';
 import { test } from 'node:test';
 import { http, openApis } from '../../test/support/apis.ts';
 import { GrpcClient } from '../../test/support/grpc-client.ts';
-import {
-  connectFrames,
-  data,
-  frame,
-  frameTypes,
-  headers,
-  reset,
-} from '../../test/support/http2-frames.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
 import { turn } from '../../test/support/turn.ts';
 import { KV } from '../src/etcd/gen/rpc_pb.ts';
+import { connectFrames, data, frame, frameTypes, headers, reset } from './support/http2-frames.ts';
+import { closeOf } from './support/socket-close.ts';
 
 const grpc = { 'content-type': 'application/grpc', te: 'trailers' };
 const codes = [

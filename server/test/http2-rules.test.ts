@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { constants } from 'node:http2';
 import { type TestContext, test } from 'node:test';
+import { turn } from '../../test/support/turn.ts';
+import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
+import type { Http2Stream } from '../src/etcd/http2/http2-stream.ts';
 import {
   data,
   FrameClient,
@@ -12,11 +15,8 @@ import {
   preface,
   type ReceivedFrame,
   reset,
-} from '../../test/support/http2-frames.ts';
-import { openHttp2 } from '../../test/support/http2-server.ts';
-import { turn } from '../../test/support/turn.ts';
-import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
-import type { Http2Stream } from '../src/etcd/http2/http2-stream.ts';
+} from './support/http2-frames.ts';
+import { openHttp2 } from './support/http2-server.ts';
 
 const noSettings = frame(frameTypes.settings, 0, 0);
 const ping = frame(frameTypes.ping, 0, 0, Buffer.from('the last'));

@@ -4,7 +4,13 @@ import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
-import { fuzz } from '../../test/support/fuzz.ts';
+import { turn } from '../../test/support/turn.ts';
+import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
+import type { Http2Stream } from '../src/etcd/http2/http2-stream.ts';
+import { Http2Request } from '../src/etcd/http2/request.ts';
+import { Http2Response } from '../src/etcd/http2/response.ts';
+import { StallTimer } from '../src/etcd/http2/stall-timer.ts';
+import { fuzz } from './support/fuzz/fuzz.ts';
 import {
   data,
   FrameClient,
@@ -13,15 +19,9 @@ import {
   frameTypes,
   headers,
   opening,
-} from '../../test/support/http2-frames.ts';
-import { openHttp2 } from '../../test/support/http2-server.ts';
-import { closeOf } from '../../test/support/socket-close.ts';
-import { turn } from '../../test/support/turn.ts';
-import { encodeHeaders } from '../src/etcd/http2/header-encoder.ts';
-import type { Http2Stream } from '../src/etcd/http2/http2-stream.ts';
-import { Http2Request } from '../src/etcd/http2/request.ts';
-import { Http2Response } from '../src/etcd/http2/response.ts';
-import { StallTimer } from '../src/etcd/http2/stall-timer.ts';
+} from './support/http2-frames.ts';
+import { openHttp2 } from './support/http2-server.ts';
+import { closeOf } from './support/socket-close.ts';
 
 const ok = encodeHeaders({ ':status': 200 });
 

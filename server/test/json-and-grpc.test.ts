@@ -9,17 +9,13 @@ import { type DescMessage, type MessageShape, toJson } from '@bufbuild/protobuf'
 import { type ErrorCode, errorTable } from '@lockstep/client/protocol';
 import { connect, openApis, type WireClient } from '../../test/support/apis.ts';
 import { GrpcClient, type GrpcStream } from '../../test/support/grpc-client.ts';
-import { RequestGenerator } from '../../test/support/store-requests/generator.ts';
-import {
-  type Json,
-  messageOf,
-  withoutDefaults,
-} from '../../test/support/store-requests/json-answers.ts';
-import { methodOf, watchParams } from '../../test/support/store-requests/json-params.ts';
-import { formOf } from '../../test/support/store-requests/key-space.ts';
-import { callOf, createOf } from '../../test/support/store-requests/messages.ts';
-import type { Call, Request, Watch } from '../../test/support/store-requests/requests.ts';
 import { Watch as WatchService } from '../src/etcd/gen/rpc_pb.ts';
+import { RequestGenerator } from './support/store-requests/generator.ts';
+import { type Json, messageOf, withoutDefaults } from './support/store-requests/json-answers.ts';
+import { methodOf, watchParams } from './support/store-requests/json-params.ts';
+import { formOf } from './support/store-requests/key-space.ts';
+import { callOf, createOf } from './support/store-requests/messages.ts';
+import type { Call, Request, Watch } from './support/store-requests/requests.ts';
 
 const seeds = 8;
 const calls = 250;

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import { closeOf } from '../../test/support/socket-close.ts';
 import { turn } from '../../test/support/turn.ts';
 import { crc32c } from '../src/core/base/crc32c.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../src/io/tcp-peer-network.ts';
 import type { PeerLink, PeerLinkHandler } from '../src/ports.ts';
+import { closeOf } from './support/socket-close.ts';
 
 /** Records the events of a link, and lets a test wait for them. */
 class Recorder implements PeerLinkHandler {

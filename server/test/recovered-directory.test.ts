@@ -3,13 +3,13 @@ import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { recoverMember } from '@lockstep/server/backup';
-import { killAtEachChange } from '../../test/support/cut-off.ts';
 import {
   everything,
   savedState,
   segmentBytes,
   withMember,
 } from '../../test/support/saved-state.ts';
+import { killAtEachChange } from './support/cut-off.ts';
 
 test('the next recovery reverts an interrupted one, and changes nothing else without confirmation', async (t) => {
   const { directory, dataDir, revision } = await savedState(t);

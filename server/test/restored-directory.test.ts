@@ -3,8 +3,6 @@ import fs, { mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { restoreBackup } from '@lockstep/server/backup';
-import { killAtEachChange } from '../../test/support/cut-off.ts';
-import { mountedOn } from '../../test/support/mounts.ts';
 import {
   everything,
   savedState,
@@ -12,6 +10,8 @@ import {
   withMember,
 } from '../../test/support/saved-state.ts';
 import { runScript } from '../../test/support/script-process.ts';
+import { killAtEachChange } from './support/cut-off.ts';
+import { mountedOn } from './support/mounts.ts';
 
 const alone = {
   name: 'default',

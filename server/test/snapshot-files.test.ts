@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { diskKinds, finished } from '../../test/support/disks.ts';
-import { testIdentity } from '../../test/support/logs.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
 import { type Reply, replyBytes } from '../src/core/commands/reply.ts';
 import { Machine } from '../src/core/machine.ts';
 import type { SnapshotMeta } from '../src/core/raft/types.ts';
@@ -15,6 +12,9 @@ import {
   type SnapshotReader,
 } from '../src/storage/snapshots/snapshot-files.ts';
 import { SimDisk } from '../testing/sim-disk.ts';
+import { diskKinds, finished } from './support/disks.ts';
+import { testIdentity } from './support/logs.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 function metaOf(index: number): SnapshotMeta {
   const membership = {

@@ -8,9 +8,9 @@ import { Client } from '@lockstep/client';
 import { type OpenApis, openApis } from '../../test/support/apis.ts';
 import { inDays, type Kept, openIdentity, TestAuthority } from '../../test/support/certificates.ts';
 import { setProxyVariables, startProxy } from '../../test/support/proxy.ts';
-import { handshake, https, https2, plaintext } from '../../test/support/tls-calls.ts';
 import { RangeRequestSchema, RangeResponseSchema } from '../src/etcd/gen/rpc_pb.ts';
 import type { TlsIdentityOptions } from '../src/io/tls/tls-identity.ts';
+import { handshake, https, https2, plaintext } from './support/tls-calls.ts';
 
 interface Scene extends OpenApis {
   readonly authority: TestAuthority;

@@ -5,9 +5,9 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { openApis } from '../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../test/support/certificates.ts';
-import { https } from '../../test/support/tls-calls.ts';
 import { turn } from '../../test/support/turn.ts';
 import { apiLimits, openPort } from '../src/api/connections/listen.ts';
+import { https } from './support/tls-calls.ts';
 
 const hello = Buffer.from([22, 3, 1, 2, 0, 1, 0, 1]);
 

@@ -8,11 +8,11 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Client, Members } from '@lockstep/client';
 import { type RunningMember, startMember } from '@lockstep/server';
 import { inDays, type Kept, openIdentity, TestAuthority } from '../../test/support/certificates.ts';
-import { https2 } from '../../test/support/tls-calls.ts';
 import { MemberListRequestSchema, MemberListResponseSchema } from '../src/etcd/gen/rpc_pb.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../src/io/tcp-peer-network.ts';
 import type { TlsIdentityOptions } from '../src/io/tls/tls-identity.ts';
 import type { PeerLinkHandler } from '../src/ports.ts';
+import { https2 } from './support/tls-calls.ts';
 
 interface Ends {
   readonly port: number;

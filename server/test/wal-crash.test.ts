@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { entriesOnDisk, entryOf, testIdentity, unexpected } from '../../test/support/logs.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
 import type { Entry, HardState } from '../src/core/raft/types.ts';
 import { createWal, openWal, type RecoveredLog } from '../src/storage/wal/open.ts';
 import type { Wal, WalWrite } from '../src/storage/wal/wal.ts';
 import { SimDisk } from '../testing/sim-disk.ts';
+import { entriesOnDisk, entryOf, testIdentity, unexpected } from './support/logs.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 /** A model of the log. The test keeps the state after each record. */
 interface State {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { entriesOf, entryOf, testIdentity, unexpected } from '../../test/support/logs.ts';
-import { Scheduler } from '../../test/support/scheduler.ts';
 import type { Entry } from '../src/core/raft/types.ts';
 import { CorruptionError } from '../src/storage/errors.ts';
 import { createWal, openWal, type RecoveredLog } from '../src/storage/wal/open.ts';
 import type { Wal } from '../src/storage/wal/wal.ts';
 import { SimDisk, type SimDiskOptions } from '../testing/sim-disk.ts';
+import { entriesOf, entryOf, testIdentity, unexpected } from './support/logs.ts';
+import { Scheduler } from './support/scheduler.ts';
 
 class Bench {
   readonly scheduler = new Scheduler();

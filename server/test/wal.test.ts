@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diskKinds, type TestDisk } from '../../test/support/disks.ts';
+import type { Disk } from '../src/ports.ts';
+import { diskKinds, type TestDisk } from './support/disks.ts';
 import {
   appended,
   closed,
@@ -9,8 +10,7 @@ import {
   entryOf,
   newLog,
   openLog,
-} from '../../test/support/logs.ts';
-import type { Disk } from '../src/ports.ts';
+} from './support/logs.ts';
 
 const hardState = { term: 3, vote: '22', commit: 2 };
 

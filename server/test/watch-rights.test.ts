@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { AuthRig } from '../../test/support/auth-rig.ts';
 import type { WatchRequest } from '../src/store.ts';
+import { AuthRig } from './support/auth-rig.ts';
 
 const range = { key: 'a' as ByteString, rangeEnd: '' as ByteString };
 const request: WatchRequest = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { contendForLeadership } from '../support/election-contest.ts';
-import { Observer } from '../support/elections.ts';
-import { gaps, join, type Start } from '../support/periodic-jobs.ts';
+import { contendForLeadership } from '../../recipes/election/test/support/election-contest.ts';
+import { Observer } from '../../recipes/election/test/support/elections.ts';
+import { gaps, join, type Start } from '../../recipes/election/test/support/periodic-jobs.ts';
 import { allVersions, eitherWay, startBoth } from './all-versions.ts';
 
 test('an election has one leader when candidates of all versions compete', async (t) => {

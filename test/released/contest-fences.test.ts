@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as redis from '@lockstep/redis';
 import IORedisMock from 'ioredis-mock';
-import { place } from '../support/redis.ts';
+import { place } from '../../recipes/redis/test/support/redis.ts';
 import { releases } from './command.ts';
 import { librariesOf } from './version.ts';
 

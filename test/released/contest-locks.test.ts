@@ -5,8 +5,8 @@ import {
   contendForPermits,
   contendForRwLock,
   contendForSeveral,
-} from '../support/lock-contests.ts';
-import { contendInService } from '../support/lock-service.ts';
+} from '../../recipes/locks/test/support/lock-contests.ts';
+import { contendInService } from '../../recipes/locks/test/support/lock-service.ts';
 import { allVersions } from './all-versions.ts';
 import { versionOf } from './version.ts';
 

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hostLines } from '@lockstep/reboot-coordinator/description';
-import { type Machine, startFleet, type TestFleet } from '../support/fleet.ts';
+import {
+  type Machine,
+  startFleet,
+  type TestFleet,
+} from '../../recipes/reboot-coordinator/test/support/fleet.ts';
 import { clientOf, type Version, versionAt } from '../support/versions.ts';
 import { allVersions, eitherWay } from './all-versions.ts';
 import { versionOf } from './version.ts';

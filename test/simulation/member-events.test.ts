@@ -12,7 +12,7 @@ import {
 } from '../../server/src/member/events.ts';
 import type { Member } from '../../server/src/member/member.ts';
 import { MemberStore } from '../../server/src/member/store.ts';
-import { write } from '../support/store-requests.ts';
+import { write } from '../../server/test/support/store-requests.ts';
 import { Checks } from './checks.ts';
 import { Coverage } from './coverage.ts';
 import { SimCluster } from './sim-cluster.ts';

@@ -3,7 +3,7 @@ import { assert } from '../../server/src/core/base/assert.ts';
 import type { Random } from '../../server/src/core/base/random.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
 import type { Applied, Machine } from '../../server/src/core/machine.ts';
-import { keysOf } from '../support/store-requests.ts';
+import { keysOf } from '../../server/test/support/store-requests.ts';
 import type { Call } from './call.ts';
 import type { Coverage } from './coverage.ts';
 import { clockRateMax, type SimCluster } from './sim-cluster.ts';

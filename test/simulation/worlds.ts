@@ -1,17 +1,17 @@
-import { Random } from '../../server/src/core/base/random.ts';
-import { bothVersions } from '../released/both-versions.ts';
-import { badDays } from '../support/application/bad-days.ts';
-import type { Ends } from '../support/contest.ts';
-import { contendForLeadership } from '../support/election-contest.ts';
-import { storm } from '../support/fleet-storm.ts';
-import { contendForJobs } from '../support/job-contest.ts';
+import { contendForLeadership } from '../../recipes/election/test/support/election-contest.ts';
+import { contendForJobs } from '../../recipes/election/test/support/job-contest.ts';
 import {
   contendForMutex,
   contendForPermits,
   contendForRwLock,
   contendForSeveral,
-} from '../support/lock-contests.ts';
-import { contendInService } from '../support/lock-service.ts';
+} from '../../recipes/locks/test/support/lock-contests.ts';
+import { contendInService } from '../../recipes/locks/test/support/lock-service.ts';
+import { badDays } from '../../recipes/reboot-coordinator/test/support/application/bad-days.ts';
+import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
+import { Random } from '../../server/src/core/base/random.ts';
+import { bothVersions } from '../released/both-versions.ts';
+import type { Ends } from '../support/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { setBackDisk } from './old-disks.ts';

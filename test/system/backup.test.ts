@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { offline, saved } from '../support/backups.ts';
 import { lockstep } from '../support/processes.ts';
+import { offline, saved } from './support/backups.ts';
 
 describe('snapshot restore refuses', () => {
   test('a truncated or damaged file, and names the file and the offset', async (t) => {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, keyPanel, row, shows } from '../support/console-page.ts';
 import { lockstep, temporaryDirectory } from '../support/processes.ts';
+import { button, ConsoleSuite, keyPanel, row, shows } from './support/console-page.ts';
 
 describe('changing keys in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();

@@ -4,7 +4,7 @@ import { type Client, op } from '@lockstep/client';
 import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator/policy';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { ConsoleSuite } from '../support/console-page.ts';
+import { ConsoleSuite } from './support/console-page.ts';
 
 describe('the fleet in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();

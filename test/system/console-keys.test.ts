@@ -4,7 +4,7 @@ import { op, Session } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, keyPanel, row, shows } from '../support/console-page.ts';
+import { button, ConsoleSuite, keyPanel, row, shows } from './support/console-page.ts';
 
 describe('finding keys in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();

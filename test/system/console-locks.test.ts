@@ -5,7 +5,7 @@ import { Election, PeriodicJob } from '@lockstep/election';
 import { Mutex, resizeSemaphore, Semaphore } from '@lockstep/locks';
 import type { Locator, Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, shows } from '../support/console-page.ts';
+import { button, ConsoleSuite, shows } from './support/console-page.ts';
 
 describe('the locks and leases in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();

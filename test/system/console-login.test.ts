@@ -4,7 +4,7 @@ import { Auth, Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, row, shows } from '../support/console-page.ts';
+import { button, ConsoleSuite, row, shows } from './support/console-page.ts';
 
 const rootUser = { name: 'root', password: 'a root password' };
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Client, Maintenance, Members } from '@lockstep/client';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, row, shows } from '../support/console-page.ts';
 import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { button, ConsoleSuite, row, shows } from './support/console-page.ts';
 
 describe('the members in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();

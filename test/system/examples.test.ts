@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { noRedis, RedisProcess } from '../../recipes/redis/test/support/redis-process.ts';
 import { startCluster } from '../support/real-cluster.ts';
-import { noRedis, RedisProcess } from '../support/redis-process.ts';
 
 const folder = fileURLToPath(new URL('../../examples', import.meta.url));
 const run = promisify(execFile);

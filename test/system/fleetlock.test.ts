@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { closeOf } from '../../server/test/support/socket-close.ts';
 import { Patience } from '../runner/deadline.ts';
 import {
   freePorts,
@@ -16,7 +17,6 @@ import {
   until,
 } from '../support/processes.ts';
 import { MemberProcess, planMembers } from '../support/real-cluster.ts';
-import { closeOf } from '../support/socket-close.ts';
 import {
   curlArguments,
   type FleetLockRow,

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
+import { noRedis, RedisProcess } from '../../recipes/redis/test/support/redis-process.ts';
 import type { Deployment } from '../support/deployment.ts';
 import { noEtcd } from '../support/etcd-process.ts';
 import { startGateways } from '../support/gateways.ts';
 import { until } from '../support/processes.ts';
-import { noRedis, RedisProcess } from '../support/redis-process.ts';
 import { useReboots } from './gateway-reboots.ts';
 import { recipes } from './gateway-recipes.ts';
 

@@ -5,8 +5,8 @@ import { Election, PeriodicJob } from '@lockstep/election';
 import { acquireAll, type Lock, type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Mirror } from '@lockstep/redis';
 import { Barrier, DoubleBarrier, Group } from '@lockstep/rendezvous';
+import type { RedisProcess } from '../../recipes/redis/test/support/redis-process.ts';
 import { until } from '../support/processes.ts';
-import type { RedisProcess } from '../support/redis-process.ts';
 
 export interface RecipeScene {
   /** Connected to the gateway that is killed. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noEtcd as skip } from '../support/etcd-process.ts';
-import { jwtFlag, startWithUsers } from '../support/gateway-users.ts';
+import { jwtFlag, startWithUsers } from './support/gateway-users.ts';
 
 const basic = (name: string, password: string) => `Basic ${btoa(`${name}:${password}`)}`;
 const [root, ada] = [basic('root', 'secret'), basic('ada', 'old')];

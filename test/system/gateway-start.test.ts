@@ -6,9 +6,9 @@ import { describe, test } from 'node:test';
 import { Auth, Client, DeniedError, Session, UnauthenticatedError } from '@lockstep/client';
 import { TestAuthority } from '../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
-import { EtcdReader } from '../support/etcd-reader.ts';
 import { GatewayProcess, startGateways } from '../support/gateways.ts';
 import { freePorts, memoryDirectory, type TestLike } from '../support/processes.ts';
+import { EtcdReader } from './support/etcd-reader.ts';
 
 async function startEtcd(
   t: TestLike,

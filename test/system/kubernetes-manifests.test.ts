@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
-import { FakeKubernetes } from '../support/fake-kubernetes.ts';
+import { FakeKubernetes } from '../../recipes/reboot-coordinator/test/support/fake-kubernetes.ts';
 import { run, write } from '../support/installed-package.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 

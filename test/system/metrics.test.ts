@@ -4,6 +4,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { described } from '../../server/src/api/metrics/page.ts';
+import { write } from '../../server/test/support/store-requests.ts';
 import { MeasuredHost } from '../simulation/measured-host.ts';
 import type { SimHost } from '../simulation/sim-host.ts';
 import { simulatedCluster } from '../simulation/simulated-cluster.ts';
@@ -16,7 +17,6 @@ import {
   threeMembers,
 } from '../support/measured-member.ts';
 import { http } from '../support/processes.ts';
-import { write } from '../support/store-requests.ts';
 import { constantMetrics } from './constant-metrics.ts';
 import { covered, etcdCallMoves, moves, note, seen, shows, showsExpiry } from './metric-rows.ts';
 

@@ -8,8 +8,8 @@ import type { WatchCreateRequest, WatchRequestSchema } from '../../server/src/et
 import { rangeOfPrefix, Side } from '../../server/src/etcd/migration/side.ts';
 import { TargetGuard } from '../../server/src/etcd/migration/target-guard.ts';
 import { WatchFeed } from '../../server/src/etcd/migration/watch-feed.ts';
+import { MigrationRun, MigrationSide, migrated } from '../../server/test/support/migration-rig.ts';
 import { openApis } from '../support/apis.ts';
-import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';
 
 const range = rangeOfPrefix(bytesFromText('app/') ?? assert.fail());
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Lease, type LeaseTimeToLiveResponse } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../../server/src/etcd/messages/status.ts';
-import { changeCalls } from '../support/changed-calls.ts';
-import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';
+import { MigrationRun, MigrationSide, migrated } from '../../server/test/support/migration-rig.ts';
+import { changeCalls } from './support/changed-calls.ts';
 
 /**
  * Creates a source with a leased key, and a target. Each time-to-live response of the source has the next TTL in

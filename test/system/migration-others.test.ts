@@ -4,9 +4,9 @@ import type { Client } from '@lockstep/client';
 import { Lease } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { Leases } from '../../server/src/etcd/migration/leases.ts';
 import { WatchFeed } from '../../server/src/etcd/migration/watch-feed.ts';
-import { changeCalls } from '../support/changed-calls.ts';
+import { MigrationRun, MigrationSide, migrated } from '../../server/test/support/migration-rig.ts';
 import { lockstep, startLockstep } from '../support/command.ts';
-import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';
+import { changeCalls } from './support/changed-calls.ts';
 
 async function sides(t: Parameters<typeof MigrationSide.start>[0]) {
   return Promise.all([MigrationSide.start(t), MigrationSide.start(t)]);

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth } from '@lockstep/client';
 import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
-import { changeCalls } from '../support/changed-calls.ts';
+import { MigrationSide, migrated } from '../../server/test/support/migration-rig.ts';
 import { lockstep } from '../support/command.ts';
-import { MigrationSide, migrated } from '../support/migration-rig.ts';
+import { changeCalls } from './support/changed-calls.ts';
 
 test('lockstep migrate names the side that denies permission, and the flag for its user', async (t) => {
   const [open, closed] = await Promise.all([MigrationSide.start(t), MigrationSide.start(t)]);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CompactedError, compare, Maintenance, op } from '@lockstep/client';
-import { MigrationRun, MigrationSide, migrated } from '../support/migration-rig.ts';
+import { MigrationRun, MigrationSide, migrated } from '../../server/test/support/migration-rig.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
 async function sides(t: Parameters<typeof MigrationSide.start>[0]) {

@@ -9,9 +9,9 @@ import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
 import { Auth, KV, Lease } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
-import { EtcdWorkload } from '../support/etcd-workload.ts';
 import { freePorts, lockstep, memoryDirectory, Program, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { EtcdWorkload } from './support/etcd-workload.ts';
 
 const page = readFileSync(new URL('../../docs/operate/from-etcd.md', import.meta.url), 'utf8');
 const commands = [...page.matchAll(/^ *(lockstep migrate .*)$/gm)].map(([, line = '']) => line);

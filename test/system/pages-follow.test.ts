@@ -8,11 +8,11 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { codeBlocks } from '../lint/documents.ts';
 import { read } from '../lint/sources.ts';
-import { offline, serveRestored } from '../support/backups.ts';
 import { noBrowser, openBrowser } from '../support/browser.ts';
 import { freePortRun, http, lockstep, temporaryDirectory, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
-import { noProxies, startNginx } from '../support/reverse-proxies.ts';
+import { offline, serveRestored } from './support/backups.ts';
+import { noProxies, startNginx } from './support/reverse-proxies.ts';
 
 const server = fileURLToPath(new URL('../../examples/05-browser/serve.js', import.meta.url));
 

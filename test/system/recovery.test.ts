@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Client, CompactedError, Members } from '@lockstep/client';
-import { pairs, readAll, serveRestored, typeCommand } from '../support/backups.ts';
 import { startCluster } from '../support/real-cluster.ts';
 import { commandsOf } from './manual/blocks.ts';
+import { pairs, readAll, serveRestored, typeCommand } from './support/backups.ts';
 
 test('one member continues with all its data after a lost quorum, and the old members cannot rejoin', async (t) => {
   const cluster = await startCluster(t, 3);

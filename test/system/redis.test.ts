@@ -5,12 +5,12 @@ import { Client, op } from '@lockstep/client';
 import { Fence, Mirror, StaleTokenError } from '@lockstep/redis';
 import { Cluster, Redis } from 'ioredis';
 import { Redis as Redis6 } from 'ioredis-6';
+import type { RedisKind } from '../../recipes/redis/test/support/redis.ts';
+import { fenceSuite } from '../../recipes/redis/test/support/redis-fence-suite.ts';
+import { mirrorSuite } from '../../recipes/redis/test/support/redis-mirror-suite.ts';
+import { noRedis, RedisProcess } from '../../recipes/redis/test/support/redis-process.ts';
 import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
-import type { RedisKind } from '../support/redis.ts';
-import { fenceSuite } from '../support/redis-fence-suite.ts';
-import { mirrorSuite } from '../support/redis-mirror-suite.ts';
-import { noRedis, RedisProcess } from '../support/redis-process.ts';
 
 const url = process.env.REDIS_URL ?? '';
 

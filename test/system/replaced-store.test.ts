@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
-import { offline, saved, serveRestored } from '../support/backups.ts';
 import { until } from '../support/processes.ts';
+import { offline, saved, serveRestored } from './support/backups.ts';
 
 test('[W-14] a cache and a watch follow a cluster that lost its data, and then its restored backup', async (t) => {
   const { cluster, file } = await saved(t);

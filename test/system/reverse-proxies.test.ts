@@ -11,7 +11,7 @@ import { noBrowser, openBrowser } from '../support/browser.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { freePortRun, http, temporaryDirectory, until } from '../support/processes.ts';
 import { type RealCluster, startCluster } from '../support/real-cluster.ts';
-import { noProxies, startHaproxy, startNginx } from '../support/reverse-proxies.ts';
+import { noProxies, startHaproxy, startNginx } from './support/reverse-proxies.ts';
 
 /** Returns the configuration in the page, with the ports of the test. */
 function documented(language: string, member: string, port: number): string {

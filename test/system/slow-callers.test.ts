@@ -5,10 +5,10 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
+import { closeOf } from '../../server/test/support/socket-close.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { Program } from '../support/processes.ts';
 import { planMembers, smallFiles } from '../support/real-cluster.ts';
-import { closeOf } from '../support/socket-close.ts';
 
 const limitMs = 5_000;
 /** With this pause between two bytes, each request takes more than three times the limit. */

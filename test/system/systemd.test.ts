@@ -5,9 +5,9 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { handshake } from '../../server/test/support/tls-calls.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { atExit, freePortRun, Program, temporaryDirectory, until } from '../support/processes.ts';
-import { handshake } from '../support/tls-calls.ts';
 
 const python = '/usr/bin/python3';
 const missing = [python, '/usr/bin/perl'].find((program) => !existsSync(program));

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { eventsOf } from '../../server/test/support/event-stream.ts';
 import { codeBlocks } from '../lint/documents.ts';
 import { read } from '../lint/sources.ts';
 import { open } from '../support/apis.ts';
 import { noBrowser, openBrowser } from '../support/browser.ts';
-import { eventsOf } from '../support/event-stream.ts';
 import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
 

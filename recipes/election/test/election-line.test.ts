@@ -5,7 +5,7 @@ import { Election, inspectElection, type Term, TransferError } from '@lockstep/e
 import { LockLostError } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { Observer, rawCandidate } from '../../../test/support/elections.ts';
+import { Observer, rawCandidate } from './support/elections.ts';
 
 /** Starts campaigns in this order, and collects the terms. */
 async function line(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { contendForLeadership } from '../../../test/support/election-contest.ts';
+import { contendForLeadership } from './support/election-contest.ts';
 
 for (const [seed, isExclusive] of [
   [1, true],

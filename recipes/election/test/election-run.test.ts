@@ -4,7 +4,7 @@ import { ClosedError, op, pause, Session } from '@lockstep/client';
 import { Election, PeriodicJob, type Term } from '@lockstep/election';
 import { LockLostError, Mutex } from '@lockstep/locks';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { gate, Observer } from '../../../test/support/elections.ts';
+import { gate, Observer } from './support/elections.ts';
 
 /** A task that returns when `stop` aborts. */
 async function untilStopped(stop: AbortSignal): Promise<void> {

@@ -5,7 +5,7 @@ import { DeadlineError, LeaseLostError, op, type TracedWait } from '@lockstep/cl
 import { Election, inspectElection, type Term } from '@lockstep/election';
 import { LockLostError } from '@lockstep/locks';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { rawCandidate } from '../../../test/support/elections.ts';
+import { rawCandidate } from './support/elections.ts';
 
 test('a second candidate waits until the leader resigns, and gets a larger token', async (t) => {
   const cluster = await startCluster(t);

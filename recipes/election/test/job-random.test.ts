@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { contendForJobs } from '../../../test/support/job-contest.ts';
+import { contendForJobs } from './support/job-contest.ts';
 
 // More seeds: npm run sim -- --world elections.
 test('jobs keep their promises while replicas are suspended, killed and replaced', async (t) => {

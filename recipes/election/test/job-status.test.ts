@@ -4,8 +4,8 @@ import { pause } from '@lockstep/client';
 import { inspectJob, type JobRunStatus, type JobTask, PeriodicJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { gate } from '../../../test/support/elections.ts';
-import { join } from '../../../test/support/periodic-jobs.ts';
+import { gate } from './support/elections.ts';
+import { join } from './support/periodic-jobs.ts';
 
 const startMs = Date.UTC(2030, 0, 1); // The wall clock of a new test cluster.
 const minuteMs = 60_000;

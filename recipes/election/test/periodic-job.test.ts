@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { InvalidError, pause } from '@lockstep/client';
 import { type JobTask, MissedRunError, PeriodicJob } from '@lockstep/election';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { gate } from '../../../test/support/elections.ts';
-import { gaps, join, type Start } from '../../../test/support/periodic-jobs.ts';
+import { gate } from './support/elections.ts';
+import { gaps, join, type Start } from './support/periodic-jobs.ts';
 
 test('PeriodicJob runs the task on one member, once per period, and counts the runs', async (t) => {
   const cluster = await startCluster(t);

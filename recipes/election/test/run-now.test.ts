@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { type Client, DeadlineError, DeniedError, type WatchRequest } from '@lockstep/client';
 import { inspectJob, MissedRunError, PeriodicJob, runJobNow } from '@lockstep/election';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { gate } from '../../../test/support/elections.ts';
-import { join, type Start } from '../../../test/support/periodic-jobs.ts';
+import { gate } from './support/elections.ts';
+import { join, type Start } from './support/periodic-jobs.ts';
 
 const numbers = (starts: readonly Start[]): number[] => starts.map(({ run }) => run.number);
 

@@ -5,8 +5,8 @@ import {
   contendForPermits,
   contendForRwLock,
   contendForSeveral,
-} from '../../../test/support/lock-contests.ts';
-import { contendInService } from '../../../test/support/lock-service.ts';
+} from './support/lock-contests.ts';
+import { contendInService } from './support/lock-service.ts';
 
 // More seeds: npm run sim -- --world locks.
 test('a mutex with twenty clients has one holder at a time, and guarded writes are in token order', async (t) => {

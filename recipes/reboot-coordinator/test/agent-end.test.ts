@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Agent } from '@lockstep/reboot-coordinator';
-import { Machine, startFleet } from '../../../test/support/fleet.ts';
+import { Machine, startFleet } from './support/fleet.ts';
 
 test('Agent.run resolves when its signal aborts while the host is going down', async (t) => {
   const fleet = await startFleet(t);

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../server/src/core/base/random.ts';
 import { versionOf } from '../../../test/released/version.ts';
-import { badDays } from '../../../test/support/application/bad-days.ts';
-import { rules } from '../../../test/support/application/judge.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
+import { badDays } from './support/application/bad-days.ts';
+import { rules } from './support/application/judge.ts';
 
 const seeds = [2, 11];
 

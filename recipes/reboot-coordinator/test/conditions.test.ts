@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startFleet } from '../../../test/support/fleet.ts';
+import { startFleet } from './support/fleet.ts';
 
 test('no host reboots while a condition is not met, and the status has the reason', async (t) => {
   const fleet = await startFleet(t);

@@ -3,10 +3,10 @@ import { type TestContext, test } from 'node:test';
 import { type ClosedError, DeniedError, Maintenance } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { versionOf } from '../../../test/released/version.ts';
-import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
 import { clientOf } from '../../../test/support/versions.ts';
 import { historySentence } from '../src/description/history.ts';
 import { coordinate } from '../src/index.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const hourMs = 3_600_000;
 

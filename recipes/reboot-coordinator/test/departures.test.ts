@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const hourMs = 3_600_000;
 /** Makes simulated hours pass quickly. */

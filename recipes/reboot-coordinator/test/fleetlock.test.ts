@@ -9,7 +9,7 @@ import {
   type HostRecord,
 } from '@lockstep/reboot-coordinator';
 import { cuttableClient } from '../../../test/support/contenders.ts';
-import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const keys = new FleetKeys();
 const holdMs = 10_000;

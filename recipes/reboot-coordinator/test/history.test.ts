@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
 import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
 import { CommandedMember } from '../../../test/support/commanded-member.ts';
-import { startFleet } from '../../../test/support/fleet.ts';
+import { startFleet } from './support/fleet.ts';
 
 describe('Operator.history', () => {
   const member = new CommandedMember();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { Agent, type FleetStatus } from '@lockstep/reboot-coordinator';
 import { delayText, hostLines } from '@lockstep/reboot-coordinator/description';
-import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const hourMs = 3_600_000;
 

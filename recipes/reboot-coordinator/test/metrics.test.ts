@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Fleet, FleetKeys, FleetView } from '@lockstep/reboot-coordinator';
 import { FleetLockCounts, fleetMetrics } from '@lockstep/reboot-coordinator/node';
 import { cuttableClient } from '../../../test/support/contenders.ts';
-import { startFleet } from '../../../test/support/fleet.ts';
+import { startFleet } from './support/fleet.ts';
 
 function samples(page: string): Map<string, number> {
   const rows = page.split('\n').filter((line) => line !== '' && !line.startsWith('#'));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
 
 async function ready(fleet: TestFleet, count: number): Promise<void> {
   await fleet.until(({ hosts }) => hosts.filter(({ isAlive }) => isAlive).length === count);

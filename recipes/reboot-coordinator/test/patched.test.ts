@@ -1,12 +1,12 @@
 /** A host that needs a reboot gets one, or a person is told why not. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Machine, startFleet, type TestFleet } from '../../../test/support/fleet.ts';
-import { slowly } from '../../../test/support/operator-events.ts';
 import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
 import { Fleet, FleetKeys, FleetLock } from '../src/index.ts';
 import { fleetMetrics } from '../src/node/index.ts';
 import { applyRecord } from '../src/store/fleet-feed.ts';
+import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
+import { slowly } from './support/operator-events.ts';
 
 async function startWeb(t: TestContext) {
   const fleet = await startFleet(t);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startFleet, type TestFleet } from '../../../test/support/fleet.ts';
 import { openingText } from '../src/description/group.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
 
 async function ready(fleet: TestFleet, count: number): Promise<void> {
   await fleet.until(({ hosts }) => hosts.filter(({ isAlive }) => isAlive).length === count);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../server/src/core/base/random.ts';
-import { storm } from '../../../test/support/fleet-storm.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
+import { storm } from './support/fleet-storm.ts';
 
 const reached = new Map<string, number>();
 

@@ -2,13 +2,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { versionOf } from '../../../test/released/version.ts';
-import {
-  type FleetOptions,
-  type Machine,
-  startFleet,
-  type TestFleet,
-} from '../../../test/support/fleet.ts';
 import type { GroupPolicy } from '../src/index.ts';
+import { type FleetOptions, type Machine, startFleet, type TestFleet } from './support/fleet.ts';
 
 const drainMs = 20_000;
 const red = { isGreen: false, why: 'a database is missing' } as const;

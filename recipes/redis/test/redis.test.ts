@@ -1,7 +1,7 @@
 import IORedisMock from 'ioredis-mock';
-import type { RedisKind } from '../../../test/support/redis.ts';
-import { fenceSuite } from '../../../test/support/redis-fence-suite.ts';
-import { mirrorSuite } from '../../../test/support/redis-mirror-suite.ts';
+import type { RedisKind } from './support/redis.ts';
+import { fenceSuite } from './support/redis-fence-suite.ts';
+import { mirrorSuite } from './support/redis-mirror-suite.ts';
 
 /** All clients of the mock share the same data. The system tests use a real server. */
 const mock: RedisKind = {

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
-import { fuzz } from '../../../test/support/fuzz.ts';
+import { fuzz } from '../../test/support/fuzz/fuzz.ts';
 import { FrameScanner, limitIncompleteMessages } from './incomplete-messages.ts';
 import { ReceivedBytes } from './received-bytes.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { keysOf } from '../../../test/support/store-requests.ts';
+import { keysOf } from '../../test/support/store-requests.ts';
 import type { Command } from '../core/commands/command.ts';
 import { encodeCommand } from '../core/commands/command-codec.ts';
 import { Machine } from '../core/machine.ts';

@@ -8,8 +8,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { inRange } from '../../../test/support/in-range.ts';
-import { write } from '../../../test/support/store-requests.ts';
-import { WholeRevisions } from '../../../test/support/whole-revisions.ts';
+import { write } from '../../test/support/store-requests.ts';
+import { WholeRevisions } from '../../test/support/whole-revisions.ts';
 import { Random } from './base/random.ts';
 import {
   emptyBytes,

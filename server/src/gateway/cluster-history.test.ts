@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytes } from '../../../test/support/fake-etcd.ts';
-import { UpstreamWatchRig as Rig } from '../../../test/support/upstream-watch-rig.ts';
+import { bytes } from '../../test/support/fake-etcd.ts';
+import { UpstreamWatchRig as Rig } from '../../test/support/upstream-watch-rig.ts';
 import { noLease } from '../core/model.ts';
 import type { WatchEnd } from '../store.ts';
 

@@ -9,7 +9,7 @@ import {
   rangeRequestMessage,
   txnAnswerOf,
   txnMessage,
-} from '../../../test/support/etcd-messages.ts';
+} from '../../test/support/etcd-messages.ts';
 import {
   DeleteRangeRequestSchema,
   PutRequestSchema,

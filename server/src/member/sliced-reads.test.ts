@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { write } from '../../../test/support/store-requests.ts';
+import { write } from '../../test/support/store-requests.ts';
 import { emptyBytes, noLease } from '../core/model.ts';
 import { MvccStore } from '../core/mvcc/store.ts';
 import type { RangeRequest } from '../store.ts';

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runScript } from '../../../test/support/golden.ts';
-import { MachineScript } from '../../../test/support/machine-script.ts';
+import { MachineScript } from '../support/machine/machine-script.ts';
 
 const folder = fileURLToPath(new URL('./machine/', import.meta.url));
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RandomRun } from '../../../test/support/raft-random.ts';
+import { RandomRun } from '../support/raft/random.ts';
 
 const seeds = 300;
 const steps = 1200;

@@ -9,7 +9,7 @@ import {
   serveArguments,
   smallFiles,
 } from '../../support/real-cluster.ts';
-import { smallDisk } from '../../support/small-disk.ts';
+import { smallDisk } from '../support/small-disk.ts';
 
 const value = 'v'.repeat(4 * 1024);
 const writesMax = 5_000;

@@ -4,8 +4,8 @@ import { Network } from '../../support/network.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { behind, type MemberPlan, planMembers, RealCluster } from '../../support/real-cluster.ts';
 import type { Server } from '../../support/server.ts';
-import { type SmallDisk, smallDisk } from '../../support/small-disk.ts';
 import type { Fault } from '../faults/fault.ts';
+import { type SmallDisk, smallDisk } from '../support/small-disk.ts';
 import type { Tools } from './tools.ts';
 
 export interface ChaosFault extends Fault<ChaosCluster> {

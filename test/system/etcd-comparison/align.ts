@@ -1,5 +1,9 @@
 import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { bytes, type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
+import {
+  bytes,
+  type RpcCall,
+  rpcCall,
+} from '../../../server/test/support/store-requests/messages.ts';
 import type { ComparedApi } from './compared-api.ts';
 import { asArray, field, revisionOf } from './json.ts';
 

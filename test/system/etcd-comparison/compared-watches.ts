@@ -1,5 +1,5 @@
 import { errorTable } from '@lockstep/client/protocol';
-import type { createOf } from '../../support/store-requests/messages.ts';
+import type { createOf } from '../../../server/test/support/store-requests/messages.ts';
 import { type AllowList, lostDeleteRow, negativeStartRow } from './allowed.ts';
 import type { ComparedApi, Outcome } from './compared-api.ts';
 import { compareOutcomes, compareStreams, type Difference, isAlike } from './difference.ts';

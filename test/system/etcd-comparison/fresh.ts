@@ -1,5 +1,5 @@
-import { everything, keys, noKey } from '../../support/store-requests/key-space.ts';
-import type { Call, Range } from '../../support/store-requests/requests.ts';
+import { everything, keys, noKey } from '../../../server/test/support/store-requests/key-space.ts';
+import type { Call, Range } from '../../../server/test/support/store-requests/requests.ts';
 
 const [key = noKey] = keys;
 const compact = { kind: 'compact', physical: false } as const;

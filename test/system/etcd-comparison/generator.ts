@@ -2,10 +2,13 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { errorTable } from '@lockstep/client/protocol';
 import { Random } from '../../../server/src/core/base/random.ts';
 import type { WatchRequestSchema } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { RequestGenerator } from '../../support/store-requests/generator.ts';
-import { callOf, createOf } from '../../support/store-requests/messages.ts';
-import type { Operation, Request } from '../../support/store-requests/requests.ts';
-import { isMisreadByEtcd, operationsOf } from '../../support/store-requests/transactions.ts';
+import { RequestGenerator } from '../../../server/test/support/store-requests/generator.ts';
+import { callOf, createOf } from '../../../server/test/support/store-requests/messages.ts';
+import type { Operation, Request } from '../../../server/test/support/store-requests/requests.ts';
+import {
+  isMisreadByEtcd,
+  operationsOf,
+} from '../../../server/test/support/store-requests/transactions.ts';
 import type { Outcome } from './compared-api.ts';
 import { revisionOf } from './json.ts';
 import { mutateCall, mutateWatch } from './mutations.ts';

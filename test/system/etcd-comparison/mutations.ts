@@ -10,7 +10,7 @@ import {
   type Compare_CompareResult as Result,
   type Compare_CompareTarget as Target,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import type { RpcCall } from '../../support/store-requests/messages.ts';
+import type { RpcCall } from '../../../server/test/support/store-requests/messages.ts';
 import type { WatchMessage } from './rpc-request.ts';
 
 /** Values near zero, near the largest safe integer of JavaScript, and at both ends of int64. */

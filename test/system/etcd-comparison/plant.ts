@@ -11,7 +11,7 @@ import {
   type TxnRequest,
   TxnRequestSchema,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
+import { type RpcCall, rpcCall } from '../../../server/test/support/store-requests/messages.ts';
 import type { ComparedApi, Outcome } from './compared-api.ts';
 import { asObject, type JsonObject, numberAt } from './json.ts';
 import type { WatchMessage } from './rpc-request.ts';

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { type ByteString, limits } from '@lockstep/client/protocol';
 import { WatchCreateRequestSchema } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { formOf } from '../../support/store-requests/key-space.ts';
+import { formOf } from '../../../server/test/support/store-requests/key-space.ts';
 import type { Outcome } from './compared-api.ts';
 import type { Planned } from './generator.ts';
 import { asArray, asObject, field, type Json, type JsonObject, jsonOf, numberAt } from './json.ts';

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { create } from '@bufbuild/protobuf';
 import { Watch } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import type { RpcCall } from '../../support/store-requests/messages.ts';
+import type { RpcCall } from '../../../server/test/support/store-requests/messages.ts';
 import { jsonOf } from './json.ts';
 
 export interface WatchMessage {

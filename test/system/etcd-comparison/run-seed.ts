@@ -1,5 +1,10 @@
 import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { bytes, callOf, type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
+import {
+  bytes,
+  callOf,
+  type RpcCall,
+  rpcCall,
+} from '../../../server/test/support/store-requests/messages.ts';
 import { align } from './align.ts';
 import type { AllowList } from './allowed.ts';
 import type { ComparedApi, Outcome } from './compared-api.ts';

@@ -12,7 +12,11 @@ import {
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { Election } from '../../../server/src/etcd/gen/v3election_pb.ts';
 import { Lock } from '../../../server/src/etcd/gen/v3lock_pb.ts';
-import { bytes, type RpcCall, rpcCall } from '../../support/store-requests/messages.ts';
+import {
+  bytes,
+  type RpcCall,
+  rpcCall,
+} from '../../../server/test/support/store-requests/messages.ts';
 import type { Outcome } from './compared-api.ts';
 import { field, isObject } from './json.ts';
 import { randomBytes, wireEnum } from './mutations.ts';

@@ -3,9 +3,9 @@ import type { Pair } from '../../support/checkers/history.ts';
 import { isWithin } from '../../support/checkers/model.ts';
 import type { Deployment } from '../../support/deployment.ts';
 import { EtcdProcess } from '../../support/etcd-process.ts';
-import { EtcdReader } from '../../support/etcd-reader.ts';
 import { until } from '../../support/processes.ts';
 import type { Server } from '../../support/server.ts';
+import { EtcdReader } from '../support/etcd-reader.ts';
 import { pairOf } from './calls.ts';
 import { everything } from './request-generator.ts';
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, CompactedError, Maintenance } from '@lockstep/client';
-import { commandsOf, serveRestored, typeCommand } from '../../support/backups.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { planMembers, RealCluster, startCluster } from '../../support/real-cluster.ts';
 import { finalStates } from '../faults/final-state.ts';
 import { startLoad } from '../faults/load.ts';
+import { commandsOf, serveRestored, typeCommand } from '../support/backups.ts';
 
 test('a cluster restored from a snapshot taken under load has all keys and leases, and higher revisions', async (t) => {
   const cluster = await startCluster(t, 3);

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { describe, type TestContext, test } from 'node:test';
-import { addAda, jwtFlag, startWithUsers } from '../../support/gateway-users.ts';
 import { until } from '../../support/processes.ts';
+import { addAda, jwtFlag, startWithUsers } from '../support/gateway-users.ts';
 
 const has = (program: string): boolean => spawnSync(program, ['version']).error === undefined;
 const skip = has('etcd') && has('etcdctl') ? false : 'etcd and etcdctl are missing';

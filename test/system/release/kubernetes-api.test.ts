@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { builtCommand } from '../../support/built-command.ts';
-import { hasMicromamba, installFromCondaForge } from '../../support/conda-forge.ts';
 import { run, write } from '../../support/installed-package.ts';
 import {
   freePorts,
@@ -17,6 +16,7 @@ import {
 } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { Server } from '../../support/server.ts';
+import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const manifest = join(root, 'packaging/kubernetes-reboot-agent.yaml');

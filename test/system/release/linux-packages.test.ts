@@ -17,7 +17,7 @@ import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { run, write } from '../../support/installed-package.ts';
 import { atExit, freePortRun, http, temporaryDirectory, until } from '../../support/processes.ts';
-import { assertWhole } from '../../support/whole-command.ts';
+import { assertWhole } from '../support/whole-command.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

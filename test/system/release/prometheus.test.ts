@@ -5,9 +5,12 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
+import {
+  waiting,
+  writeHost,
+} from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { freePorts, http, lockstep, Program, until } from '../../support/processes.ts';
 import { planMembers, RealCluster } from '../../support/real-cluster.ts';
-import { waiting, writeHost } from '../../support/written-fleet.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 
 const pathOf = (name: string): string =>

@@ -7,8 +7,8 @@ import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, http, lockstep, Program, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { noProxies, startHaproxy } from '../../support/reverse-proxies.ts';
 import { codeOf } from '../manual/blocks.ts';
+import { noProxies, startHaproxy } from '../support/reverse-proxies.ts';
 import { PretendedHost } from './pretended-host.ts';
 
 const section = 'docs/reboots/recipes.md: Web servers behind HAProxy';

@@ -18,7 +18,7 @@ import {
   write,
 } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
-import { assertWhole } from '../../support/whole-command.ts';
+import { assertWhole } from '../support/whole-command.ts';
 
 const tools = fileURLToPath(new URL('toolchains/', import.meta.url));
 const modules = join(tools, 'node_modules');

@@ -1,8 +1,8 @@
 /** Installs the runtimes below this folder, once: Node from conda-forge, and the others from the packages of their makers. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasMicromamba, installFromCondaForge } from '../../support/conda-forge.ts';
 import { run } from '../../support/installed-package.ts';
+import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';
 
 const modules = join(import.meta.dirname, 'node_modules');
 const nodeVersions = { 20: '20.20.2', 24: '24.16.0' } as const;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { lockstep, type Outcome } from '../../../../test/support/command.ts';
 import { CommandedMember } from '../../../../test/support/commanded-member.ts';
-import { waiting, writeHost } from '../../../../test/support/written-fleet.ts';
+import { waiting, writeHost } from '../support/written-fleet.ts';
 
 describe('changes of policies that let more hosts go down', () => {
   const member = new CommandedMember();

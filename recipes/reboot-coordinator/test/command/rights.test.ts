@@ -11,7 +11,7 @@ import { Auth, Client, pause } from '@lockstep/client';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { startLockstep } from '../../../../test/support/command.ts';
 import { CommandedMember } from '../../../../test/support/commanded-member.ts';
-import { holding, writeHost } from '../../../../test/support/written-fleet.ts';
+import { holding, writeHost } from '../support/written-fleet.ts';
 
 describe('reboots of a store that requires a login', () => {
   const member = new CommandedMember();

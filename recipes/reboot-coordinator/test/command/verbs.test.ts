@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { FleetKeys } from '@lockstep/reboot-coordinator';
+import { assertEnds, rowsOf } from '../../../../cli/test/support/outcomes.ts';
 import { startLockstep } from '../../../../test/support/command.ts';
 import { CommandedMember } from '../../../../test/support/commanded-member.ts';
-import { assertEnds, rowsOf } from '../../../../test/support/outcomes.ts';
-import { holding, waiting, writeHost } from '../../../../test/support/written-fleet.ts';
+import { holding, waiting, writeHost } from '../support/written-fleet.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-reboot-'));
 after(() => rmSync(directory, { recursive: true, force: true }));

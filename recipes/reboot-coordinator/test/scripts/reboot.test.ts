@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runScript } from '../../../../test/support/golden.ts';
-import { RebootScript } from '../../../../test/support/reboot-script.ts';
+import { RebootScript } from '../support/reboot-script.ts';
 
 const folder = fileURLToPath(new URL('./reboot/', import.meta.url));
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { range, write } from '../../../../test/support/store-requests.ts';
+import { range, write } from '../../../test/support/store-requests.ts';
 import { Random } from '../base/random.ts';
 import {
   emptyBytes,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { write } from '../../../../test/support/store-requests.ts';
+import { write } from '../../../test/support/store-requests.ts';
 import { finish } from '../base/steps.ts';
 import { type Compare, noLease, type TxnOperation, type TxnRequest } from '../model.ts';
 import { Pace } from './pace.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { append, granted, heartbeat, Rig, voteRequest } from '../../../../test/support/raft-rig.ts';
+import { append, granted, heartbeat, Rig, voteRequest } from '../../../test/support/raft/rig.ts';
 import type { Body, VoteReply } from './message.ts';
 import type { MemberId } from './types.ts';
 

@@ -1,13 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  append,
-  entry,
-  heartbeat,
-  Rig,
-  type RigOptions,
-} from '../../../../test/support/raft-rig.ts';
-import { worldDefaults } from '../../../../test/support/raft-world.ts';
+import { append, entry, heartbeat, Rig, type RigOptions } from '../../../test/support/raft/rig.ts';
+import { worldDefaults } from '../../../test/support/raft/world.ts';
 import {
   encodeChange,
   leaveJoint,

@@ -7,7 +7,7 @@ import {
   heartbeat,
   Rig,
   voteRequest,
-} from '../../../../test/support/raft-rig.ts';
+} from '../../../test/support/raft/rig.ts';
 import { InvariantError } from '../base/assert.ts';
 import type { AppendReply, AppendRequest } from './message.ts';
 

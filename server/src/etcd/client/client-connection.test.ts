@@ -6,8 +6,8 @@ import {
   frameTypes,
   type ReceivedFrame,
   reset,
-} from '../../../../test/support/http2-frames.ts';
-import { ScriptedSocket } from '../../../../test/support/scripted-socket.ts';
+} from '../../../test/support/http2-frames.ts';
+import { ScriptedSocket } from '../../../test/support/scripted-socket.ts';
 import { errorCodes, numbersFrame, settingIds, settingsFrame } from '../http2/frames.ts';
 import { encodeHeaders } from '../http2/header-encoder.ts';
 import type { ResponseHeaders } from '../http2/header-list.ts';

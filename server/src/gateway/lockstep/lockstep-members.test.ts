@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { formatNotification, TableError } from '@lockstep/client/protocol';
 import { WebSocketServer } from 'ws';
-import { SteppedClock } from '../../../../test/support/stepped-clock.ts';
+import { SteppedClock } from '../../../test/support/stepped-clock.ts';
 import { LockstepMembers, type LockstepMembersOptions } from './lockstep-members.ts';
 
 const header = { clusterId: '7', memberId: '1', revision: 1, term: 1 };

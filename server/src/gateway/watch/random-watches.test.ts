@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytes } from '../../../../test/support/fake-etcd.ts';
 import { inRange } from '../../../../test/support/in-range.ts';
-import { UpstreamWatchRig } from '../../../../test/support/upstream-watch-rig.ts';
+import { bytes } from '../../../test/support/fake-etcd.ts';
+import { UpstreamWatchRig } from '../../../test/support/upstream-watch-rig.ts';
 import { Random } from '../../core/base/random.ts';
 import {
   emptyBytes,

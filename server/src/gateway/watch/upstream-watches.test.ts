@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
-import { bytes } from '../../../../test/support/fake-etcd.ts';
-import { UpstreamWatchRig as Rig } from '../../../../test/support/upstream-watch-rig.ts';
+import { bytes } from '../../../test/support/fake-etcd.ts';
+import { UpstreamWatchRig as Rig } from '../../../test/support/upstream-watch-rig.ts';
 import { noLease, type WatchBatch } from '../../core/model.ts';
 import type { UpstreamUser, WatchRequest } from '../../store.ts';
 import { receiptPrefix } from '../once/user-keys.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testIdentity } from '../../../../test/support/logs.ts';
+import { testIdentity } from '../../../test/support/logs.ts';
 import { SimDisk } from '../../../testing/sim-disk.ts';
 import { thisBuild } from '../../core/cluster/cluster-version.ts';
 import { Machine } from '../../core/machine.ts';

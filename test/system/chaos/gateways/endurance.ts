@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../../../server/src/core/base/random.ts';
-import { EtcdReader } from '../../../support/etcd-reader.ts';
 import { monotonicMs, until } from '../../../support/processes.ts';
 import type { ContestReport } from '../../contest-process.ts';
 import { type Fault, inject, kill, pause } from '../../faults/fault.ts';
+import { EtcdReader } from '../../support/etcd-reader.ts';
 import type { TrueEvent } from './check-watches.ts';
 import type { Stop } from './delays.ts';
 import { DirectWrites } from './direct-writes.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { FakeRoot } from '../../../../../test/support/fake-root.ts';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { checkForms, type KeyCheck, parseCheck, runChecks } from './checks.ts';

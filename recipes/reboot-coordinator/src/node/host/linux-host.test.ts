@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { release } from 'node:os';
 import { test } from 'node:test';
-import { FakeRoot } from '../../../../../test/support/fake-root.ts';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { unknownVersion } from '../../agent/host.ts';
 import { HostError } from './host-error.ts';
 import { LinuxHost, type LinuxHostOptions } from './linux-host.ts';

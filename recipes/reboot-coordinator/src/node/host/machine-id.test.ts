@@ -4,7 +4,7 @@ import { rmSync, symlinkSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { FakeRoot } from '../../../../../test/support/fake-root.ts';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { HostError } from './host-error.ts';
 import {
   applicationMachineId,

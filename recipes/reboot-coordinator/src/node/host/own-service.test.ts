@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FakeRoot } from '../../../../../test/support/fake-root.ts';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { disabledService } from './own-service.ts';
 
 const signal = new AbortController().signal;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { FakeRoot } from '../../../../../test/support/fake-root.ts';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { findRivals } from './rivals.ts';
 
 const apt = 'etc/apt/apt.conf.d';

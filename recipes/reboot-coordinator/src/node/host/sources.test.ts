@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { FakeRoot } from '../../../../../test/support/fake-root.ts';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
 import type { Need } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { askAll, autoSources, parseSource, type Source, sourceForms } from './sources.ts';

@@ -15,7 +15,7 @@ import {
   putAnswerOf,
   rangeAnswerOf,
   txnAnswerOf,
-} from '../../../../../test/support/etcd-messages.ts';
+} from '../../../../test/support/etcd-messages.ts';
 import { tombstone } from '../../../core/mvcc/key-value.ts';
 import { Event_EventType as Type } from '../../../etcd/gen/kv_pb.ts';
 import {

@@ -1,0 +1,223 @@
+import assert from 'node:assert/strict';
+import { pause } from '@lockstep/client';
+import {
+  inspectJob,
+  type JobRun,
+  type PeriodicJob,
+  type PeriodicJobOptions,
+  runJobNow,
+  type Term,
+} from '@lockstep/election';
+import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
+import { Random } from '../../../../server/src/core/base/random.ts';
+import type { Ends } from '../../../../test/support/contest.ts';
+import type { NodeProcess } from '../../../../test/support/node-process.ts';
+import { type Replica, Replicas } from '../../../../test/support/replicas.ts';
+import { present, type Version } from '../../../../test/support/versions.ts';
+import { JobMonitor, type JobRules } from './job-monitor.ts';
+
+const ttlSeconds = 5;
+/** The maximum duration of a run. */
+const longestMs = 25_000;
+const intervalMs = 10_000;
+const maxMs = longestMs + 1_000;
+/** The same times. A deploy may change the expression. */
+const expressions = ['*/10 * * * * *', '0,10,20,30,40,50 * * * * *'];
+
+export interface JobCounts {
+  readonly runs: number;
+  /** Runs that were reported as missed. */
+  readonly missed: number;
+  /** Runs that were reported as interrupted. */
+  readonly interrupted: number;
+  /** The number of comparisons with the state in the store. */
+  readonly states: number;
+}
+
+export interface JobContestSize {
+  /** The number of events. */
+  readonly steps?: number;
+  /** Versions of the replicas, assigned in turn. */
+  readonly versions?: readonly Version[];
+}
+
+/** Two jobs that all replicas of a service run. */
+class JobContest {
+  readonly cluster: TestCluster;
+  readonly random: Random;
+  readonly replicas: Replicas;
+  readonly monitors: readonly JobMonitor[];
+  readonly #isPresent: boolean;
+  readonly #jobs = new Map<Replica, PeriodicJob[]>();
+
+  constructor(cluster: TestCluster, seed: number, versions: readonly Version[]) {
+    this.cluster = cluster;
+    const random = new Random(seed);
+    this.random = random;
+    this.#isPresent = versions.every((version) => version === present);
+    this.replicas = new Replicas({
+      cluster,
+      random,
+      versions,
+      start: (replica) => {
+        const jobs = this.monitors.map((monitor) => this.#join(replica, monitor));
+        this.#jobs.set(replica, jobs);
+      },
+      closed: ({ process }) => {
+        for (const monitor of this.monitors) monitor.closed(process);
+      },
+      finish: async (replica) => {
+        // Closing the client also stops the jobs. The released version has no `stop`.
+        if (random.oneIn(2) || !this.#isPresent) return;
+        await Promise.all((this.#jobs.get(replica) ?? []).map((job) => job.stop()));
+      },
+    });
+    const missed = random.pick(['latest', 'each', 'skip'] as const);
+    const common = {
+      startWithinMs: random.pick([25_000, 600_000]),
+      replaceOwn: random.oneIn(3),
+      givenUpMs: maxMs + ttlSeconds * 1_000,
+    };
+    const rules: readonly JobRules[] = [
+      { ...common, name: 'report', everyMs: intervalMs, isCron: true, missed },
+      {
+        ...common,
+        name: 'poll',
+        everyMs: 2 * intervalMs,
+        isCron: false,
+        missed: missed === 'each' ? 'latest' : missed,
+      },
+    ];
+    this.monitors = rules.map((each) => new JobMonitor(each, this.replicas));
+    this.replicas.begin();
+  }
+
+  #join(replica: Replica, monitor: JobMonitor): PeriodicJob {
+    const { process, identity } = replica;
+    const { violations } = this.replicas;
+    const { name, isCron, everyMs, missed, startWithinMs, replaceOwn } = monitor.rules;
+    const task = (term: Term, run: JobRun): Promise<void> =>
+      this.#work(monitor, process, term, run);
+    const common = { identity, replaceOwn, ttl: ttlSeconds, task };
+    const schedule = isCron
+      ? { cron: this.random.pick(expressions), startWithinMs, ...common }
+      : { everyMs, ...common };
+    // Earlier versions warn of the options that they do not know.
+    const options = { ...schedule, missed, maxMs };
+    const { PeriodicJob } = process.version.election;
+    const job = new PeriodicJob(process.client, name, options as PeriodicJobOptions);
+    const ended = (why: string): void => {
+      if (!replica.isStopping) violations.push(`${identity} no longer runs ${name}: ${why}`);
+    };
+    job
+      .run({ onError: (error) => this.#noted(monitor, process, error) })
+      .then(() => ended('it was not stopped'))
+      .catch((error) => ended(String(error)));
+    return job;
+  }
+
+  /** Runs a task, which may take longer than the interval, fail, hang, or end early when it must stop. */
+  async #work(monitor: JobMonitor, process: NodeProcess, term: Term, run: JobRun): Promise<void> {
+    const { random } = this;
+    const observed = monitor.began(process, term, run);
+    if (this.#isPresent && random.oneIn(40)) {
+      monitor.hangs(observed);
+      return new Promise(() => {});
+    }
+    const ms = random.oneIn(5) ? random.below(longestMs) : random.below(2_000);
+    const isObedient = random.oneIn(2);
+    await pause(process, ms, isObedient ? run.stop : undefined);
+    if (isObedient && run.stop.aborted && random.oneIn(2)) {
+      monitor.ended(observed, 'interrupted');
+      throw run.stop.reason;
+    }
+    const hasFailed = random.oneIn(8);
+    monitor.ended(observed, hasFailed ? 'failed' : 'succeeded');
+    if (hasFailed) throw new Error(`the task of run ${run.number} has failed`);
+  }
+
+  #noted(monitor: JobMonitor, process: NodeProcess, error: unknown): void {
+    if (process.isKilled) return;
+    if (error instanceof process.version.election.MissedRunError) {
+      monitor.reported(process, error);
+      return;
+    }
+    const message = error instanceof Error ? error.message : '';
+    const run = monitor.runs.find(({ number }) => message.includes(`run ${number} `));
+    const isOwn = /^the task of run \d+ has failed$/.test(message);
+    const isLong = run !== undefined && this.replicas.now - run.beganAt >= intervalMs;
+    const isOfLongRun =
+      isLong &&
+      (/ is still in progress after /.test(message) ||
+        (run.hangs && / did not end within /.test(message)));
+    if (isOwn || isOfLongRun || !this.replicas.isQuiet) return;
+    this.replicas.violations.push(`${monitor.rules.name} without a fault: ${String(error)}`);
+  }
+
+  /** Asks for a run of a job if its leader has time. */
+  async request(): Promise<void> {
+    const monitor = this.random.pick(this.monitors);
+    const isIdle = monitor.settled()?.endedAt !== undefined;
+    if (!isIdle || !this.replicas.isQuiet || !this.#isPresent) return;
+    // A scheduled run may begin first.
+    const call = { timeoutMs: 2 * longestMs };
+    const requested = runJobNow(this.cluster.client(), monitor.rules.name, call);
+    const { number } = await this.cluster.advanceUntil(requested);
+    monitor.requested.add(number);
+  }
+
+  async checkStates(): Promise<number> {
+    const { cluster } = this;
+    let checked = 0;
+    for (const monitor of this.monitors) {
+      const before = monitor.settled();
+      const reading = inspectJob(cluster.client(), monitor.rules.name);
+      const status = await cluster.advanceUntil(reading);
+      if (before === undefined || monitor.settled() !== before) continue;
+      monitor.checkState(before, status);
+      checked++;
+    }
+    return checked;
+  }
+
+  verify(): void {
+    const found = [
+      ...this.replicas.violations,
+      ...this.monitors.flatMap((monitor) => monitor.faults()),
+    ];
+    assert.ok(found.length === 0, found.join('\n'));
+  }
+}
+
+/**
+ * Runs two jobs, one with a cron expression and one with a period, on three replicas that are suspended, killed and replaced.
+ * Checks each run, report and state, see {@link JobMonitor}.
+ */
+export async function contendForJobs(
+  ends: Ends,
+  seed: number,
+  { steps = 8, versions = [present] }: JobContestSize = {},
+): Promise<JobCounts> {
+  const cluster = await createTestCluster({ members: 1, seed, networkDelayMs: 2 });
+  ends.after(() => cluster.close());
+  const contest = new JobContest(cluster, seed, versions);
+  let states = 0;
+  for (let step = 0; step < steps; step++) {
+    await cluster.advance(contest.random.below(2 * intervalMs));
+    if ((await contest.replicas.happen()) === 'quiet') await contest.request();
+    await cluster.advance(contest.random.below(2 * intervalMs));
+    states += await contest.checkStates();
+  }
+  await contest.replicas.recover();
+  // Now the jobs run as if nothing had happened.
+  await cluster.advance(5 * intervalMs);
+  states += await contest.checkStates();
+  contest.verify();
+  const reports = contest.monitors.flatMap((monitor) => monitor.reports);
+  return {
+    runs: contest.monitors.flatMap(({ runs }) => runs).length,
+    missed: reports.filter(({ wasStarted }) => !wasStarted).length,
+    interrupted: reports.filter(({ wasStarted }) => wasStarted).length,
+    states,
+  };
+}

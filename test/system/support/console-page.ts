@@ -1,0 +1,130 @@
+/** A member and a browser for the tests of the console. */
+
+import assert from 'node:assert/strict';
+import { after, before, type TestContext } from 'node:test';
+import { Client } from '@lockstep/client';
+import type { BrowserContext, Locator, Page } from 'playwright-core';
+import { openBrowser, record } from '../../support/browser.ts';
+import { freePortRun, temporaryDirectory } from '../../support/processes.ts';
+import { Server } from '../../support/server.ts';
+
+export interface PageOptions {
+  /** The errors that the page may log. */
+  readonly complaints?: readonly RegExp[];
+  /** The members that the page may use; it is loaded from the first. By default the member of the suite. */
+  readonly addresses?: readonly string[];
+}
+
+/** Starts a member and a browser before the tests of the enclosing suite, and ends them after it. */
+export class ConsoleSuite {
+  /** Hooks of one suite can run side by side, so a hook that needs the member must wait for this. */
+  started: Promise<void> | undefined;
+  client!: Client;
+  #browser!: BrowserContext;
+  #member!: Server;
+
+  constructor() {
+    before(() => {
+      this.started = this.#start();
+      return this.started;
+    });
+    after(async () => {
+      await this.#browser?.close();
+      await this.client?.close();
+      await this.kill();
+    });
+  }
+
+  get address(): string {
+    return this.#member.address;
+  }
+
+  async #start(): Promise<void> {
+    const port = await freePortRun(2);
+    const address = `127.0.0.1:${port}`;
+    const addresses = ['--listen', address, '--peer-listen', `127.0.0.1:${port + 1}`];
+    this.#member = new Server({
+      ...{ name: 'the member', address },
+      args: ['serve', ...addresses, '--data-dir', temporaryDirectory()],
+      variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
+    });
+    [this.#browser] = await Promise.all([openBrowser(), this.serve()]);
+    this.#browser.setDefaultTimeout(20_000);
+    this.client = new Client({ endpoints: this.address, callTimeoutMs: 20_000 });
+  }
+
+  serve(): Promise<void> {
+    return this.#member.run();
+  }
+
+  async kill(): Promise<void> {
+    await this.#member?.kill();
+  }
+
+  async put(values: Readonly<Record<string, string>>): Promise<void> {
+    await Promise.all(Object.entries(values).map(([key, value]) => this.client.put(key, value)));
+  }
+
+  /** Returns the values below a prefix, by the rest of their keys. */
+  async values(prefix: string): Promise<Record<string, string>> {
+    const { kvs } = await this.client.range({ prefix });
+    return Object.fromEntries(kvs.map(({ key, value }) => [key.slice(prefix.length), value]));
+  }
+
+  /** Opens the page at a fragment. Fails the test if the page logs an error or sends a request to another host. */
+  async open(t: TestContext, fragment: string, options: PageOptions = {}): Promise<Page> {
+    const { complaints = [], addresses = [this.address] } = options;
+    const page = await this.#browser.newPage();
+    const seen = record(page);
+    t.after(async () => {
+      await page.close();
+      assert.deepEqual(
+        seen.complaints.filter((one) => !complaints.some((ok) => ok.test(one))),
+        [],
+      );
+      assert.ok(
+        seen.addresses.includes(`ws://${addresses[0]}/v1/ws`),
+        'the page uses the WebSocket',
+      );
+      assert.deepEqual(
+        seen.addresses.filter((url) => !addresses.includes(new URL(url).host)),
+        [],
+      );
+    });
+    await page.goto(`http://${addresses[0]}/#${fragment}`);
+    await page.getByText('Connected', { exact: true }).waitFor();
+    await page.getByText('Reading…').first().waitFor({ state: 'detached' });
+    return page;
+  }
+}
+
+export function button(within: Page | Locator, name: string): Locator {
+  return within.getByRole('button', { name, exact: true });
+}
+
+/** Returns the link of a key or folder in the table. */
+export function row(page: Page, name: string): Locator {
+  return page.getByRole('grid', { name: 'Keys' }).getByRole('link', { name, exact: true });
+}
+
+export function keyPanel(page: Page): Locator {
+  return page.getByRole('region', { name: 'Key', exact: true });
+}
+
+/** Waits until the elements have these texts, in which any white space counts as one space. */
+export async function shows(
+  elements: Locator,
+  expected: readonly (string | RegExp)[],
+): Promise<void> {
+  const fits = (text: string, at: number): boolean => {
+    const wanted = expected[at];
+    return wanted instanceof RegExp ? wanted.test(text) : wanted === text;
+  };
+  const deadline = performance.now() + 20_000;
+  for (;;) {
+    const texts = (await elements.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim());
+    if (texts.length === expected.length && texts.every(fits)) return;
+    if (performance.now() > deadline) assert.deepEqual(texts, expected);
+    await elements.page().evaluate(() => new Promise(requestAnimationFrame));
+  }
+}
