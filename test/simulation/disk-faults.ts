@@ -122,10 +122,13 @@ export class DiskFaults {
   #isSpare(host: SimHost): boolean {
     const { hosts, leader } = this.#cluster;
     const { term, lastIndex } = host.member?.raft ?? { term: 0, lastIndex: 0 };
+    const lastTerm = host.member?.raft.termAt(lastIndex);
     const voters = leader?.member?.raft.membership.voters ?? [];
     return hosts
       .filter((one) => one !== host && voters.includes(one.memberId))
-      .every(({ member }) => member?.raft.term === term && member.raft.lastIndex >= lastIndex);
+      .every(
+        ({ member }) => member?.raft.term === term && member.raft.termAt(lastIndex) === lastTerm,
+      );
   }
 
   heal(): void {
