@@ -120,19 +120,17 @@ export const modules: readonly ModuleRule[] = [
     modules: ['store', 'core/model', 'protocol', 'metrics', 'editing', 'schema thread'],
     types: ['ports'],
   },
-  // Message parts, headers of streams, entity tags and the limit of unread responses, for all APIs.
+  // Message parts and the limit of unread responses, for all APIs.
   {
     name: 'api/bytes',
     files: [
-      'server/src/api/stream-headers.ts',
-      ...['server/src/api/entity-tags.ts', 'server/src/api/byte-budget.ts'],
+      ...['server/src/api/byte-budget.ts'],
       ...['server/src/api/unread-bytes.ts', 'server/src/api/received-bytes.ts'],
       'server/src/api/revision-parts.ts',
       'server/src/api/heartbeats.ts',
     ],
   },
-  // Decides which HTTP connections serve further requests, for the JSON API and etcd's gateway.
-  { name: 'api/reuse', files: ['server/src/api/connection-reuse.ts'], nodeTypes: ['http'] },
+  { name: 'api/headers', files: ['server/src/api/http-headers.ts'], nodeTypes: ['http'] },
   // Limits the incomplete messages of WebSockets, for the JSON API and etcd's gateway.
   {
     name: 'api/websockets',
@@ -146,7 +144,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/json',
     files: ['server/src/api/json'],
     modules: [
-      ...['growing bytes', 'api/bytes', 'api/reuse', 'api/websockets', 'core/model'],
+      ...['growing bytes', 'api/bytes', 'api/headers', 'api/websockets', 'core/model'],
       ...['service', 'store', 'protocol'],
     ],
     libraries: ['ws'],
@@ -173,7 +171,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/etcd as JSON',
     files: ['server/src/api/etcd/json'],
     modules: [
-      ...['growing bytes', 'api/bytes', 'api/reuse', 'api/websockets'],
+      ...['growing bytes', 'api/bytes', 'api/headers', 'api/websockets'],
       ...['api/etcd', 'etcd wire', 'service', 'protocol'],
     ],
     libraries: ['@bufbuild/protobuf', '@bufbuild/protobuf/reflect', 'ws'],
@@ -185,7 +183,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/etcd',
     files: ['server/src/api/etcd'],
     modules: [
-      ...['growing bytes', 'api/bytes', 'http2', 'etcd wire', 'core/model'],
+      ...['growing bytes', 'api/bytes', 'api/headers', 'http2', 'etcd wire', 'core/model'],
       ...['service', 'protocol', 'metrics'],
     ],
     types: ['store'],
@@ -200,7 +198,7 @@ export const modules: readonly ModuleRule[] = [
     types: ['metrics', 'service'],
   },
   // Creates the responses with the files of the console page, but does not read or send them.
-  { name: 'api/console', files: ['server/src/api/console'], modules: ['api/bytes'] },
+  { name: 'api/console', files: ['server/src/api/console'], modules: ['api/headers'] },
   // Opens the client port and passes each connection to its API.
   {
     name: 'api',

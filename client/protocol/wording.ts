@@ -1,5 +1,3 @@
-import { nearest } from './nearest.ts';
-
 export function didYouMean(name: string, known: readonly string[]): string {
   const match = nearest(name, known);
   return match === undefined ? '' : `; did you mean ${match}?`;
@@ -28,4 +26,44 @@ export function quote(text: string): string {
 
 export function clip(text: string): string {
   return text.length <= 40 ? text : `${text.slice(0, 40)}...`;
+}
+
+/**
+ * Returns the known name with the smallest edit distance, or undefined if none is similar. The distance may be up to
+ * a third of the longer name's length, but at least 1.
+ */
+export function nearest(name: string, known: readonly string[]): string | undefined {
+  let best: string | undefined;
+  let bestDistance = Number.POSITIVE_INFINITY;
+  if (name.length > 64) return undefined;
+  for (const candidate of known) {
+    const distance = editDistance(name.toLowerCase(), candidate.toLowerCase());
+    const allowed = Math.max(1, Math.floor(Math.max(name.length, candidate.length) / 3));
+    if (distance <= allowed && distance < bestDistance) {
+      best = candidate;
+      bestDistance = distance;
+    }
+  }
+  return best;
+}
+
+/** Two swapped letters count as one edit. */
+function editDistance(left: string, right: string): number {
+  let earlier: readonly number[] = [];
+  let previous = Array.from({ length: right.length + 1 }, (_, column) => column);
+  for (let row = 1; row <= left.length; row++) {
+    const current = [row];
+    for (let column = 1; column <= right.length; column++) {
+      const replaced = (previous[column - 1] ?? 0) + (left[row - 1] === right[column - 1] ? 0 : 1);
+      const removed = (previous[column] ?? 0) + 1;
+      const added = (current[column - 1] ?? 0) + 1;
+      const isSwapped = left[row - 1] === right[column - 2] && left[row - 2] === right[column - 1];
+      const swapped =
+        row > 1 && column > 1 && isSwapped ? (earlier[column - 2] ?? 0) + 1 : Infinity;
+      current.push(Math.min(replaced, removed, added, swapped));
+    }
+    earlier = previous;
+    previous = current;
+  }
+  return previous[right.length] ?? 0;
 }

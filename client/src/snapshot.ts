@@ -2,8 +2,8 @@ import { bytesFromArray } from '@lockstep/client/protocol';
 import { httpGet } from '#platform';
 import type { CallOptions } from './calls/call.ts';
 import { type Clock, onAbort } from './clock.ts';
-import type { HttpResponse } from './connection/http-get.ts';
 import type { ClientAuth } from './connection/login.ts';
+import type { HttpResponse } from './connection/transport.ts';
 import { endpointUrl } from './connection/transport.ts';
 import type { Wire } from './connection/wire.ts';
 import {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { isAboutHost, listenFailure, parseAddress } from './api/connections/listeners.ts';
-import { refuseUnfinished } from './backup/unfinished.ts';
+import { refuseUnfinished } from './backup/old-files.ts';
 import {
   ConfigError,
   type LogLevel,

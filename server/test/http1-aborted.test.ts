@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { http, openApis } from '../../test/support/apis.ts';
 import { turn } from '../../test/support/turn.ts';
-import { PipelinedRequests } from '../src/api/connections/pipelined-requests.ts';
+import { PipelinedRequests } from '../src/api/connections/http-request.ts';
 
 const create = '{"create_request":{"key":"YQ=="}}';
 

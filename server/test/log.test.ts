@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openLog } from '../src/start/log.ts';
-import { sentenceOf } from '../src/start/terminal-log.ts';
+import { openLog, sentenceOf } from '../src/start/log.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 

@@ -17,7 +17,7 @@ import { prefixBytes } from '../../server/src/etcd/messages/message-reader.ts';
 import { GrpcError, grpcErrorOf } from '../../server/src/etcd/messages/status.ts';
 import type { Upstream } from '../../server/src/gateway/calls.ts';
 import { tableErrorOf } from '../../server/src/gateway/errors.ts';
-import { rangeMessage, stampOf } from '../../server/src/gateway/messages.ts';
+import { rangeMessage, stampOf } from '../../server/src/gateway/key-messages.ts';
 import type { Service } from '../../server/src/service/service.ts';
 import type { KeyRange, Stamp, UpstreamUser } from '../../server/src/store.ts';
 

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../server/src/etcd/messages/bytes.ts';
+import { arrayOf } from '../../server/src/etcd/messages/scalars.ts';
 import { UpstreamCluster } from '../../server/src/gateway/cluster.ts';
 import { ClusterHistory } from '../../server/src/gateway/cluster-history.ts';
 import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';

@@ -14,7 +14,6 @@ export {
   type TargetPair,
 } from './differences/difference.ts';
 export { GuardedWrite, mayWrite, newValues, valueBytesMax } from './differences/guarded-write.ts';
-export { listed } from './differences/listed.ts';
 export { planOf, summary } from './differences/plan.ts';
 export { StoredKeys } from './differences/stored-keys.ts';
 export {
@@ -24,3 +23,4 @@ export {
   type NamedValue,
   namedValue,
 } from './documents/named-value.ts';
+export { listed } from './printable.ts';

@@ -1,5 +1,4 @@
 /** Makes arbitrary bytes safe to print on a terminal. Unprintable characters become Go escapes. */
-
 import { bytesOfText } from './bytes.ts';
 
 const named: Readonly<Record<string, string>> = {
@@ -75,4 +74,13 @@ function escapedCharacter(character: string, also: RegExp): string {
 
 function hex(code: number, digits: number): string {
   return code.toString(16).padStart(digits, '0');
+}
+
+const shownMax = 10;
+
+/** Joins the first items, and adds the number of the others. */
+export function listed(items: readonly string[], separator: string): string {
+  const rest = items.length - shownMax;
+  const shown = items.slice(0, shownMax);
+  return [...shown, ...(rest > 0 ? [`and ${rest} more`] : [])].join(separator);
 }

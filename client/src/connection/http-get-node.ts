@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import { request as requestTls } from 'node:https';
-import type { HttpGet, HttpGetOptions, HttpResponse } from './http-get.ts';
 import { type Route, routeTo } from './proxy-node.ts';
+import type { HttpGet, HttpGetOptions, HttpResponse } from './transport.ts';
 import { describeError, secureOptions } from './transport-node.ts';
 
 export const httpGet: HttpGet = async (url, options) => {

@@ -2,8 +2,8 @@ import { invalid } from '../errors.ts';
 import type { Platform } from './platform.ts';
 import { dialBrowser } from './transport-browser.ts';
 
-export { httpGet } from './http-get-browser.ts';
 export * from './trace-browser.ts';
+export { httpGet } from './transport-browser.ts';
 
 // Bundlers remove calls of empty functions, and of those that return their argument.
 export function checkParams(): void {}

@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import { startDebugLog } from './debug-log-node.ts';
 import { acceptErrorsOfOtherCopies } from './error-copies-node.ts';
-import type { HttpGet } from './http-get.ts';
 import type { Platform } from './platform.ts';
 import { shared } from './shared-node.ts';
 import { findEndpoints } from './srv-node.ts';
+import type { HttpGet } from './transport.ts';
 
 export * from '../client-options-node.ts';
 export { checkDomain } from './srv-node.ts';

@@ -6,8 +6,7 @@ import { keyed } from 'lit-html/directives/keyed.js';
 import type { Console } from '../console.ts';
 import { historySection } from '../history/history-view.ts';
 import { verbOf } from '../history/key-change.ts';
-import { folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { copyLink } from '../page/copy-link.ts';
+import { type Address, folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
 import { fault, tool, written } from '../page/parts.ts';
@@ -165,4 +164,18 @@ function details(kv: KeyValue): unknown {
         ${kv.lease === noLease ? nothing : lease}
       </p>`,
   );
+}
+
+/** Copies the link to an address. Shows the link instead if the browser refuses. */
+function copyLink(console: Console, address: Address): void {
+  const link = `${console.origin}/${fragmentOf(address)}`;
+  const fill = (event: ClipboardEvent): void => {
+    event.preventDefault();
+    event.clipboardData?.setData('text/plain', link);
+  };
+  document.addEventListener('copy', fill);
+  // A page without TLS has no `navigator.clipboard`.
+  const isCopied = document.execCommand('copy');
+  document.removeEventListener('copy', fill);
+  console.toast.show({ text: isCopied ? 'The link is copied.' : `Copy this link: ${link}` });
 }

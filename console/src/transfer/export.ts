@@ -4,7 +4,9 @@ import type { ExportedFolder } from '@lockstep/editing/write';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { bytesText, failureText } from '../page/wording.ts';
 import { isRecord } from './comparisons.ts';
-import { fileBytesMax } from './limit.ts';
+
+/** The size of the largest file that the page imports or exports. */
+export const fileBytesMax = 16 * 1024 * 1024;
 
 export interface ExportedFile {
   readonly name: string;

@@ -12,7 +12,7 @@ import { loadOnDemand } from '../page/load-on-demand.ts';
 import { pause } from '../page/pause.ts';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
 import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
-import { fileBytesMax } from './limit.ts';
+import { fileBytesMax } from './export.ts';
 
 /** Of further differences, the values are not kept in memory. */
 const shownMax = 200;

@@ -7,6 +7,7 @@ import {
   type KeyValue,
   LeaseLostError,
   LeaseNotFoundError,
+  lockChannel,
   NoSpaceError,
   type Operation,
   op,
@@ -17,7 +18,6 @@ import { LockLostError } from './errors.ts';
 import { newEntryId, type QueueKind } from './name.ts';
 import { firstFound, type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import { onAbort } from './shared-listener.ts';
-import { traceWait } from './trace-wait.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 /**
@@ -414,4 +414,15 @@ function runLater(session: Session, ms: number, run: () => Promise<unknown>): vo
   const forget = onAbort(session.lost, () => cancel());
   if (ms === 0) attempt();
   else cancel = session.client.clock.after(ms, attempt);
+}
+
+/** Reports the begin and the end of a wait on the diagnostics channel `lockstep.lock`. */
+export function traceWait<Result>(
+  queue: string,
+  behind: string | undefined,
+  wait: Promise<Result>,
+): Promise<Result> {
+  if (!lockChannel.hasSubscribers) return wait;
+  lockChannel.publish({ change: 'waiting', queue, behind });
+  return wait.finally(() => lockChannel.publish({ change: 'waited', queue, behind }));
 }

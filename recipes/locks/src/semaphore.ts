@@ -25,8 +25,8 @@ import { Lockable, type TryOptions } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
 import { firstFound, noKeysAfter, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
+import { traceWait } from './queue-entry.ts';
 import { staleEntriesOf } from './stale-entry.ts';
-import { traceWait } from './trace-wait.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 /** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */

@@ -5,7 +5,7 @@ import { isDatabase, type ReadableFile } from '../etcd/file/database.ts';
 import { readEtcdSnapshot } from '../etcd/file/etcd-snapshot.ts';
 import { BackupError } from '../storage/errors.ts';
 import { BackupDecoder, type BackupHeader } from '../storage/snapshots/backup-decoder.ts';
-import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/backup-format.ts';
+import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/snapshot-format.ts';
 
 const readBytes = 256 * 1024;
 

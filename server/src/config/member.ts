@@ -2,17 +2,17 @@
 import { limits } from '@lockstep/client/protocol';
 import { schemeProblems, secureMetrics } from './address-schemes.ts';
 import { hostPart, isWildcard, portOf, reachable, wildcardProblem } from './advertised.ts';
-import type { AuthConfig } from './auth-token.ts';
 import { ConfigError } from './config-error.ts';
 import { checkCluster, type Found, joinOf } from './initial-cluster.ts';
-import { parsedSettings } from './parsing.ts';
 import { type ClusterEntry, isSameAddress } from './setting-kinds.ts';
+import type { AuthConfig } from './settings.ts';
 import {
   type AutoCompactionMode,
   asFlag,
   defaults,
   type InitialClusterState,
   type LogLevel,
+  parsedSettings,
   type RawConfig,
   type SettingWording,
 } from './settings.ts';

@@ -1,7 +1,8 @@
 /** The settings of a member and a gateway with their types and defaults. */
+
 import { defaultClientPort } from '@lockstep/client/protocol';
 import * as z from 'zod';
-import { authDefaults, authSettings } from './auth-token.ts';
+import { ConfigError } from './config-error.ts';
 import {
   address,
   addresses,
@@ -13,11 +14,26 @@ import {
   milliseconds,
   oneOf,
   origins,
+  seconds,
   text,
   wholeNumber,
 } from './setting-kinds.ts';
 import { tlsSchema } from './tls.ts';
 import { type UpstreamKey, upstreamSchema } from './upstream-settings.ts';
+
+export interface AuthConfig {
+  /** `simple` or, as in etcd, `jwt,sign-method=...,pub-key=FILE,priv-key=FILE,ttl=10m`. */
+  readonly authToken: string;
+  /** Lifetime of a simple token in seconds. */
+  readonly authTokenTtl: number;
+}
+
+const authDefaults = { authToken: 'simple', authTokenTtl: 300 } as const;
+
+const authSettings = {
+  authToken: text.default(authDefaults.authToken),
+  authTokenTtl: seconds(1, 31_536_000).default(authDefaults.authTokenTtl),
+};
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
@@ -143,3 +159,23 @@ export type SettingWording = (key: SettingKey) => string;
 export type SettingSource = 'flag' | 'variable' | 'file' | 'image';
 
 export const asFlag: SettingWording = (key) => `--${settingName(key)}`;
+
+/** Validates each setting and adds the defaults. @throws ConfigError with all problems. */
+export function parsedSettings(raw: RawConfig, nameOf: SettingWording): z.infer<typeof schema> {
+  const parsed = schema.safeParse(raw);
+  if (parsed.success) return parsed.data;
+  throw new ConfigError(
+    parsed.error.issues.map(({ path, message }) => {
+      const key = settingKeys.find((known) => known === path[0]);
+      if (key === undefined) return message;
+      return `${nameOf(key)} ${message}${givenValue(raw[key])}`;
+    }),
+  );
+}
+
+function givenValue(given: unknown): string {
+  if (given === undefined) return '';
+  if (typeof given !== 'string') return ` (given: ${JSON.stringify(given)})`;
+  // `docker --env-file`, for example, keeps the quotation marks of a value.
+  return /^["']/.test(given) ? ` (given with quotation marks: ${given})` : ` (given: "${given}")`;
+}

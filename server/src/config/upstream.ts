@@ -4,10 +4,10 @@ import { isWildcard, reachable, wildcardProblem } from './advertised.ts';
 import { ConfigError } from './config-error.ts';
 import type { Found } from './initial-cluster.ts';
 import type { MemberConfig } from './member.ts';
-import { parsedSettings } from './parsing.ts';
 import { splitAddress } from './setting-kinds.ts';
 import {
   asFlag,
+  parsedSettings,
   type RawConfig,
   type SettingKey,
   type SettingSource,

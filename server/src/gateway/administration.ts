@@ -9,7 +9,7 @@ import {
 } from '../etcd/gen/rpc_pb.ts';
 import type { Alarms, MemberChanged, Stamped, StoreMethod } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
-import { stampOf } from './messages.ts';
+import { stampOf } from './key-messages.ts';
 
 const alarmTypes = { nospace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const;
 

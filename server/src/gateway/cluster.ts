@@ -10,9 +10,9 @@ import type { KeyRange, Stamp, UpstreamUser } from '../store.ts';
 import type { Upstream } from './calls.ts';
 import { tableErrorOf } from './errors.ts';
 import { HeldTokens } from './held-tokens.ts';
-import { rangeMessage, stampOf } from './messages.ts';
+import { rangeMessage, stampOf } from './key-messages.ts';
 import { withNewLogin } from './new-login.ts';
-import { tokenOf } from './token.ts';
+import { tokenOf } from './tokens.ts';
 
 export interface UpstreamClusterOptions extends ClientPorts {
   readonly endpoints: readonly string[];

@@ -1,5 +1,4 @@
 /** Requests for keys and their replies, as in etcd's KV service. Several times faster than the protobuf library. */
-
 import { count, flag, Message, required } from '../core/messages/message.ts';
 import {
   compareTargets,
@@ -8,10 +7,20 @@ import {
   operationTypes,
   type ReplyTo,
 } from '../core/messages/requests.ts';
+import type { ResponseHeader } from '../etcd/gen/rpc_pb.ts';
 import { readFields, writeFields } from '../etcd/messages/proto-form.ts';
 import { ProtoReader } from '../etcd/messages/proto-reader.ts';
 import { ProtoWriter } from '../etcd/messages/proto-writer.ts';
-import type { Compare, Stamped, TxnOperation, TxnOperationReply, TxnReply } from '../store.ts';
+import { arrayOf } from '../etcd/messages/scalars.ts';
+import type {
+  Compare,
+  KeyRange,
+  Stamp,
+  Stamped,
+  TxnOperation,
+  TxnOperationReply,
+  TxnReply,
+} from '../store.ts';
 
 const { range, put, deleteRange } = operations;
 const operators = ['=', '>', '<', '!='] as const;
@@ -105,4 +114,15 @@ function decodeOperation(bytes: Buffer, revision: number): TxnOperationReply {
   const { stamp, ...reply } =
     type === 'txn' ? decodeTxn(content, revision) : decodeReply(type, content);
   return { type, reply, revision: stamp.revision || revision } as TxnOperationReply;
+}
+
+export function rangeMessage({ key, rangeEnd }: KeyRange): {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+} {
+  return { key: arrayOf(key), rangeEnd: arrayOf(rangeEnd) };
+}
+
+export function stampOf(header: ResponseHeader | undefined): Stamp {
+  return { revision: Number(header?.revision ?? 0n), term: Number(header?.raftTerm ?? 0n) };
 }

@@ -10,7 +10,7 @@ import { Cluster, Maintenance, type Member } from '../etcd/gen/rpc_pb.ts';
 import type { UpstreamUser } from '../store.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { tableErrorOf } from './errors.ts';
-import { tokenOf } from './token.ts';
+import { tokenOf } from './tokens.ts';
 
 const callTimeoutMs = 2_000;
 /** The leader transfers its leadership within an election timeout, or refuses. */

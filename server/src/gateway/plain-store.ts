@@ -2,7 +2,7 @@ import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/proto
 import { TableError } from '@lockstep/client/protocol';
 import { type OperationType, type ReplyTo, rangeMessage } from '../core/messages/requests.ts';
 import { KV, Lease } from '../etcd/gen/rpc_pb.ts';
-import { bytesOf } from '../etcd/messages/bytes.ts';
+import { bytesOf } from '../etcd/messages/scalars.ts';
 import type { Clock } from '../ports.ts';
 import {
   isReadOnly,
@@ -24,8 +24,7 @@ import {
 } from '../store.ts';
 import { administration } from './administration.ts';
 import type { EtcdHandlers, EtcdUser, Upstream } from './calls.ts';
-import { decodeReply, encodeOperation } from './key-messages.ts';
-import { stampOf } from './messages.ts';
+import { decodeReply, encodeOperation, stampOf } from './key-messages.ts';
 import { ReadBatches } from './read-batches.ts';
 import { userMethods } from './users.ts';
 

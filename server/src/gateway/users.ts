@@ -3,11 +3,11 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { Permission_Type as Kind, type Permission } from '../etcd/gen/auth_pb.ts';
 import { Auth, Maintenance, type ResponseHeader } from '../etcd/gen/rpc_pb.ts';
-import { bytesOf } from '../etcd/messages/bytes.ts';
+import { bytesOf } from '../etcd/messages/scalars.ts';
 import { checkedHash, refuseLong } from '../service/auth/password-hash.ts';
 import type { AuthPermission, Stamped, StoreMethod } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
-import { rangeMessage, stampOf } from './messages.ts';
+import { rangeMessage, stampOf } from './key-messages.ts';
 
 const { method } = Auth;
 

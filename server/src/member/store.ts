@@ -1,15 +1,18 @@
 import {
   type ByteString,
   type Epoch,
+  type ErrorCode,
+  type ErrorDetails,
+  errorTable,
   type LeaseId,
   type MemberId,
   TableError,
 } from '@lockstep/client/protocol';
 import { erasureSince, writeOriginSince } from '../core/cluster/cluster-version.ts';
 import { type Command, needsRoom } from '../core/commands/command.ts';
-import type { Reply } from '../core/commands/reply.ts';
+import type { Refusal, Reply } from '../core/commands/reply.ts';
 import { isReadOnly } from '../core/model.ts';
-import type { RequestRefusal } from '../core/mvcc/txn.ts';
+import { type RequestRefusal, txnKeysReadMax } from '../core/mvcc/txn.ts';
 import { isVoter } from '../core/raft/membership.ts';
 import { noMember } from '../core/raft/types.ts';
 import type { RequestTotals, StoreReadings } from '../metrics/readings.ts';
@@ -33,12 +36,10 @@ import type {
   WatchSink,
   WatchStream,
 } from '../store.ts';
-import { promiseOf } from './callback-promise.ts';
 import type { Member } from './member.ts';
 import type { ChangeRequest } from './membership/change-request.ts';
-import { memberInfos } from './membership/member-info.ts';
+import { memberInfos } from './membership/changes.ts';
 import { readingsOf } from './readings.ts';
-import { refusalError } from './refusal-error.ts';
 import {
   readHistory,
   readLeaseIds,
@@ -420,4 +421,23 @@ function withAdded(changed: Stamped<MemberChanged & { memberId: MemberId }>): St
   // The new member may already have been removed again.
   if (member === undefined) throw new TableError('leader_changed');
   return { member, members, stamp };
+}
+
+/** Returns a promise for a function that calls back, with an error code if it failed. */
+function promiseOf(run: (done: (error: ErrorCode | undefined) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    run((error) => {
+      if (error === undefined) resolve();
+      else reject(new TableError(error));
+    });
+  });
+}
+
+const tooManyKeys =
+  `${errorTable.too_many_operations.text}; its conditions and ranges read more than ` +
+  `${txnKeysReadMax.toLocaleString('en')} keys together: read them before the transaction`;
+
+function refusalError(code: Refusal['code'], details?: ErrorDetails): TableError {
+  // The text of the other cause, too many operations, would mislead.
+  return new TableError(code, code === 'too_many_operations' ? tooManyKeys : undefined, details);
 }

@@ -1,8 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { type MemberConfig, splitAddress } from '../config/config.ts';
+import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
+import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import type { CertificateReading } from '../metrics/readings.ts';
 import type { Log } from './log.ts';
@@ -84,4 +85,26 @@ export function refusals(log: Log): (sentence: string) => void {
     suppressed = 0;
     log.process('handshake_refused', `${sentence}${more}`);
   };
+}
+
+/** The contents of the files for connections to the upstream cluster, in PEM format. */
+export interface UpstreamPem {
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+}
+
+/** Reads and checks the files for connections to the upstream cluster. @throws Error (rejects) that names the file. */
+export async function readUpstreamTls({
+  certFile,
+  keyFile,
+  caFile,
+}: UpstreamTls): Promise<UpstreamPem> {
+  const ca = caFile === undefined ? undefined : await readTextOf('trusted authority', caFile);
+  if (ca !== undefined && caFile !== undefined) certificatesIn(ca, caFile);
+  if (certFile === undefined || keyFile === undefined) return { ca };
+  const cert = await readTextOf('certificate', certFile);
+  const key = await readTextOf('private key', keyFile);
+  checkKeyPair(certificatesIn(cert, certFile), key, { certFile, keyFile });
+  return { ca, cert, key };
 }

@@ -1,15 +1,14 @@
 /** Checks the files that a member or a gateway needs. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { refuseUnfinished } from '../backup/unfinished.ts';
+import { refuseUnfinished } from '../backup/old-files.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import { checkDataDirectory, readDataDirectory } from '../storage/data-directory.ts';
-import { openTls } from './certificates.ts';
+import { openTls, readUpstreamTls } from './certificates.ts';
 import { logOver } from './log.ts';
-import { readUpstreamTls } from './upstream-tls.ts';
 
 export interface CheckedMember {
   /** True if the data directory contains no member yet. */

@@ -3,7 +3,6 @@ import pino from 'pino';
 import type { LogLevel } from '../config/config.ts';
 import { type LostLines, standardOutput } from '../io/process-output.ts';
 import { type EventKind, type MemberEvent, memberEventKinds } from '../member/events.ts';
-import { sentenceOf } from './terminal-log.ts';
 
 /**
  * The logger of an embedded member, such as a `pino` logger or `console`. Each call receives the fields of an
@@ -163,4 +162,33 @@ export function logOver(logger: Logger, member: string): Log {
         'a request failed with an unexpected error',
       ),
   };
+}
+
+interface LogLine {
+  readonly level: string;
+  readonly time: string;
+  readonly event: string;
+  readonly msg: string;
+  readonly before?: number;
+  readonly err?: unknown;
+}
+
+const labels: Readonly<Record<string, string>> = {
+  warn: 'warning: ',
+  error: 'error: ',
+  fatal: 'error: ',
+};
+
+/** Returns the local time and the sentence of a line of JSON, or undefined if the event is no news for a person. */
+export function sentenceOf(line: string): string | undefined {
+  const { level, time, event, msg, before, err }: LogLine = JSON.parse(line);
+  if (event === 'cluster_version_raised' && before === 1) return undefined;
+  const clock = new Date(time).toTimeString().slice(0, 'hh:mm:ss'.length);
+  const cause = err === undefined ? '' : `\n${Object(err).stack ?? JSON.stringify(err)}`;
+  return `${clock} ${labels[level] ?? ''}${printable(`${msg}${cause}`)}\n`;
+}
+
+/** Sentences quote other members and clients, which must neither control the terminal nor imitate a line of the log. */
+function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, (character) => (character === '\n' ? '\n  ' : '\ufffd'));
 }

@@ -4,7 +4,7 @@ import { UpstreamAuthentication } from '../gateway/authentication.ts';
 import { ReadCache } from '../gateway/cache/read-cache.ts';
 import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/cluster.ts';
 import { ClusterHistory } from '../gateway/cluster-history.ts';
-import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/open-members.ts';
+import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/recognition.ts';
 import { MemberConnections } from '../gateway/member-connections.ts';
 import { type Past, Replacements } from '../gateway/replacements.ts';
 import { StatusPolls, type StatusReports } from '../gateway/status-polls.ts';

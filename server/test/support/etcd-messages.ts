@@ -16,8 +16,8 @@ import {
   type TxnRequestSchema,
   type TxnResponseSchema,
 } from '../../src/etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../src/etcd/messages/bytes.ts';
-import { rangeMessage } from '../../src/gateway/messages.ts';
+import { arrayOf } from '../../src/etcd/messages/scalars.ts';
+import { rangeMessage } from '../../src/gateway/key-messages.ts';
 import type {
   Compare,
   DeleteRangeReply,

@@ -15,7 +15,7 @@ import {
   type WatchResponse,
   WatchResponseSchema,
 } from '../../src/etcd/gen/rpc_pb.ts';
-import { arrayOf, bytesOf } from '../../src/etcd/messages/bytes.ts';
+import { arrayOf, bytesOf } from '../../src/etcd/messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../../src/etcd/messages/status.ts';
 import type { UpstreamCalls } from '../../src/gateway/calls.ts';
 import type { Stamp, UpstreamUser } from '../../src/store.ts';

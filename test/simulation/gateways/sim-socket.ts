@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import { Lane } from '../../../server/testing/lane.ts';
+import { Lane } from '../../../server/testing/client-connection.ts';
 import type { SimTime } from '../../../server/testing/sim-time.ts';
 
 export interface PathOptions {

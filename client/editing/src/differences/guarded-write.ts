@@ -17,9 +17,8 @@ import {
   schemaKeyStart,
 } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
-import { printable } from '../printable.ts';
+import { listed, printable } from '../printable.ts';
 import { type Change, isOfShape, type Plan, scanAll, type Target, writeOf } from './difference.ts';
-import { listed } from './listed.ts';
 
 /** A gateway adds operations of its own to a transaction. */
 const operationsBehindGateway = 120;

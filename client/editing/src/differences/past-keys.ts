@@ -21,7 +21,7 @@ import {
   noLease,
 } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { printable, textOf } from '../printable.ts';
+import { listed, printable, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
@@ -32,7 +32,6 @@ import {
   type Target,
   withValues,
 } from './difference.ts';
-import { listed } from './listed.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,

@@ -13,7 +13,6 @@ import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { type Comparison, withValues } from '../differences/difference.ts';
 import { mayWrite, valueBytesMax } from '../differences/guarded-write.ts';
-import { listed } from '../differences/listed.ts';
 import {
   currentKey,
   Kinds,
@@ -21,7 +20,7 @@ import {
   type Shapes,
   shapesAbove,
 } from '../differences/stored-shapes.ts';
-import { printable, printableText, textOf } from '../printable.ts';
+import { listed, printable, printableText, textOf } from '../printable.ts';
 import { changeTo, type DocumentChange } from './document-change.ts';
 import type { DocumentFormat } from './formats.ts';
 import { type FileContent, readDocument } from './read-document.ts';

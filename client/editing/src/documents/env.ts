@@ -1,5 +1,5 @@
 import { DocumentError } from '@lockstep/client/internal';
-import { listed } from '../differences/listed.ts';
+import { listed } from '../printable.ts';
 import { commentsNote, type ReadDocument } from './formats.ts';
 
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;

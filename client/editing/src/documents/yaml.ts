@@ -7,7 +7,7 @@ import {
   Word,
 } from '@lockstep/client/internal';
 import {
-  type Document,
+  Document,
   isAlias,
   isCollection,
   isMap,
@@ -19,11 +19,38 @@ import {
   type Pair,
   parseAllDocuments,
   Scalar,
+  type ScalarTag,
   type YAMLMap,
 } from 'yaml';
-import { listed } from '../differences/listed.ts';
+import { listed } from '../printable.ts';
 import { commentsNote, type ReadDocument } from './formats.ts';
-import { isJsonNumber, isTyped, isWord } from './yaml-words.ts';
+
+const oldPatterns = new Document(undefined, { version: '1.1' }).schema.tags.flatMap((tag) => {
+  const { test, tag: name } = tag as ScalarTag;
+  return test === undefined || name.endsWith(':merge') ? [] : [test];
+});
+
+const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?$/;
+const agreed =
+  /^(?:~|[Nn]ull|NULL|[Tt]rue|TRUE|[Ff]alse|FALSE|0x[\da-fA-F]+|-?\d*\.\d*|[-+]?\.(?:inf|Inf|INF|nan|NaN|NAN)|)$/;
+
+function isJsonNumber(text: string): boolean {
+  return jsonNumber.test(text);
+}
+
+/**
+ * Returns whether YAML 1.1 and 1.2 read this text without quotes differently, or as a number that loses its zeros or its plus:
+ * `no`, `0644`, `22:22`, `2024-01-01`, `+4930123`.
+ */
+function isWord(text: string): boolean {
+  if (isJsonNumber(text) || (agreed.test(text) && !/^-?0\d/.test(text))) return false;
+  return /^0o[0-7]+$/.test(text) || (/[\d]|^[a-zA-Z]{1,3}$/.test(text) && isTyped(text));
+}
+
+/** Returns whether YAML 1.1 reads this text without quotes as something else than text. */
+function isTyped(text: string): boolean {
+  return oldPatterns.some((pattern) => pattern.test(text));
+}
 
 /** Bounds what aliases of aliases stand for, in characters. Each value counts as some more. */
 const sizeMax = 64 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import { givenReason } from '../policy/given-reason.ts';
+import { givenReason } from '../policy/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 /** Whether a host needs a reboot. `unknown` never causes a reboot. */

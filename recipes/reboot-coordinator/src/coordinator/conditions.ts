@@ -1,7 +1,7 @@
 import { type CallOptions, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
-import { givenReason } from '../policy/given-reason.ts';
 import type { UnmetCondition } from '../policy/records.ts';
+import { givenReason } from '../policy/records.ts';
 import type { Unmet } from '../policy/second-decision.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 

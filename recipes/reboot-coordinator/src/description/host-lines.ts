@@ -1,6 +1,6 @@
 import { localTimeText } from '../policy/calendar/shown-time.ts';
 import { showLabels } from '../policy/labels.ts';
-import { orderText } from '../policy/order-text.ts';
+import { orderText } from '../policy/records.ts';
 import type { HostStatus } from '../policy/status.ts';
 import {
   cureText,

@@ -2,7 +2,7 @@
  * Describes the state of a fleet as text, for the command, the console and webhooks. The texts contain names and
  * reasons that hosts supply, so callers must escape them.
  */
-export { orderText } from '../policy/order-text.ts';
+export { orderText } from '../policy/records.ts';
 export {
   fleetRows,
   groupRows,

@@ -3,7 +3,6 @@ export { type Host, unknownVersion } from '../agent/host.ts';
 export { findLocalMember, type LocalMember } from './agent/local-member.ts';
 export { type AgentPreviewOptions, type Finding, previewAgent } from './agent/preview.ts';
 export { StateDirectory } from './agent/state-directory.ts';
-export { storeKeyCheck } from './agent/store-key-check.ts';
 export {
   type Check,
   type CheckContext,
@@ -12,12 +11,18 @@ export {
   parseCheck,
   runCheck,
   runChecks,
+  storeKeyCheck,
 } from './host/checks.ts';
 export { conditionCheck, parseCondition } from './host/conditions.ts';
-export { HostError } from './host/host-error.ts';
-export { type ImportedHolder, importedHolder } from './host/imported-holder.ts';
 export { LinuxHost, type LinuxHostOptions } from './host/linux-host.ts';
-export { applicationMachineId, readBootId, readMachineId } from './host/machine-id.ts';
+export {
+  applicationMachineId,
+  HostError,
+  type ImportedHolder,
+  importedHolder,
+  readBootId,
+  readMachineId,
+} from './host/machine-id.ts';
 export { findRivals, type RivalContext } from './host/rivals.ts';
 export {
   askAll,

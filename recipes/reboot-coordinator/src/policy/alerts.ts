@@ -1,7 +1,7 @@
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, isQuarantined } from './fleet-host.ts';
-import { versionOption } from './order-text.ts';
 import type { HistoryEntry } from './records.ts';
+import { versionOption } from './records.ts';
 
 /** A condition that stops hosts until an operator acts. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {

@@ -5,8 +5,8 @@ import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { isConnected, isQuarantined, isUnproven, notBeforeOf, useOf } from './fleet-host.ts';
 import { fleetBudget, fullBlock, groupBudget, zoneBudget } from './limit-blocks.ts';
-import { orderText, versionOption } from './order-text.ts';
 import type { HostRecord, Order, PaceRecord, UnmetCondition } from './records.ts';
+import { orderText, versionOption } from './records.ts';
 import { type GroupPolicy, type PastLimits, policyDefaults } from './settings.ts';
 import type { Ignored } from './usage.ts';
 

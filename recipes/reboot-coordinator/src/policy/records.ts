@@ -2,7 +2,6 @@
  * The records of a fleet, one JSON document per key. All times are milliseconds since 1970 on the members' clock,
  * never on a host's own.
  */
-
 import type { Labels } from './labels.ts';
 
 /**
@@ -249,4 +248,20 @@ export interface HistoryEntry {
   readonly grant?: string | undefined;
   readonly version?: string | undefined;
   readonly reason?: string | undefined;
+}
+
+/** Returns the reason that a program gave. Records need one. */
+export function givenReason(reason: string | undefined): string {
+  return reason === undefined || reason === '' ? 'no reason given' : String(reason);
+}
+
+/** Returns the option that selects a version, quoted for a shell. */
+export function versionOption(version: string): string {
+  const isPlain = /^[\w.+:~@/-]+$/.test(version);
+  return `--os-version ${isPlain ? version : `'${version.replaceAll("'", "'\\''")}'`}`;
+}
+
+/** `ann: the sale is on`, or `ann` without a reason. */
+export function orderText({ by, reason }: Pick<Order, 'by' | 'reason'>): string {
+  return reason === '' ? by : `${by}: ${reason}`;
 }

@@ -1,5 +1,4 @@
 import { PolicyError } from './fault.ts';
-import { isObject } from './json-object.ts';
 import { parseLimit } from './limit.ts';
 import {
   type AliveRecord,
@@ -198,3 +197,7 @@ export const readPace = reader<PaceRecord>('pace', {
   grantedAt: maybe(isTime),
   releasedAt: maybe(isTime),
 });
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

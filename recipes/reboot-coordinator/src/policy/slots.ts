@@ -1,6 +1,5 @@
 import { PolicyError } from './fault.ts';
 import type { Labels } from './labels.ts';
-import { orderText } from './order-text.ts';
 import type {
   Failure,
   FailureRecord,
@@ -12,6 +11,7 @@ import type {
   RebootRequest,
   Verdict,
 } from './records.ts';
+import { orderText } from './records.ts';
 import { policyDefaults } from './settings.ts';
 
 /** A state transition of a host, written in one transaction that compares the revision of the record. */

@@ -1,5 +1,5 @@
 import { invalid } from '@lockstep/client';
-import { groupPattern } from '../policy/group-name.ts';
+import { groupPattern } from '../policy/keys.ts';
 
 /** @throws InvalidError. */
 export function checkedGroup(group: string): string {

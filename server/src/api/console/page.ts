@@ -1,4 +1,4 @@
-import { matchesTag } from '../entity-tags.ts';
+import { matchesTag } from '../http-headers.ts';
 
 export interface ConsoleFile {
   /** URL path; the page itself is at `/`. */

@@ -7,10 +7,10 @@ import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { UnreadBytes } from '../unread-bytes.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
+import { messageBytesFor } from './grpc/codec.ts';
 import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
 import type { Call, Method } from './grpc/method.ts';
-import { messageBytesFor } from './messages/message-size.ts';
 
 export interface EtcdApiOptions {
   readonly service: Service;

@@ -1,6 +1,6 @@
 import type { GrpcCallReading } from '../../metrics/readings.ts';
 import type { Labels } from './exposition.ts';
-import { flag, type Row } from './rows.ts';
+import { flag, type Row } from './exposition.ts';
 
 /** Metrics under etcd's names, so that dashboards and alerts for etcd work. */
 export const etcdRows: readonly Row[] = [

@@ -1,4 +1,6 @@
 import type { HistogramReading } from '../../metrics/histogram.ts';
+import type { ApiReadings, GrpcReadings } from '../../metrics/readings.ts';
+import type { MemberReadings } from '../../service/service.ts';
 
 /** Prometheus text exposition format, version 0.0.4. */
 export const contentType = 'text/plain; version=0.0.4; charset=utf-8';
@@ -64,4 +66,20 @@ function escapeHelp(text: string): string {
 
 function escapeLabel(text: string): string {
   return escapeHelp(text).replaceAll('"', '\\"');
+}
+
+/** The readings for all metrics except the process metrics. */
+export interface Readings extends MemberReadings {
+  readonly apis: ApiReadings;
+  readonly grpc: GrpcReadings;
+  /** The versions of etcd's API. */
+  readonly etcd: { readonly etcdserver: string; readonly etcdcluster: string };
+}
+
+export interface Row<From = Readings> extends Omit<Family, 'samples'> {
+  read(readings: From): number | readonly Sample[];
+}
+
+export function flag(holds: boolean): number {
+  return holds ? 1 : 0;
 }

@@ -1,5 +1,4 @@
-import type { Sample } from './exposition.ts';
-import type { Row } from './rows.ts';
+import type { Row, Sample } from './exposition.ts';
 
 /** Metrics without a counterpart in etcd. */
 export const ownRows: readonly Row[] = [

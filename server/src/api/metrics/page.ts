@@ -1,9 +1,9 @@
 import type { ProcessReadings } from '../../metrics/readings.ts';
 import { etcdRows } from './etcd-rows.ts';
+import type { Readings, Row } from './exposition.ts';
 import { contentType, expose, type Family } from './exposition.ts';
 import { ownRows } from './own-rows.ts';
 import { processRows } from './process-rows.ts';
-import type { Readings, Row } from './rows.ts';
 
 /** Names, types and help texts of all metrics. */
 export const described: readonly Omit<Family, 'samples'>[] = [

@@ -1,5 +1,5 @@
 import type { ProcessReadings } from '../../metrics/readings.ts';
-import type { Row } from './rows.ts';
+import type { Row } from './exposition.ts';
 
 /** Metrics of the process, mostly under the standard names of Prometheus clients. */
 export const processRows: readonly Row<ProcessReadings>[] = [

@@ -5,9 +5,8 @@ import { compacted, countOf, latestOf, liveAt, type Versions, withNewer } from '
 import { KeyIndex } from './key-index.ts';
 import { keyBytes, versionBytes, type WriteOrigin } from './key-value.ts';
 import type { Pace } from './pace.ts';
-import { Pins } from './pins.ts';
 import { StoreTxn } from './store-txn.ts';
-import { StoreView } from './view.ts';
+import { Pins, StoreView } from './view.ts';
 
 /** The revision of an empty store, as in etcd. */
 const initialRevision = 1;

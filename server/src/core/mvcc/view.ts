@@ -3,7 +3,6 @@ import { assert } from '../base/assert.ts';
 import { emptyBytes, type KeyRange, type KeyValue } from '../model.ts';
 import type { EventLog } from './event-log.ts';
 import { liveAt, type Versions } from './key-history.ts';
-import type { Pins } from './pins.ts';
 
 /** Keys read at a time while iterating over `base`. */
 const sliceKeys = 512;
@@ -90,5 +89,23 @@ export class StoreView implements StoreContent {
   release(): void {
     this.#released = true;
     this.#release();
+  }
+}
+
+/** Revisions that long reads still need. Versions visible at a pinned revision are not freed. */
+export class Pins {
+  readonly #revisions = new Map<object, number>();
+
+  get lowest(): number {
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const revision of this.#revisions.values()) lowest = Math.min(lowest, revision);
+    return lowest;
+  }
+
+  /** @returns a function that releases the pin; idempotent. */
+  pin(revision: number): () => void {
+    const holder = {};
+    this.#revisions.set(holder, revision);
+    return () => this.#revisions.delete(holder);
   }
 }

@@ -1,5 +1,5 @@
 import type { KeyValue, WatchBatch, WatchSpec } from '../model.ts';
-import type { WatchSource } from './watch-source.ts';
+import type { WatchSource } from './watch-spec.ts';
 import { contentOf, eventFor, passesFilters } from './watch-spec.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { KeyValue } from '../model.ts';
-import type { WatchSource } from './watch-source.ts';
+import type { WatchSource } from './watch-spec.ts';
 
 /** Where a delivery continues: at a revision, after a number of its parts. */
 export interface WatchPosition {

@@ -11,7 +11,7 @@ import type { BatchMaker } from './batch-maker.ts';
 import { type EventPart, EventReader, isBefore, type WatchPosition } from './event-part.ts';
 import { receiversOf } from './receivers.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
-import type { WatchSource } from './watch-source.ts';
+import type { WatchSource } from './watch-spec.ts';
 
 /**
  * The state of a watch.

@@ -19,7 +19,7 @@ import {
 } from '../model.ts';
 import { successor, tombstone } from '../mvcc/key-value.ts';
 import { type HubStream, WatchHub } from './watch-hub.ts';
-import type { WatchSource } from './watch-source.ts';
+import type { WatchSource } from './watch-spec.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const keys = ['a', 'a/1', 'a/2', 'b', 'c\xff'].map(bytes);

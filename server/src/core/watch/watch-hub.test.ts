@@ -11,7 +11,7 @@ import {
 } from '../model.ts';
 import { successor, tombstone } from '../mvcc/key-value.ts';
 import { WatchHub } from './watch-hub.ts';
-import type { WatchSource } from './watch-source.ts';
+import type { WatchSource } from './watch-spec.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 

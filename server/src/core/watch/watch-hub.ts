@@ -5,7 +5,7 @@ import { type EventPart, EventReader, type WatchPosition } from './event-part.ts
 import { HubStream, type StreamHost, type Watch } from './hub-stream.ts';
 import { receiversOf } from './receivers.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
-import type { WatchSource } from './watch-source.ts';
+import type { WatchSource } from './watch-spec.ts';
 
 export type { HubStream } from './hub-stream.ts';
 

@@ -12,10 +12,10 @@ import { errorCodes, numbersFrame, settingIds, settingsFrame } from '../http2/fr
 import { encodeHeaders } from '../http2/header-encoder.ts';
 import type { ResponseHeaders } from '../http2/header-list.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
-import { AnswerQueue } from './answer-queue.ts';
 import { NotSentError } from './call-status.ts';
 import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
+import { AnswerQueue } from './etcd-stream.ts';
 import { withPrefix } from './messages.ts';
 
 const endStream = 1;

@@ -4,7 +4,7 @@ import type { MachineTables } from '../../core/machine-image.ts';
 import type { AuthRole, AuthUser } from '../../core/model.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { RoleSchema, UserSchema } from '../gen/auth_pb.ts';
-import { arrayOf } from '../messages/bytes.ts';
+import { arrayOf } from '../messages/scalars.ts';
 import { authKeys, buckets, metaKeys, type Origin } from './buckets.ts';
 import { type Buckets, DatabaseWriter } from './database-writer.ts';
 import { BytesRow, bigEndian, keyRows, LeaseRow, revisionKey } from './rows.ts';

@@ -3,7 +3,7 @@ import type { ByteString, PermissionKind } from '@lockstep/client/protocol';
 import { AuthState } from '../../core/auth/auth-state.ts';
 import type { AuthPermission, AuthRole, AuthUser } from '../../core/model.ts';
 import { Permission_Type, RoleSchema, UserSchema } from '../gen/auth_pb.ts';
-import { bytesOf } from '../messages/bytes.ts';
+import { bytesOf } from '../messages/scalars.ts';
 import { authKeys, buckets } from './buckets.ts';
 import type { Database, Entry } from './database.ts';
 

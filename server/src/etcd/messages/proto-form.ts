@@ -1,8 +1,7 @@
 import type { Message } from '../../core/messages/message.ts';
-import { bytesOf } from './bytes.ts';
-import { countOf } from './numbers.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { type ProtoWriter, varintBytes } from './proto-writer.ts';
+import { bytesOf, countOf } from './scalars.ts';
 
 /** Writes a message of the store in protobuf, with the fields in the order of their numbers. */
 export function writeFields<Value extends object>(

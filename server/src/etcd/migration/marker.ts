@@ -4,7 +4,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import type { KeyValue } from '../gen/kv_pb.ts';
 import type { RequestOpSchema } from '../gen/rpc_pb.ts';
 import { Compare_CompareResult, Compare_CompareTarget, KV } from '../gen/rpc_pb.ts';
-import { arrayOf } from '../messages/bytes.ts';
+import { arrayOf } from '../messages/scalars.ts';
 import { MigrationError } from './events.ts';
 import type { Side } from './side.ts';
 

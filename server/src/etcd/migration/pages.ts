@@ -1,7 +1,7 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import { KV } from '../gen/rpc_pb.ts';
-import { arrayOf, bytesOf } from '../messages/bytes.ts';
+import { arrayOf, bytesOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { Side } from './side.ts';
 

@@ -1,6 +1,6 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../gen/rpc_pb.ts';
-import { arrayOf } from '../messages/bytes.ts';
+import { arrayOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { MigrationError, type MigrationEvent } from './events.ts';
 import type { Side } from './side.ts';

@@ -6,7 +6,7 @@ import type { KeyRange } from '../../core/model.ts';
 import { isTransient } from '../client/endpoint-faults.ts';
 import type { EtcdClient } from '../client/etcd-client.ts';
 import { KV } from '../gen/rpc_pb.ts';
-import { arrayOf } from '../messages/bytes.ts';
+import { arrayOf } from '../messages/scalars.ts';
 import { GrpcError } from '../messages/status.ts';
 import type { MigrationEvent, SideName } from './events.ts';
 

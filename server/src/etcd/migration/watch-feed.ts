@@ -4,7 +4,7 @@ import { isTransient } from '../client/endpoint-faults.ts';
 import type { EtcdStream } from '../client/etcd-stream.ts';
 import { Event_EventType as EventType } from '../gen/kv_pb.ts';
 import { Watch, type WatchResponse } from '../gen/rpc_pb.ts';
-import { arrayOf, bytesOf } from '../messages/bytes.ts';
+import { arrayOf, bytesOf } from '../messages/scalars.ts';
 import { GrpcError } from '../messages/status.ts';
 import type { Pair } from './pages.ts';
 import type { Side } from './side.ts';

@@ -14,12 +14,11 @@ import {
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Clock } from '../../ports.ts';
 import type { AnswerRoom, History, SnapshotStream, UpstreamUser } from '../../store.ts';
-import { tokenOf } from '../token.ts';
+import { tokenOf } from '../tokens.ts';
 import { behindGateway, errorOf } from './answers.ts';
 import { MemberConnection } from './member-connection.ts';
 import type { MemberLink } from './member-link.ts';
-import { LostCallError, MemberRequests, textOf } from './member-requests.ts';
-import { MemberSnapshot } from './member-snapshot.ts';
+import { LostCallError, MemberRequests, MemberSnapshot, textOf } from './member-requests.ts';
 
 export interface LockstepMembersOptions {
   /** The members as http://host:port or https://host:port. */

@@ -6,7 +6,9 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { TableError } from '@lockstep/client/protocol';
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import type { SnapshotStream, Stamp } from '../../store.ts';
 import { secureOptions } from './secure-options.ts';
 
 /** Members close a connection that is idle for 5 s; the gateway closes it earlier, so that no request is lost. */
@@ -89,4 +91,32 @@ export function textOf(response: IncomingMessage): Promise<string> {
 /** A host name with several addresses has an error for each of them, and no message. */
 function reasonOf(error: NodeJS.ErrnoException): string {
   return error.message || (error.code ?? 'the connection broke');
+}
+
+/** The backup of a member, as it arrives. */
+export class MemberSnapshot implements SnapshotStream {
+  readonly stamp: Stamp;
+  readonly #response: IncomingMessage;
+  readonly #parts: AsyncIterator<Buffer>;
+
+  /** @param term for the header, because the response has none. */
+  constructor(response: IncomingMessage, term: number) {
+    this.stamp = { revision: Number(response.headers['lockstep-revision']), term };
+    this.#response = response;
+    this.#parts = response[Symbol.asyncIterator]();
+  }
+
+  async next(): Promise<Uint8Array | undefined> {
+    try {
+      const { value, done } = await this.#parts.next();
+      return done === true ? undefined : value;
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      throw new TableError('server_stopped', `the member ended the snapshot: ${reason}`);
+    }
+  }
+
+  close(): void {
+    this.#response.destroy();
+  }
 }

@@ -15,8 +15,8 @@ import type {
   TxnRequest,
 } from '../../store.ts';
 import { isReadOnly } from '../../store.ts';
-import { isClientId } from './client-ids.ts';
 import type { ClientRecords } from './client-records.ts';
+import { isClientId } from './client-records.ts';
 import { firstReplies } from './first-replies.ts';
 import { NumberedWrites } from './numbered-writes.ts';
 import { receiptAt, receiptPut } from './receipts.ts';

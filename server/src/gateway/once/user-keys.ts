@@ -4,7 +4,7 @@
  */
 import { type ByteString, type LeaseId, TableError } from '@lockstep/client/protocol';
 import type { KeyRange, PutRequest, TxnOperation, TxnRequest } from '../../store.ts';
-import { isClientId } from './client-ids.ts';
+import { isClientId } from './client-records.ts';
 
 /**
  * All receipts start with these bytes. With etcd's authentication, each role whose users write through a gateway needs

@@ -3,7 +3,7 @@ import { type KeySpan, spanOf, unite } from '../../core/key-spans.ts';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { KeyRange, WatchRequest, WatchSink } from '../../core/model.ts';
 import { KV } from '../../etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../etcd/messages/bytes.ts';
+import { arrayOf } from '../../etcd/messages/scalars.ts';
 import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Cancel, Clock } from '../../ports.ts';
 import type { UpstreamUser, WatchStream } from '../../store.ts';

@@ -1,14 +1,13 @@
-import type { ErrorCode, MemberId } from '@lockstep/client/protocol';
+import type { ErrorCode, MemberId, MemberInfo } from '@lockstep/client/protocol';
 import { promotionsSince } from '../../core/cluster/cluster-version.ts';
-import type { MemberRecord } from '../../core/cluster/member-table.ts';
-import type { MemberChange } from '../../core/raft/membership.ts';
-import { noMember } from '../../core/raft/types.ts';
+import type { MemberRecord, MemberTable } from '../../core/cluster/member-table.ts';
+import { isVoter, type MemberChange } from '../../core/raft/membership.ts';
+import { type Membership, noMember } from '../../core/raft/types.ts';
 import { type ChangeOutcome, type ChangeRequest, requestText } from './change-request.ts';
 import { type Addition, type ClusterView, decide } from './change-rules.ts';
 import { addedMemberIdOf } from './cluster-identity.ts';
 import { highestForAll } from './cluster-upgrade.ts';
 import type { ChangesHost } from './host.ts';
-import { memberInfos } from './member-info.ts';
 
 const waitingMax = 64;
 /** The first cluster version in which all members can decode forwarded requests. */
@@ -254,4 +253,19 @@ export function transferLeadership(
 
 function failed(code: ErrorCode): ChangeOutcome {
   return { ok: false, code };
+}
+
+export function memberInfos(
+  members: MemberTable,
+  { membership }: { readonly membership: Membership },
+): MemberInfo[] {
+  return members.list().map(({ memberId, name, clientAddress, peerAddress, promotion }) => ({
+    memberId,
+    name,
+    clientAddress,
+    peerAddress,
+    isLearner: !isVoter(membership, memberId),
+    promotes: promotion === undefined ? undefined : true,
+    replaces: promotion?.replaces || undefined,
+  }));
 }

@@ -1,8 +1,8 @@
 import { TableError } from '@lockstep/client/protocol';
 import { MachineImage, type MachineTables } from '../../core/machine-image.ts';
 import { EtcdWriter } from '../../etcd/file/etcd-writer.ts';
-import { backupPadding } from '../../storage/snapshots/backup-format.ts';
 import { SnapshotEncoder } from '../../storage/snapshots/snapshot-encoder.ts';
+import { backupPadding } from '../../storage/snapshots/snapshot-format.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
 import type { Member } from '../member.ts';
 

@@ -5,8 +5,8 @@ import { crc32c } from '../../core/base/crc32c.ts';
 import { emptyMembership } from '../../core/raft/membership.ts';
 import { BackupError } from '../errors.ts';
 import { BackupDecoder } from './backup-decoder.ts';
-import { backupPadding } from './backup-format.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
+import { backupPadding } from './snapshot-format.ts';
 
 const identity = { clusterId: '11', memberId: '22', directoryId: 'abc' };
 const meta = { index: 7, term: 2, membership: emptyMembership };

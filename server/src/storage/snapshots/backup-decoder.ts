@@ -3,8 +3,14 @@ import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { BackupError } from '../errors.ts';
 import { type Frame, frameBytes, frameHeaderBytes, readFrame, viewOf } from '../frame.ts';
 import { type StorageIdentity, storageFormat } from '../identity.ts';
-import { backupDigestBytes, backupPadding } from './backup-format.ts';
-import { chainBytes, chunkBytesMax, headerBytesMax, snapshotKind } from './snapshot-format.ts';
+import {
+  backupDigestBytes,
+  backupPadding,
+  chainBytes,
+  chunkBytesMax,
+  headerBytesMax,
+  snapshotKind,
+} from './snapshot-format.ts';
 
 /** The member that wrote the backup, and the log position of its state. */
 export interface BackupHeader extends StorageIdentity {

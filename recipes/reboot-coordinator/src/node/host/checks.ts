@@ -1,4 +1,5 @@
 import { connect } from 'node:net';
+import type { Client } from '@lockstep/client';
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
@@ -250,4 +251,12 @@ function checkedAddress(text: string, value: string): { host: string; port: numb
     );
   }
   return { host, port };
+}
+
+/** Returns the function that runs `key:` checks. `{id}` in the key is replaced by the id of the host. */
+export function storeKeyCheck(client: Client, id: string): KeyCheck {
+  return async (key, signal) => {
+    const kv = await client.get(key.replaceAll('{id}', id), { signal });
+    return kv === undefined ? { isGreen: false, why: 'the key does not exist' } : { isGreen: true };
+  };
 }

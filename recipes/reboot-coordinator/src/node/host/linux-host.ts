@@ -14,7 +14,7 @@ import {
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
-import { isObject } from '../../policy/json-object.ts';
+import { isObject } from '../../policy/shapes.ts';
 import { belowRoot } from './below-root.ts';
 import {
   type Check,

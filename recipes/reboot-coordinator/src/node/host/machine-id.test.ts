@@ -5,9 +5,9 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { HostError } from './host-error.ts';
 import {
   applicationMachineId,
+  HostError,
   readBootId,
   readHardwareIds,
   readMachineId,

@@ -1,9 +1,14 @@
 import { createHash, createHmac } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { OtherCoordinator } from '../../policy/slots-elsewhere.ts';
 import { belowRoot } from './below-root.ts';
-import { HostError } from './host-error.ts';
 import { readSmallFile } from './small-file.ts';
+
+/** Thrown when this host is not set up correctly. The message says how to repair it. */
+export class HostError extends Error {
+  override readonly name = 'HostError';
+}
 
 /**
  * The application id that FleetLock clients use to hash the machine id. With the same value, a host keeps its id when
@@ -170,4 +175,20 @@ async function read(path: string, fix: string): Promise<string> {
   }
   if (text === undefined) throw new HostError(`${path} does not exist: ${fix}`);
   return text;
+}
+
+export interface ImportedHolder {
+  readonly id: string;
+  /** The id in the other reboot coordinator, if different. */
+  readonly was?: string | undefined;
+}
+
+/**
+ * Converts the id of a slot holder. Locksmith uses machine ids; agents and FleetLock clients use a hash of the machine
+ * id.
+ */
+export function importedHolder(from: OtherCoordinator, id: string): ImportedHolder {
+  return from === 'locksmith' && /^[0-9a-f]{32}$/i.test(id)
+    ? { id: applicationMachineId(id), was: id }
+    : { id };
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { isObject } from '../../policy/json-object.ts';
+import { isObject } from '../../policy/shapes.ts';
 
 export type Read<Value> = { readonly value: Value } | { readonly refusal: FleetLockRefusal };
 

@@ -5,6 +5,7 @@ import {
   type MessageInitShape,
   toBinary,
 } from '@bufbuild/protobuf';
+import { limits } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { Encoded, frameOf } from './encoded.ts';
 
@@ -31,3 +32,10 @@ export function encodeAnswer(output: DescMessage, answer: unknown): Buffer {
   const message = create(output, answer as MessageInitShape<DescMessage>);
   return frameOf(toBinary(output, message));
 }
+
+/** Returns the size of the largest message: that of the largest request plus an allowance for gRPC (etcd: grpcOverheadBytes). */
+export function messageBytesFor(requestBytesMax: number): number {
+  return requestBytesMax + 512 * 1024;
+}
+
+export const messageBytesMax = messageBytesFor(limits.requestBytesMax);

@@ -3,7 +3,7 @@ import type { Http2Stream, StreamReader } from '../../../etcd/http2/http2-stream
 import { MessageReader } from '../../../etcd/messages/message-reader.ts';
 import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import { headerValue } from '../messages/header-value.ts';
+import { headerValue } from '../../http-headers.ts';
 import type { CallCounts, CallTally } from './call-counts.ts';
 import { decodeRequest } from './codec.ts';
 import { timeoutMsOf } from './deadline.ts';

@@ -4,7 +4,7 @@ import { limits, TableError } from '@lockstep/client/protocol';
 import { WebSocketServer } from 'ws';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
-import { closeAfterwards } from '../../connection-reuse.ts';
+import { closeAfterwards } from '../../http-headers.ts';
 import {
   type IncompleteMessageLimits,
   limitIncompleteMessages,

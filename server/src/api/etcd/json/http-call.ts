@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
-import { closeAfterwards, droppedBytesMax } from '../../connection-reuse.ts';
-import { streamHeaders } from '../../stream-headers.ts';
+import { closeAfterwards, droppedBytesMax, streamHeaders } from '../../http-headers.ts';
 import { UnreadShare } from '../../unread-bytes.ts';
 import type { Method } from '../grpc/method.ts';
 import { type CallOutlet, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';

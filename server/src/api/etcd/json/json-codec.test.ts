@@ -19,7 +19,7 @@ import {
   WatchRequestSchema,
   WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../../etcd/messages/bytes.ts';
+import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { frameOf } from '../grpc/encoded.ts';
 import { headerOf } from '../messages/header.ts';
 import { leaseKeysInTurns, leasesInTurns } from '../messages/long-lists.ts';

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { headerValue } from '../messages/header-value.ts';
+import { headerValue } from '../../http-headers.ts';
 
 export type MetadataReader = (name: string) => string | undefined;
 

@@ -25,7 +25,7 @@ import {
   TxnResponseSchema,
   WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../../etcd/messages/bytes.ts';
+import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../../store.ts';
 import { headerField, headerOf } from './header.ts';
 import { rangeInTurns } from './long-lists.ts';

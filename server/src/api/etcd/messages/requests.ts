@@ -15,9 +15,8 @@ import type {
   RequestOp,
   TxnRequest as TxnMessage,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { bytesOf } from '../../../etcd/messages/bytes.ts';
-import { countOf } from '../../../etcd/messages/numbers.ts';
 import { messageOf } from '../../../etcd/messages/proto-form.ts';
+import { bytesOf, countOf } from '../../../etcd/messages/scalars.ts';
 import { missingRequest } from '../../../service/checks.ts';
 import type {
   Compare,

@@ -2,7 +2,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { Permission_Type as Kind, type PermissionSchema } from '../../../etcd/gen/auth_pb.ts';
 import type { Auth } from '../../../etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../../etcd/messages/bytes.ts';
+import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';

@@ -1,12 +1,11 @@
 import type { Election, LeaderKey, LeaderRequest } from '../../../etcd/gen/v3election_pb.ts';
-import { arrayOf, bytesOf } from '../../../etcd/messages/bytes.ts';
-import { numberOf } from '../../../etcd/messages/numbers.ts';
+import { arrayOf, bytesOf, numberOf } from '../../../etcd/messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Call, Handlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 import { encodeLeader } from '../messages/replies.ts';
-import { withoutErrorCodes } from './concurrency-errors.ts';
+import { withoutErrorCodes } from './errors.ts';
 import { WaitQueue } from './wait-queue.ts';
 
 /** etcd's Election service: the first entry in the queue leads. */

@@ -4,8 +4,7 @@ import type {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { arrayOf } from '../../../etcd/messages/bytes.ts';
-import { countOf } from '../../../etcd/messages/numbers.ts';
+import { arrayOf, countOf } from '../../../etcd/messages/scalars.ts';
 import { type Caller, withoutExpiry } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import { Encoded } from '../grpc/encoded.ts';

@@ -5,7 +5,7 @@ import {
   AlarmType,
   type Maintenance,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { countOf } from '../../../etcd/messages/numbers.ts';
+import { countOf } from '../../../etcd/messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';

@@ -22,7 +22,7 @@ import type {
   TxnRequest,
 } from '../../../store.ts';
 import type { Call } from '../grpc/method.ts';
-import { endError } from './watch-end.ts';
+import { endError } from './errors.ts';
 
 /** TTL in seconds of the lease that is granted if a request has no lease (etcd, concurrency.NewSession). */
 const defaultLeaseTtl = 60;

@@ -8,16 +8,16 @@ import {
   type WatchRequest,
   type WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { numberOf } from '../../../etcd/messages/numbers.ts';
 import { messageOf } from '../../../etcd/messages/proto-form.ts';
+import { numberOf } from '../../../etcd/messages/scalars.ts';
 import { codeNames } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Watches } from '../../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
 import { RevisionParts } from '../../revision-parts.ts';
+import { messageBytesMax } from '../grpc/codec.ts';
 import type { Answers, Call, Handlers } from '../grpc/method.ts';
 import { headerField } from '../messages/header.ts';
-import { messageBytesMax } from '../messages/message-size.ts';
 import { rangeOf } from '../messages/requests.ts';
 import {
   answerFields,
@@ -26,7 +26,7 @@ import {
   fragmentsOf,
   type WatchAnswer,
 } from '../messages/watch-encoder.ts';
-import { endError } from './watch-end.ts';
+import { endError } from './errors.ts';
 
 /** Watch id in responses that belong to no single watch: a failed create, or the progress of all watches. */
 const noWatch = -1;

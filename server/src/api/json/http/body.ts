@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { TableError } from '@lockstep/client/protocol';
 import { GrowingBytes } from '../../../io/growing-bytes.ts';
-import { droppedBytesMax } from '../../connection-reuse.ts';
+import { droppedBytesMax } from '../../http-headers.ts';
 import type { ReceivedBytes } from '../../received-bytes.ts';
 
 /** Skips a byte order mark. */

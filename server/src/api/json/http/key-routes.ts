@@ -15,7 +15,7 @@ import {
   type WireKeyValue,
   wireFromBytes,
 } from '@lockstep/client/protocol';
-import { matchesTag } from '../../entity-tags.ts';
+import { matchesTag } from '../../http-headers.ts';
 import type { ReceivedBytes } from '../../received-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';

@@ -10,7 +10,7 @@ import {
   type WireEvent,
 } from '@lockstep/client/protocol';
 import { anyone, type Caller, withoutExpiry } from '../../../service/caller.ts';
-import { streamHeaders } from '../../stream-headers.ts';
+import { streamHeaders } from '../../http-headers.ts';
 import { largeBytes, UnreadShare } from '../../unread-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
 import type { ConnectionWatches, WatchOutlet } from '../watches.ts';

@@ -1,5 +1,11 @@
 import type { LeaseId } from './model.ts';
 
+/** The JSON Schema for the keys with a prefix is the value of this key followed by the prefix. */
+export const schemaKeyStart = '.lockstep-schema/';
+
+/** The name of the key in a folder that tells which values of an imported file are text. */
+export const shapeName = '.lockstep-document';
+
 /**
  * The last part of the key of a queue entry, for locks and elections: `<lease in hex>` as written by etcd's concurrency
  * package, `<lease>.<id>` by released versions, or `<lease>.<kind>-<id>`.

@@ -1,0 +1,27 @@
+/** Converts the bytes and 64-bit numbers of etcd's messages. Numbers beyond 2^53-1 saturate. */
+import type { ByteString } from '@lockstep/client/protocol';
+
+/** Copies the bytes, so that the received message can be freed. */
+export function bytesOf(array: Uint8Array): ByteString {
+  const { buffer, byteOffset, byteLength } = array;
+  // A byte string has one character per byte.
+  return Buffer.from(buffer, byteOffset, byteLength).toString('latin1') as ByteString;
+}
+
+export function arrayOf(bytes: ByteString): Uint8Array {
+  return Buffer.from(bytes, 'latin1');
+}
+
+const most = BigInt(Number.MAX_SAFE_INTEGER);
+
+/** For revisions and limits: negative values are treated as 0, as in etcd. */
+export function countOf(value: bigint): number {
+  if (value <= 0n) return 0;
+  return value > most ? Number.MAX_SAFE_INTEGER : Number(value);
+}
+
+/** For revisions and watch ids, which may be negative. */
+export function numberOf(value: bigint): number {
+  if (value > most) return Number.MAX_SAFE_INTEGER;
+  return value < -most ? -Number.MAX_SAFE_INTEGER : Number(value);
+}
