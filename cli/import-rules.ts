@@ -6,6 +6,8 @@ export const modules: readonly ModuleRule[] = [
     name: 'cli',
     files: ['cli/src', 'cli/bin', 'recipes/reboot-coordinator/command'],
     modules: [
+      'base',
+      'process group',
       ...['client', 'protocol', 'main', 'config', 'backup', 'recipes/locks', 'recipes/election'],
       ...['migration', 'recipes/reboot-coordinator', 'reboot: policy', 'reboot: description'],
       'reboot: Node alone',

@@ -3,7 +3,14 @@ import type { ModuleRule } from '../test/lint/module-rule.ts';
 /** The modules of this package and their allowed imports. A file belongs to the first module that lists it. */
 export const modules: readonly ModuleRule[] = [
   { name: 'protocol', files: ['client/protocol'] },
-  // Only these files may import Node modules or `ws`, because the rest also runs in browsers.
+  { name: 'base', files: ['client/src/base', 'client/src/clock.ts'] },
+  {
+    name: 'process group',
+    files: ['client/src/process-group-node.ts'],
+    modules: ['base'],
+    node: ['child_process', 'fs/promises'],
+  },
+  // Of the client itself, only these files may import Node modules or `ws`, because the rest also runs in browsers.
   {
     name: 'client: Node alone',
     files: [
@@ -21,7 +28,7 @@ export const modules: readonly ModuleRule[] = [
       'client/src/session/keep-alive-worker-node.ts',
       'client/src/session/keep-alive-thread.ts',
     ],
-    modules: ['protocol', 'client'],
+    modules: ['base', 'protocol', 'client'],
     libraries: ['ws'],
     node: [
       'buffer',
@@ -43,6 +50,6 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'client',
     files: ['client/src'],
-    modules: ['protocol', 'client: Node alone'],
+    modules: ['base', 'protocol', 'client: Node alone'],
   },
 ];

@@ -100,7 +100,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'io',
     files: ['server/src/io'],
-    modules: ['ports', 'core/base', 'metrics', 'tls', 'process output', 'listen'],
+    modules: ['base', 'ports', 'core/base', 'metrics', 'tls', 'process output', 'listen'],
     libraries: ['bcryptjs'],
     node: ['*'],
   },
@@ -144,6 +144,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/json',
     files: ['server/src/api/json'],
     modules: [
+      'base',
       ...['growing bytes', 'api/bytes', 'api/headers', 'api/websockets', 'core/model'],
       ...['service', 'store', 'protocol'],
     ],
@@ -171,6 +172,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/etcd as JSON',
     files: ['server/src/api/etcd/json'],
     modules: [
+      'base',
       ...['growing bytes', 'api/bytes', 'api/headers', 'api/websockets'],
       ...['api/etcd', 'etcd wire', 'service', 'protocol'],
     ],
@@ -183,6 +185,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/etcd',
     files: ['server/src/api/etcd'],
     modules: [
+      'base',
       ...['growing bytes', 'api/bytes', 'api/headers', 'http2', 'etcd wire', 'core/model'],
       ...['service', 'protocol', 'metrics'],
     ],
@@ -216,7 +219,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'config',
     files: ['server/src/config'],
-    modules: ['protocol'],
+    modules: ['base', 'protocol'],
     libraries: ['zod', 'yaml'],
   },
   // The database file of an etcd, which its snapshot tools read and write.
@@ -233,6 +236,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'backup',
     files: ['server/src/backup'],
     modules: [
+      'base',
       ...['protocol', 'member', 'storage', 'io', 'core/base', 'core/model', 'core/raft', 'core'],
       'etcd file',
     ],
@@ -252,7 +256,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'migration',
     files: ['server/src/etcd/migration'],
-    modules: ['etcd client', 'etcd wire', 'protocol'],
+    modules: ['base', 'etcd client', 'etcd wire', 'protocol'],
     types: ['core/model'],
     libraries: ['@bufbuild/protobuf', 'p-retry'],
     node: ['crypto', 'events'],
@@ -262,6 +266,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'gateway',
     files: ['server/src/gateway'],
     modules: [
+      'base',
       ...['store', 'core/model', 'core/watch', 'etcd client', 'etcd wire'],
       ...['protocol', 'metrics', 'service', 'system clock'],
     ],
@@ -282,6 +287,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'main',
     files: ['server/src/main.ts', 'server/src/start'],
     modules: [
+      'base',
       'tls',
       'config',
       'version',

@@ -14,6 +14,7 @@ import {
 import { checkedValues, type OptionRules, rule } from './option-rules.ts';
 import { type DecodeOptions, decoded, type SpaceRange } from './space-keys.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './watch/default-values.ts';
+import { wholeRevisions } from './watch/follow.ts';
 import { type LockFilterOption, lockFilter } from './watch/lock-filter.ts';
 import { RevisionWaiters } from './watch/revision-waiters.ts';
 import { Watch, type WatchEvent } from './watch/watch.ts';
@@ -248,20 +249,13 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    * Applies the events of the watch until it ends. Calls `synced` once the whole range has been read. Never rejects.
    */
   async follow(synced: () => void): Promise<void> {
-    const listed: WatchEvent[] = [];
     try {
-      for await (const item of this.#source.watch.items()) {
-        if (item.type === 'events' && item.isListed) {
-          // Apply the listing as a whole, so that all entries are from one revision.
-          listed.push(...item.events);
-          continue;
-        }
-        const events = item.type === 'events' ? item.events : listed.splice(0);
+      for await (const { revision, events, isFirst } of wholeRevisions(this.#source.watch)) {
         for (const event of events) this.#apply(event);
-        if (item.type === 'relisted' && item.reset) this.#revision = 0;
-        this.#reached(item.revision);
+        if (isFirst) this.#revision = 0;
+        this.#reached(revision);
         if (events.length > 0) this.#notify();
-        if (item.type === 'synced') synced();
+        if (isFirst) synced();
       }
       this.#finish(new ClosedError('the cache is closed'));
     } catch (error) {

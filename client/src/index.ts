@@ -54,7 +54,6 @@ export {
   DeniedError,
   EvictedReplyError,
   InvalidError,
-  invalid,
   KeyExistsError,
   KeyNotFoundError,
   LeaseExistsError,
@@ -67,31 +66,35 @@ export {
   UnavailableError,
   WatchCompactedError,
 } from './errors.ts';
+// Version 1.0 exported these inner names. The mark keeps editors from suggesting them.
 export {
+  /** @deprecated Not meant for applications. */
   checkedClient,
-  checkedOptions,
-  checkedValues,
+  /** @deprecated Not meant for applications. */
   checkOptionNames,
-  hasDrainTime,
+  /** @deprecated Not meant for applications. */
   hasSubscribers,
-  historyOf,
+  /** @deprecated Not meant for applications. */
+  invalid,
+  /** @deprecated Not meant for applications. */
   isFinishing,
+  /** @deprecated Not meant for applications. */
   isQueueKeyOf,
+  /** @deprecated Not meant for applications. */
   keepOpen,
+  /** @deprecated Not meant for applications. */
   kindInQueueKey,
+  /** @deprecated Not meant for applications. */
   leaseInHex,
+  /** @deprecated Not meant for applications. */
   lockChannel,
-  type OptionRule,
-  type OptionRules,
-  onStoreReplaced,
-  optionRule,
-  processName,
+  /** @deprecated Not meant for applications. */
+  RevisionWaiters,
+  /** @deprecated Not meant for applications. */
   TransientMap,
-  traceBegin,
-  traceSettled,
+  /** @deprecated Not meant for applications. */
   waitChannels,
-  warn,
-} from './for-recipes.ts';
+} from './internal.ts';
 export {
   type ChangesOptions,
   type ChangesReply,
@@ -127,7 +130,6 @@ export type {
 export { Scan } from './scan.ts';
 export {
   type LeaseOptions,
-  leaseOptionRules,
   Session,
   type SessionOptions,
 } from './session/session.ts';
@@ -154,7 +156,6 @@ export {
 } from './txn.ts';
 export { TxnBuilder } from './txn-builder.ts';
 export type { LockFilterOption } from './watch/lock-filter.ts';
-export { RevisionWaiters } from './watch/revision-waiters.ts';
 export {
   Watch,
   type WatchBatch,

@@ -1,5 +1,11 @@
 /** Inner names that the packages of Lockstep share. They may change with any version. */
+export * from './base/index.ts';
 export * from './documents/document.ts';
 export * from './documents/document-keys.ts';
 export * from './documents/layers.ts';
 export * from './documents/shape.ts';
+export { invalid } from './errors.ts';
+export * from './for-recipes.ts';
+export { leaseOptionRules } from './session/session.ts';
+export * from './watch/follow.ts';
+export { RevisionWaiters } from './watch/revision-waiters.ts';

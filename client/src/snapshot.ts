@@ -1,5 +1,6 @@
 import { bytesFromArray } from '@lockstep/client/protocol';
 import { httpGet } from '#platform';
+import { messageOf } from './base/message-of.ts';
 import type { CallOptions } from './calls/call.ts';
 import { type Clock, onAbort } from './clock.ts';
 import type { ClientAuth } from './connection/login.ts';
@@ -117,5 +118,5 @@ async function errorFromResponse({ status, body }: HttpResponse): Promise<Lockst
 }
 
 function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }

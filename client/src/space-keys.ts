@@ -1,3 +1,4 @@
+import { messageOf } from './base/message-of.ts';
 import type { Codec } from './codec.ts';
 import { DecodeError } from './errors.ts';
 import type { Bytes, KeyValue, Selector } from './key-value.ts';
@@ -164,8 +165,4 @@ function prefixEnd(prefix: string): Uint8Array | undefined {
     if (last < 0xff) return Uint8Array.from([...end, last + 1]);
   }
   return undefined;
-}
-
-function messageOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
 }

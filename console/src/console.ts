@@ -1,4 +1,5 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
+import { pause, systemClock } from '@lockstep/client/internal';
 import { emptyBytes } from '@lockstep/client/protocol';
 import { FleetBoard } from '../../recipes/reboot-coordinator/console/fleet-board.ts';
 import { KeyWriter } from './editor/key-writer.ts';
@@ -14,7 +15,6 @@ import { LoginForm } from './login/login-form.ts';
 import { ClusterBoard } from './members/cluster-board.ts';
 import { RateBoard } from './members/rate-board.ts';
 import { type Address, fragmentOf, type View, viewAddress } from './page/address.ts';
-import { pause } from './page/pause.ts';
 import { Toast } from './page/toast.ts';
 import type { Export } from './transfer/export.ts';
 import type { Transfer } from './transfer/transfer.ts';
@@ -285,7 +285,7 @@ export class Console {
         if (this.view === 'locks') await this.locks.refresh();
         if (this.view === 'members') await this.rates.refresh();
       }
-      await pause(pollMs, woken.signal);
+      await pause(systemClock, pollMs, woken.signal);
     }
   }
 }

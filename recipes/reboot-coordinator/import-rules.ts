@@ -43,6 +43,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'reboot: Node alone',
     files: ['recipes/reboot-coordinator/src/node'],
     modules: [
+      'process group',
       ...['client', 'reboot: policy', 'reboot: description', 'reboot: store', 'reboot: agent'],
       ...['reboot: FleetLock', 'reboot: coordinator'],
     ],

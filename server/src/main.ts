@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { messageOf } from '@lockstep/client/internal/base';
 import { isAboutHost, listenFailure, parseAddress } from './api/connections/listeners.ts';
 import { refuseUnfinished } from './backup/old-files.ts';
 import {
@@ -106,7 +107,7 @@ export async function runMember(
   try {
     return await openMember(config, log);
   } catch (error) {
-    log.process('failed', error instanceof Error ? error.message : String(error));
+    log.process('failed', messageOf(error));
     throw error;
   }
 }

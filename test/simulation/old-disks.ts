@@ -4,9 +4,9 @@ import {
   LiveCache,
   Maintenance,
   Members,
-  onStoreReplaced,
   Session,
 } from '@lockstep/client';
+import { onStoreReplaced } from '@lockstep/client/internal';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { assert } from '../../server/src/core/base/assert.ts';
 import { Random } from '../../server/src/core/base/random.ts';

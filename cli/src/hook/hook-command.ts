@@ -1,11 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { startFailure } from '../shell/child-process.ts';
+import { exitText, ProcessGroup } from '@lockstep/client/internal/node';
 import { type Io, type StopSignal, warn } from '../shell/io.ts';
 
 /** Runs a command after changes, one run at a time. */
 export class HookCommand {
   readonly #words: readonly string[];
-  #child: ChildProcess | undefined;
+  #running: ProcessGroup | undefined;
   #signals = 0;
 
   constructor(words: readonly string[]) {
@@ -17,33 +16,14 @@ export class HookCommand {
    * @param input standard input of the command.
    * @returns why it failed; undefined on success.
    */
-  run(env: NodeJS.ProcessEnv, input: Uint8Array): Promise<string | undefined> {
-    const [file = '', ...args] = this.#words;
-    return new Promise((resolve) => {
-      let child: ChildProcess;
-      try {
-        // A separate process group: Ctrl-C reaches the command and its child processes only once, forwarded.
-        child = spawn(file, args, { env, stdio: ['pipe', 'inherit', 'inherit'], detached: true });
-      } catch (error) {
-        resolve(startFailure(file, error as NodeJS.ErrnoException)); // Some errors are thrown, not emitted.
-        return;
-      }
-      this.#child = child;
-      const end = (failure: string | undefined): void => {
-        this.#child = undefined;
-        resolve(failure);
-      };
-      child.once('error', (error: NodeJS.ErrnoException) => {
-        if (child.pid === undefined) end(startFailure(file, error));
-      });
-      // Not 'close', which waits until background processes have closed the output, too.
-      child.once('exit', (code, signal) => {
-        if (code === 0) end(undefined);
-        else end(signal === null ? `exit code ${code}` : `signal ${signal}`);
-      });
-      child.stdin?.on('error', () => {}); // The command may exit without reading its input.
-      child.stdin?.end(input);
-    });
+  async run(env: NodeJS.ProcessEnv, input: Uint8Array): Promise<string | undefined> {
+    const group = new ProcessGroup(this.#words, { env, stdio: ['pipe', 'inherit', 'inherit'] });
+    this.#running = group;
+    group.child?.stdin?.on('error', () => {}); // The command may exit without reading its input.
+    group.child?.stdin?.end(input);
+    const exit = await group.exited;
+    this.#running = undefined;
+    return exit.code === 0 ? undefined : exitText(this.#words[0] ?? '', exit);
   }
 
   /**
@@ -51,14 +31,8 @@ export class HookCommand {
    */
   stop(signal: StopSignal, io: Io): void {
     this.#signals++;
-    const pid = this.#child?.pid;
-    if (pid === undefined) return;
     const kills = this.#signals > 1;
-    try {
-      process.kill(-pid, kills ? 'SIGKILL' : signal);
-    } catch {
-      return; // The command has just exited.
-    }
-    if (!kills) warn(io, 'waiting for the command to exit; press Ctrl-C again to kill it');
+    if (this.#running?.send(kills ? 'SIGKILL' : signal) && !kills)
+      warn(io, 'waiting for the command to exit; press Ctrl-C again to kill it');
   }
 }

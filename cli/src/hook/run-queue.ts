@@ -1,3 +1,4 @@
+import { backoffMs } from '@lockstep/client/internal/base';
 import type { HookPolicy } from './hook-options.ts';
 
 export interface Run<Item> {
@@ -89,7 +90,7 @@ export class RunQueue<Item> {
    */
   retry(run: Run<Item>): number | undefined {
     if (!this.#policy.retries || this.#hasEnded || this.#waiting.has(run.key)) return undefined;
-    const waitMs = Math.min(firstRetryMs * 2 ** run.failures, lastRetryMs);
+    const waitMs = backoffMs(run.failures, firstRetryMs, lastRetryMs);
     const since = performance.now();
     this.#insert({ ...run, failures: run.failures + 1, since, dueAt: since + waitMs });
     return waitMs;

@@ -1,3 +1,4 @@
+import { parseDuration } from '@lockstep/client/internal/base';
 import { UsageError } from './failure.ts';
 
 export function repeated(value: string, before: readonly string[] | undefined): readonly string[] {
@@ -12,19 +13,10 @@ export function wholeNumber(given: string | undefined, flag: string, least = 0):
   throw new UsageError(`${flag} is "${given}"; it must be a whole number, ${least} or more`);
 }
 
-const units: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 24 * 3_600_000,
-};
-
-/** Parses "500ms", "5s", "1m", "2h" or "14d" to milliseconds. The default unit is seconds. @throws UsageError */
+/** Parses "500ms", "5s", "1h30m" or "14d" to milliseconds. The default unit is seconds. @throws UsageError */
 export function durationMs(given: string, flag: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(given);
-  const ms = Number(match?.[1]) * (units[match?.[2] ?? 's'] ?? 0);
-  if (match !== null && ms > 0) return ms;
+  const ms = parseDuration(/^[\d.]+$/.test(given) ? `${given}s` : given) ?? 0;
+  if (ms > 0) return ms;
   throw new UsageError(`${flag} is "${given}"; it must be a duration such as 5s, 500ms or 1m`);
 }
 

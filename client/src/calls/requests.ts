@@ -9,6 +9,7 @@ import {
   requestLimits,
 } from '@lockstep/client/protocol';
 import { callFault, traceCall, traceEnd } from '#platform';
+import { backoffMs } from '../base/time-spans.ts';
 import { afterThisTask, type Clock, onAbort } from '../clock.ts';
 import type { TransportEnd } from '../connection/transport.ts';
 import {
@@ -338,7 +339,7 @@ export class Requests {
   }
 
   #retryLater(call: Call): void {
-    const ceiling = Math.min(retryCapMs, retryBaseMs * 2 ** Math.min(call.attempts, 10));
+    const ceiling = backoffMs(call.attempts, retryBaseMs, retryCapMs);
     call.attempts++;
     this.#delayed.set(call.id, call);
     call.cancelRetry = this.#clock.after(this.#clock.random() * ceiling, () => {

@@ -1,3 +1,4 @@
+import { backoffMs } from '../base/time-spans.ts';
 import { isDomain } from './transport.ts';
 
 /**
@@ -73,10 +74,7 @@ export class ConnectionMachine {
     this.#current = (this.#current + 1) % this.#endpoints.length;
     const first = this.#failures === 0;
     const round = Math.floor(Math.max(0, this.#failures - 1) / this.#endpoints.length);
-    const ceiling = Math.min(
-      this.#settings.capMs,
-      this.#settings.baseMs * 2 ** Math.min(round, 30),
-    );
+    const ceiling = backoffMs(round, this.#settings.baseMs, this.#settings.capMs);
     return {
       endpoint: this.#endpoints[this.#current] ?? '',
       waitMs: first ? 0 : Math.floor(random * ceiling),

@@ -1,5 +1,6 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { debuglog } from 'node:util';
+import { messageOf } from '../base/message-of.ts';
 import { shared } from './shared-node.ts';
 
 const topics = ['connection', 'session', 'watch', 'lock'];
@@ -22,7 +23,7 @@ function fieldsOf(message: unknown): string {
 }
 
 function textOf(value: unknown): string {
-  const text = withoutCredentials(value instanceof Error ? value.message : String(value));
+  const text = withoutCredentials(messageOf(value));
   return /[\s"]/.test(text) ? JSON.stringify(text) : text;
 }
 

@@ -1,4 +1,5 @@
 import { platform } from '#platform';
+import { messageOf } from '../base/message-of.ts';
 import { type Clock, onAbort, pause } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
 import type { ConnectionMachine, ConnectionSettings } from './connection.ts';
@@ -122,7 +123,7 @@ export class Link {
       return true;
     } catch (error) {
       this.#closing.signal.throwIfAborted();
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#machine.failed(reason);
       this.#handler.connecting(reason);
       return false;

@@ -1,3 +1,4 @@
+import { messageOf } from '../base/message-of.ts';
 import type { Clock } from '../clock.ts';
 import { invalid, isObject } from '../errors.ts';
 
@@ -26,7 +27,7 @@ export function currentValue<Value extends object>(
         cancel();
         resolve(value);
       },
-      (error) => fail(`failed: ${error instanceof Error ? error.message : error}`),
+      (error) => fail(`failed: ${messageOf(error)}`),
     );
   });
 }

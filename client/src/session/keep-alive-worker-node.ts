@@ -5,6 +5,7 @@ import {
   receiveMessageOnPort,
   Worker,
 } from 'node:worker_threads';
+import { messageOf } from '../base/message-of.ts';
 import { InvalidError } from '../errors.ts';
 import type { KeepAliveParams, KeepAliveWorker } from './keep-alive-worker.ts';
 
@@ -83,7 +84,7 @@ async function startThread(workerData: WorkerData): Promise<Worker> {
     await once(worker, 'message');
     return worker;
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new InvalidError(
       'invalid_params',
       `keepAlive: 'worker' cannot start its thread (${reason}); a bundle must load @lockstep/client ` +

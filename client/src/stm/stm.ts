@@ -1,4 +1,5 @@
 import { limits } from '@lockstep/client/protocol';
+import { backoffMs } from '../base/time-spans.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
@@ -186,7 +187,7 @@ class Runs<Value> {
 
   /** Exponential backoff with full jitter. */
   async #pause(): Promise<void> {
-    const ceiling = Math.min(backoffCapMs, backoffBaseMs * 2 ** Math.min(this.#count - 1, 16));
+    const ceiling = backoffMs(this.#count - 1, backoffBaseMs, backoffCapMs);
     const ms = Math.min(this.#clock.random() * ceiling, this.#leftMs);
     if (ms <= 0 || this.#count > this.#retries) return;
     let cancel = (): void => {};

@@ -1,7 +1,7 @@
 import { type Client, ConflictError, type KeyValue, type WatchEvent } from '@lockstep/client';
+import { follow } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/client/protocol';
 import { KeyVersions } from '../history/key-versions.ts';
-import { pause } from '../page/pause.ts';
 import { bytesOf, failureText } from '../page/wording.ts';
 import { asInField } from '../values/line-breaks.ts';
 import { bestForm, parse, show, type ValueForm } from '../values/value-form.ts';
@@ -240,27 +240,20 @@ export class OpenKey {
 
   /** Uses a separate watch, because the key may not be in the list. */
   async #follow(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        const watch = this.#client.watch({
-          key: arrayFromBytes(this.key),
-          initial: true,
-          onCompaction: 'relist',
-          progressNotify: true,
-          signal,
-        });
-        for await (const item of watch.items()) {
-          if (item.type === 'events') for (const event of item.events) this.#apply(event);
-          else if (item.type === 'synced' && this.#state === 'reading') this.#state = 'absent';
-          this.#fault = undefined;
-          this.#changed();
-        }
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#fault = failureText(error, 'read this key');
-        this.#changed();
-        await pause(retryMs, signal);
+    const retryAfter = (error: unknown): number => {
+      this.#fault = failureText(error, 'read this key');
+      this.#changed();
+      return retryMs;
+    };
+    const all = follow(this.#client, [arrayFromBytes(this.key)], { signal, retryAfter });
+    for await (const { events, isFirst } of all) {
+      if (isFirst && events.length === 0) {
+        this.#kv = undefined;
+        this.#state = 'absent';
       }
+      for (const event of events) this.#apply(event);
+      this.#fault = undefined;
+      this.#changed();
     }
   }
 

@@ -1,10 +1,5 @@
-import {
-  type Client,
-  CompactedError,
-  DeniedError,
-  type KeyValue,
-  type WatchEvent,
-} from '@lockstep/client';
+import { type Client, DeniedError, type KeyValue, type WatchEvent } from '@lockstep/client';
+import { follow, type KeySource } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
@@ -14,7 +9,6 @@ import {
 } from '@lockstep/client/protocol';
 import type { KeyChange } from '../history/key-change.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { pause } from '../page/pause.ts';
 import { bytesOf, failureText, keyText } from '../page/wording.ts';
 import { type Entry, type IndexLimits, KeyIndex } from './key-index.ts';
 import { after, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
@@ -129,26 +123,26 @@ export class KeyFeed {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        const revision = await this.#read(signal);
-        this.#options.wasRead();
+    const source: KeySource = async () => {
+      const revision = await this.#read(signal);
+      this.#options.wasRead();
+      this.need(this.#needed);
+      return { ranges: this.#ranges.map(selectorOf), revision };
+    };
+    const retryAfter = (error: unknown): number => {
+      const which = this.scope === '' ? '' : ` that begin with ${keyText(this.scope)}`;
+      this.#fault = failureText(error, `read all keys${which}`);
+      if (error instanceof DeniedError && error.code === 'permission_denied') {
+        this.#state = 'denied';
+        this.#index = new KeyIndex(this.#limits);
         this.need(this.#needed);
-        await this.#watch(revision, signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        // The next revision was compacted during a disconnection, so read all keys again.
-        if (error instanceof CompactedError) continue;
-        const which = this.scope === '' ? '' : ` that begin with ${keyText(this.scope)}`;
-        this.#fault = failureText(error, `read all keys${which}`);
-        if (error instanceof DeniedError && error.code === 'permission_denied') {
-          this.#state = 'denied';
-          this.#index = new KeyIndex(this.#limits);
-          this.need(this.#needed);
-        }
-        this.#options.changed();
-        await pause(retryMs, signal);
       }
+      this.#options.changed();
+      return retryMs;
+    };
+    for await (const { events } of follow(this.#options.client, source, { signal, retryAfter })) {
+      for (const event of events) this.#apply(event);
+      if (events.length > 0) this.#options.changed();
     }
   }
 
@@ -219,15 +213,6 @@ export class KeyFeed {
       rest = next;
     }
     index.cut(more, folders);
-  }
-
-  async #watch(revision: number, signal: AbortSignal): Promise<void> {
-    const ranges = this.#ranges.map(selectorOf);
-    const watching = { ranges, startRevision: revision + 1, progressNotify: true, signal };
-    for await (const batch of this.#options.client.watch(watching).batches()) {
-      for (const event of batch.events) this.#apply(event);
-      this.#options.changed();
-    }
   }
 
   #apply({ type, kv }: WatchEvent): void {

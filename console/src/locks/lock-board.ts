@@ -1,9 +1,9 @@
-import { type Client, CompactedError, type LeaseInfo } from '@lockstep/client';
+import type { Client, LeaseInfo } from '@lockstep/client';
+import { follow, type KeySource, pause, systemClock } from '@lockstep/client/internal';
 import { emptyBytes, type LeaseId } from '@lockstep/client/protocol';
-import type { QueueId } from '@lockstep/locks/queueing';
+import type { QueueId } from '@lockstep/locks/internal';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { pause } from '../page/pause.ts';
 import { failureText } from '../page/wording.ts';
 import { Freeing } from './freeing.ts';
 import { LockQueues } from './lock-queues.ts';
@@ -124,22 +124,25 @@ export class LockBoard {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        await this.#follow(signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        // The next revision was compacted during a disconnection, so read all keys again.
-        if (error instanceof CompactedError) continue;
-        this.#fault = failureText(error, 'read the keys of locks');
-        this.#changed();
-        await pause(retryMs, signal);
+    const retryAfter = (error: unknown): number => {
+      this.#fault = failureText(error, 'read the keys of locks');
+      this.#changed();
+      return retryMs;
+    };
+    const options = { signal, keysOnly: true, retryAfter };
+    for await (const { events } of follow(this.#client, () => this.#readKeys(signal), options)) {
+      for (const event of events) {
+        const name = this.#queues?.apply(event);
+        if (name === undefined) continue;
+        this.#stale.add(name);
+        this.#isDue = true;
       }
+      if (this.#isDue) this.#read();
     }
   }
 
-  /** Reads the keys that the user may read, then watches them. */
-  async #follow(signal: AbortSignal): Promise<void> {
+  /** Reads the keys that the user may read, and keeps only those of queues. */
+  async #readKeys(signal: AbortSignal): ReturnType<KeySource> {
     await this.#user.refresh();
     const ranges = this.#user.rangesIn(emptyBytes).map(selectorOf);
     const queues = new LockQueues();
@@ -153,18 +156,7 @@ export class LockBoard {
     this.#fault = undefined;
     this.#markStale(() => true);
     this.#isDue = true;
-    this.#read();
-    const startRevision = revision + 1;
-    const watching = { ranges, startRevision, keysOnly: true, progressNotify: true, signal };
-    for await (const { events } of this.#client.watch(watching).batches()) {
-      for (const event of events) {
-        const name = queues.apply(event);
-        if (name === undefined) continue;
-        this.#stale.add(name);
-        this.#isDue = true;
-      }
-      if (this.#isDue) this.#read();
-    }
+    return { ranges, revision };
   }
 
   #read(): void {
@@ -194,7 +186,7 @@ export class LockBoard {
     this.#locks = new Map(locks);
     this.#changed();
     if ([...this.#holdersLeases].some((id) => !this.#leases.has(id))) await this.#readLeases();
-    await pause(pauseMs, this.#closing.signal);
+    await pause(systemClock, pauseMs, this.#closing.signal);
   }
 
   async #lock(queue: QueueId): Promise<ShownLock> {

@@ -1,6 +1,6 @@
 import type { KeyValue, WatchEvent } from '@lockstep/client';
 import type { WireBytes } from '@lockstep/client/protocol';
-import { type QueueId, queueOfEntry } from '@lockstep/locks/queueing';
+import { type QueueId, queueOfEntry } from '@lockstep/locks/internal';
 
 /** Finds the locks, semaphores and elections by the keys of their holders and waiting clients. */
 export class LockQueues {

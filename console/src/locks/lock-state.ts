@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client';
 import type { ElectionCandidate, JobStatus } from '@lockstep/election';
 import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
-import type { QueueId } from '@lockstep/locks/queueing';
+import type { QueueId } from '@lockstep/locks/internal';
 import { loadOnDemand } from '../page/load-on-demand.ts';
 import { shortId } from '../page/wording.ts';
 

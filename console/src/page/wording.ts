@@ -1,4 +1,5 @@
 import { DeniedError } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal';
 import {
   type ByteString,
   bytesFromWire,
@@ -127,7 +128,7 @@ export function failureText(error: unknown, deed?: string): string {
   if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
     return `You may not ${deed}: none of your roles permits it.`;
   }
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   // A key at the start keeps its case.
   const sentence = text.replace(/^[a-z](?=[a-z]*(?:[ ,]|$))/, (first) => first.toUpperCase());
   return /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;

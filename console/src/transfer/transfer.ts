@@ -1,4 +1,5 @@
 import type { Client } from '@lockstep/client';
+import { pause, systemClock } from '@lockstep/client/internal';
 import {
   type Comparison,
   type Difference,
@@ -9,7 +10,6 @@ import {
 } from '@lockstep/editing';
 import { formatOf } from '@lockstep/editing/formats';
 import { loadOnDemand } from '../page/load-on-demand.ts';
-import { pause } from '../page/pause.ts';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
 import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
 import { fileBytesMax } from './export.ts';
@@ -104,7 +104,7 @@ export class Transfer {
     this.#state = 'comparing';
     this.#fault = fault;
     this.#changed();
-    pause(afterMs, signal)
+    pause(systemClock, afterMs, signal)
       .then(() => this.#newPlan(signal))
       .then(
         (plan) => signal.aborted || this.#end(plan, fault),

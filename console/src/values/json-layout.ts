@@ -2,6 +2,7 @@
  * Formats JSON text without parsing it into values, because JSON.parse loses digits of long numbers and duplicate
  * names.
  */
+import { messageOf } from '@lockstep/client/internal';
 
 export function isJson(text: string): boolean {
   try {
@@ -18,7 +19,7 @@ export function jsonFault(text: string): string | undefined {
     JSON.parse(text);
     return undefined;
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     return `This is not JSON: ${why}.`;
   }
 }

@@ -4,16 +4,16 @@ import {
   type Compare,
   compare,
   op,
-  processName,
   type Session,
 } from '@lockstep/client';
+import { processName } from '@lockstep/client/internal';
 import { LockLostError } from '@lockstep/locks';
 import {
   noDeadline,
   QueueEntry,
   type QueueRules,
   type TurnOptions,
-} from '@lockstep/locks/queueing';
+} from '@lockstep/locks/internal';
 import { type CandidateRecord, encodeRecord } from './candidate.ts';
 import type { ElectionKeys } from './keys.ts';
 import { isToLead, standingOf } from './standing.ts';

@@ -1,5 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
-import { holderOf, objectIn } from '@lockstep/locks/queueing';
+import { holderOf, objectIn } from '@lockstep/locks/internal';
 
 /** The record of a candidate, in a separate key. */
 export interface CandidateRecord {

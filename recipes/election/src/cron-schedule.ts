@@ -1,4 +1,4 @@
-import { invalid } from '@lockstep/client';
+import { invalid, messageOf } from '@lockstep/client/internal';
 import { Cron, CronPattern } from 'croner';
 
 /**
@@ -19,8 +19,7 @@ export class CronSchedule {
     const given = `cron is ${JSON.stringify(cron)} and timeZone is ${JSON.stringify(timeZone)}`;
     this.cron = cron;
     this.timeZone = timeZone;
-    const refusal = (why: unknown): Error =>
-      invalid(`${given}: ${why instanceof Error ? why.message : why}`);
+    const refusal = (why: unknown): Error => invalid(`${given}: ${messageOf(why)}`);
     try {
       this.#zone = new TimeZone(timeZone);
       this.#shownTimes = new Cron(cron, { utcOffset: 0 });

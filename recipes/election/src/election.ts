@@ -4,22 +4,26 @@ import {
   type Client,
   ClosedError,
   type Codec,
-  checkedClient,
-  checkedOptions,
-  checkedValues,
   codecs,
   compare,
   DecodeError,
-  invalid,
   type KeyValue,
   type LeaseOptions,
-  leaseOptionRules,
-  type OptionRules,
   op,
-  optionRule as rule,
   Space,
   type WatchEvent,
 } from '@lockstep/client';
+import {
+  checkedClient,
+  checkedOptions,
+  checkedValues,
+  follow,
+  invalid,
+  leaseOptionRules,
+  messageOf,
+  type OptionRules,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import {
   holderRules,
   measuredWait,
@@ -27,7 +31,7 @@ import {
   type QueueKind,
   WaitDeadline,
   type WaitEnds,
-} from '@lockstep/locks/queueing';
+} from '@lockstep/locks/internal';
 import { takeOffice } from './candidacy.ts';
 import {
   type Candidate,
@@ -301,7 +305,7 @@ export class Election<Value = string> {
     const end = (): void => over.abort(options.signal?.reason);
     if (options.signal?.aborted === true) end();
     options.signal?.addEventListener('abort', end, { once: true });
-    const following = follow(
+    const following = followLeader(
       this.#client,
       this.#keys,
       (found) => latest.set(found === undefined ? undefined : new Leader(found, this.#space)),
@@ -337,7 +341,7 @@ export class Election<Value = string> {
   #encode(value: Value): Bytes {
     const key = this.#keys.candidates;
     const fault = (cause: unknown): DecodeError => {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       const what = `cannot encode the value for the election ${JSON.stringify(this.name)}`;
       return new DecodeError(`${what}: ${why}`, { key, cause });
     };
@@ -370,26 +374,18 @@ export async function inspectElection(client: Client, name: string): Promise<Ele
  * Watches an election until the signal aborts. Calls `report` with the leader, or undefined, whenever it may have changed.
  * @throws the signal's reason; ClosedError if the client is closed.
  */
-async function follow(
+async function followLeader(
   client: Client,
   keys: ElectionKeys,
   report: (leader: Candidate | undefined) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const queue = new ElectionQueue(keys);
-  const watch = client.watch({
-    ranges: [{ prefix: keys.candidates }, { prefix: keys.records }],
-    initial: true,
-    onCompaction: 'relist',
-    // Without progress notifications, unrelated writes and a compaction could force a new listing.
-    progressNotify: true,
-    signal,
-  });
-  for await (const item of watch.items()) {
-    if (item.type === 'progress') continue;
-    if (item.type === 'events') for (const event of item.events) queue.apply(event);
-    // Do not report from an incomplete listing. An item at its end triggers the report.
-    if (item.type !== 'events' || !item.isListed) report(queue.leader);
+  const ranges = [{ prefix: keys.candidates }, { prefix: keys.records }];
+  let queue = new ElectionQueue(keys);
+  for await (const { events, isFirst } of follow(client, ranges, { signal })) {
+    if (isFirst) queue = new ElectionQueue(keys);
+    for (const event of events) queue.apply(event);
+    if (isFirst || events.length > 0) report(queue.leader);
   }
 }
 

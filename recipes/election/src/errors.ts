@@ -72,12 +72,3 @@ function missedMessage(
     : `${length} runs of ${name} scheduled from ${first} to ${last}`;
   return `${runs} were missed: ${why ?? 'they could not start in time'}`;
 }
-
-/** Returns a text for whatever was thrown. */
-export function messageOf(error: unknown): string {
-  try {
-    return String(error instanceof Error ? error.message || error.name : error);
-  } catch {
-    return 'an error without a text';
-  }
-}

@@ -1,5 +1,5 @@
 import { DeadlineError } from '@lockstep/client';
-import { withLimit } from '@lockstep/locks/queueing';
+import { withLimit } from '@lockstep/locks/internal';
 import type { ScheduledRun, ScheduledTask } from './job-run.ts';
 import { isStopReason } from './running.ts';
 import type { Term } from './term.ts';

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
-import { queueOfEntry } from '@lockstep/locks/queueing';
+import { queueOfEntry } from '@lockstep/locks/internal';
 import { recordSuffix } from './job-record.ts';
 import { type JobStatus, statusOf } from './job-status.ts';
 import { ElectionKeys } from './keys.ts';

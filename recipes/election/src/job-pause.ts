@@ -1,13 +1,6 @@
-import {
-  type CallOptions,
-  type Client,
-  compare,
-  invalid,
-  type KeyValue,
-  op,
-  processName,
-} from '@lockstep/client';
-import { objectIn } from '@lockstep/locks/queueing';
+import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
+import { invalid, processName } from '@lockstep/client/internal';
+import { objectIn } from '@lockstep/locks/internal';
 import type { ElectionCandidate } from './candidate.ts';
 import { recordSuffix } from './job-record.ts';
 import { ElectionKeys } from './keys.ts';

@@ -1,5 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
-import { objectIn } from '@lockstep/locks/queueing';
+import { objectIn } from '@lockstep/locks/internal';
 
 /**
  * The record `<name>.last-run` of a job. Leaders of other versions may write it without the fields that they do not know, so

@@ -7,7 +7,8 @@ import {
   op,
   pause,
 } from '@lockstep/client';
-import { MissedRunError, messageOf, OverdueRunError } from './errors.ts';
+import { messageOf } from '@lockstep/client/internal';
+import { MissedRunError, OverdueRunError } from './errors.ts';
 import { type CallEnd, callTask } from './job-call.ts';
 import { pauseSuffix } from './job-pause.ts';
 import { type JobPlan, missedMax, type Start } from './job-plan.ts';

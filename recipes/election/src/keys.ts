@@ -1,5 +1,6 @@
-import { invalid, type KeyValue } from '@lockstep/client';
-import { checkedName, isQueueEntry, type QueueKind, recordsSuffix } from '@lockstep/locks/queueing';
+import type { KeyValue } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
+import { checkedName, isQueueEntry, type QueueKind, recordsSuffix } from '@lockstep/locks/internal';
 
 /**
  * The keys of an election. The key of a candidate contains only its value, as for `etcdctl elect`. Other fields are in the

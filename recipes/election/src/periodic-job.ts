@@ -1,18 +1,18 @@
+import type { CallOptions, Client } from '@lockstep/client';
 import {
-  type CallOptions,
-  type Client,
   checkedClient,
   checkedOptions,
   invalid,
+  messageOf,
   type OptionRules,
   onStoreReplaced,
   optionRule as rule,
-} from '@lockstep/client';
-import { Run, warn } from '@lockstep/locks/queueing';
+  warn,
+} from '@lockstep/client/internal';
+import { Run } from '@lockstep/locks/internal';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { candidateRules, Election, type ElectionOptions, runRules } from './election.ts';
-import { messageOf } from './errors.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import type { JobPlan, MissedRuns } from './job-plan.ts';
 import { recordSuffix } from './job-record.ts';

@@ -1,15 +1,11 @@
+import { AmbiguousError, type Client, compare, DeadlineError, op, Session } from '@lockstep/client';
 import {
-  AmbiguousError,
-  type Client,
   checkedOptions,
-  compare,
-  DeadlineError,
+  messageOf,
   type OptionRules,
-  op,
   optionRule as rule,
-  Session,
-} from '@lockstep/client';
-import { WaitDeadline } from '@lockstep/locks/queueing';
+} from '@lockstep/client/internal';
+import { WaitDeadline } from '@lockstep/locks/internal';
 import { inspectJob } from './job-status.ts';
 import { ElectionKeys } from './keys.ts';
 import { answerIn, requestsPrefixOf, type StartedRun } from './run-requests.ts';
@@ -88,7 +84,7 @@ async function withdraw(
     .else(op.get(key))
     .commit()
     .catch((error: unknown) => {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       throw new AmbiguousError(
         `the run may have started, because the request could not be withdrawn: ${why}`,
         error,

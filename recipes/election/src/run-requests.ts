@@ -8,8 +8,8 @@ import {
   op,
   pause,
 } from '@lockstep/client';
-import { objectIn, onAbort } from '@lockstep/locks/queueing';
-import { messageOf } from './errors.ts';
+import { follow, type KeySource, messageOf } from '@lockstep/client/internal';
+import { objectIn, onAbort } from '@lockstep/locks/internal';
 import { pauseSuffix } from './job-pause.ts';
 import { recordSuffix } from './job-record.ts';
 
@@ -50,7 +50,7 @@ export class RunRequests {
     this.#client = client;
     this.#prefix = requestsPrefixOf(name);
     this.#recordKey = name + recordSuffix;
-    this.#following = this.#keepFollowing(name, onError);
+    this.#following = this.#follow(name, onError).catch(() => {});
   }
 
   get first(): KeyValue | undefined {
@@ -77,46 +77,43 @@ export class RunRequests {
     await this.#following;
   }
 
-  /** A login or a permission that was refused may work again. */
-  async #keepFollowing(name: string, onError: (error: unknown) => void): Promise<void> {
-    const { signal } = this.#over;
-    for (let isReported = false; !signal.aborted; isReported = true) {
-      try {
-        await this.#follow([name + pauseSuffix]).catch((error: unknown) => {
-          // A role that was made for version 1.0 may permit only the other keys.
-          if (!(error instanceof DeniedError)) throw error;
-          return this.#follow([]);
-        });
-        return;
-      } catch (error) {
-        if (signal.aborted || this.#client.closing.aborted) return;
-        const what = `the job ${JSON.stringify(name)} cannot be started by runNow: ${messageOf(error)}`;
-        if (!isReported) onError(new Error(what, { cause: error }));
-      }
-      await pause(this.#client.clock, followAgainMs, signal);
+  /** Rejects when this object or the client is closed. */
+  async #follow(name: string, onError: (error: unknown) => void): Promise<void> {
+    let readsPause = true;
+    let hasFailed = false;
+    const source: KeySource = async () => {
       this.#pending.clear();
       // The job may have been resumed meanwhile.
-      this.#news.abort();
-    }
-  }
-
-  async #follow(moreKeys: readonly string[]): Promise<void> {
-    const watch = this.#client.watch({
-      ranges: [{ prefix: this.#prefix }, this.#recordKey, ...moreKeys],
-      initial: true,
-      onCompaction: 'relist',
-      signal: this.#over.signal,
-    });
-    for await (const item of watch.items()) {
-      if (item.type !== 'events') continue;
-      for (const { type, kv } of item.events) {
+      if (hasFailed) this.#news.abort();
+      return {
+        ranges: [
+          { prefix: this.#prefix },
+          this.#recordKey,
+          ...(readsPause ? [name + pauseSuffix] : []),
+        ],
+      };
+    };
+    // A login or a permission that was refused may work again.
+    const retryAfter = (error: unknown): number => {
+      if (this.#client.closing.aborted) throw error;
+      // A role that was made for version 1.0 may permit only the other keys.
+      readsPause = !(readsPause && error instanceof DeniedError);
+      if (!readsPause) return 0;
+      const what = `the job ${JSON.stringify(name)} cannot be started by runNow: ${messageOf(error)}`;
+      if (!hasFailed) onError(new Error(what, { cause: error }));
+      hasFailed = true;
+      return followAgainMs;
+    };
+    const { signal } = this.#over;
+    for await (const { events } of follow(this.#client, source, { signal, retryAfter })) {
+      for (const { type, kv } of events) {
         if (!kv.key.startsWith(this.#prefix)) {
           // The leader writes the record itself.
           if (kv.key !== this.#recordKey || type === 'delete') this.#news.abort();
         } else if (type === 'put' && answerIn(kv) === undefined) this.#pending.set(kv.key, kv);
         else this.#pending.delete(kv.key);
       }
-      if (this.#pending.size > 0) this.#news.abort();
+      if (events.length > 0 && this.#pending.size > 0) this.#news.abort();
     }
   }
 }

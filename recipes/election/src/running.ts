@@ -7,8 +7,9 @@ import {
   LeaseLostError,
   pause,
 } from '@lockstep/client';
+import { backoffMs, messageOf, warn } from '@lockstep/client/internal';
 import { LockLostError } from '@lockstep/locks';
-import { onAbort, Run, warn } from '@lockstep/locks/queueing';
+import { onAbort, Run } from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
 
 /**
@@ -73,7 +74,7 @@ export async function runTerms<Value>(
       if (isStopped()) return;
       if (restart === 'never' || isFinal(error)) throw error;
       onError(error);
-      const ms = Math.min(backoffMsMax, backoffMsBase * 2 ** failures++);
+      const ms = backoffMs(failures++, backoffMsBase, backoffMsMax);
       await pause(clock, ms * clock.random(), signal);
       continue;
     }
@@ -87,7 +88,7 @@ export async function runTerms<Value>(
       return;
     }
     if (restart === 'never' && !isStopped()) {
-      const why = reason instanceof Error ? reason.message : String(reason);
+      const why = messageOf(reason);
       const cause = 'error' in outcome ? { cause: outcome.error } : {};
       throw new LockLostError(`${why}, while the task led`, cause);
     }

@@ -1,5 +1,5 @@
 import type { CallOptions, Client, KeyValue } from '@lockstep/client';
-import { readQueues } from '@lockstep/locks/queueing';
+import { readQueues } from '@lockstep/locks/internal';
 import {
   type Candidate,
   type CandidateRecord,

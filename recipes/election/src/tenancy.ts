@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, type LeaseOptions, Session } from '@lockstep/client';
-import { abandon, type QueueEntry, WaitDeadline } from '@lockstep/locks/queueing';
+import { abandon, type QueueEntry, WaitDeadline } from '@lockstep/locks/internal';
 
 /** The use of a session by one campaign, and by the term that follows it. */
 export interface Tenancy {

@@ -1,6 +1,6 @@
 import { type Bytes, compare, op } from '@lockstep/client';
 import { Lock, LockLostError } from '@lockstep/locks';
-import type { QueueEntry } from '@lockstep/locks/queueing';
+import type { QueueEntry } from '@lockstep/locks/internal';
 import { TransferError } from './errors.ts';
 import type { ElectionKeys } from './keys.ts';
 import { type Standing, standingOf } from './standing.ts';

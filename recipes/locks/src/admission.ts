@@ -1,4 +1,5 @@
-import { type Client, TransientMap } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
+import { TransientMap } from '@lockstep/client/internal';
 import type { Claim } from './claim.ts';
 import { runsOf } from './reentry.ts';
 

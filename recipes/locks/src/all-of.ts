@@ -1,4 +1,4 @@
-import { invalid } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { type Claim, claimsOf } from './claim.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type AcquireOptions, Lockable } from './lockable.ts';

@@ -1,11 +1,5 @@
-import {
-  type CallOptions,
-  type Client,
-  type KeyValue,
-  kindInQueueKey,
-  op,
-  warn,
-} from '@lockstep/client';
+import { type CallOptions, type Client, type KeyValue, op } from '@lockstep/client';
+import { kindInQueueKey, warn } from '@lockstep/client/internal';
 import type { Claim } from './claim.ts';
 import { DeadlockError, ReentryError } from './errors.ts';
 import { HeldLocks } from './held-locks.ts';

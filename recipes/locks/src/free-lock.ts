@@ -1,14 +1,10 @@
+import { type Client, compare, type KeyValue, op, pause } from '@lockstep/client';
 import {
-  type Client,
   checkedOptions,
-  compare,
-  type KeyValue,
   type OptionRules,
-  op,
-  pause,
   processName,
   optionRule as rule,
-} from '@lockstep/client';
+} from '@lockstep/client/internal';
 import { type LockHolder, objectIn } from './holder.ts';
 import { firstFound } from './queue.ts';
 

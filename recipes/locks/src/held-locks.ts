@@ -1,13 +1,11 @@
+import { type Client, type KeyValue, op, type Session } from '@lockstep/client';
 import {
-  type Client,
+  follow,
   hasDrainTime,
-  type KeyValue,
-  op,
-  pause,
-  type Session,
+  type KeySource,
+  messageOf,
   TransientMap,
-  WatchCompactedError,
-} from '@lockstep/client';
+} from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import { freedBy } from './free-lock.ts';
 import { runsOf } from './reentry.ts';
@@ -127,7 +125,7 @@ export class HeldLocks {
 
   #loseAll(): void {
     const { reason } = this.#session.lost;
-    const why = reason instanceof Error ? reason.message : String(reason);
+    const why = messageOf(reason);
     for (const lock of [...this.#held.keys()]) {
       lock.lost(new LockLostError(`the lock is lost: ${why}`, { cause: reason }));
     }
@@ -171,29 +169,22 @@ export class HeldLocks {
   async #watch(byKey: ReadonlyMap<string, HeldLock>, signal: AbortSignal): Promise<void> {
     const { client } = this.#session;
     const keys = [...byKey.keys()];
-    let from = Math.min(...[...byKey.values()].map(({ token }) => token)) + 1;
-    let mayHaveMissed = false;
-    while (!signal.aborted) {
-      try {
-        if (mayHaveMissed) {
-          // The watch was compacted, so deletions may have been missed.
-          const success = keys.map((key) => op.get(key));
-          const call = { signal, timeoutMs: noDeadline };
-          const { results, header } = await client.txn({ success }, call);
-          from = header.revision + 1;
-          mayHaveMissed = false;
-          for (const [at, key] of keys.entries()) check(byKey.get(key), key, results[at]?.kv);
-        }
-        const watching = { ranges: keys, startRevision: from, signal };
-        for await (const { type, key, kv } of client.watch(watching)) {
-          check(byKey.get(key), key, type === 'put' ? kv : undefined);
-        }
-      } catch (error) {
-        if (error instanceof WatchCompactedError) mayHaveMissed = true;
-        // For example, a revoked permission, which may be granted again. The locks are still held.
-        else await pause(client.clock, retryMs, signal);
-      }
-    }
+    let known: number | undefined = Math.min(...[...byKey.values()].map(({ token }) => token));
+    const read = async (): Promise<number> => {
+      const success = keys.map((key) => op.get(key));
+      const { results, header } = await client.txn({ success }, { signal, timeoutMs: noDeadline });
+      for (const [at, key] of keys.entries()) check(byKey.get(key), key, results[at]?.kv);
+      return header.revision;
+    };
+    const source: KeySource = async () => {
+      const revision = known ?? (await read());
+      known = undefined;
+      return { ranges: keys, revision };
+    };
+    // For example, a revoked permission may be granted again. The locks are still held.
+    for await (const { events } of follow(client, source, { signal, retryAfter: () => retryMs }))
+      for (const { type, key, kv } of events)
+        check(byKey.get(key), key, type === 'put' ? kv : undefined);
   }
 }
 

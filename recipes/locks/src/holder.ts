@@ -1,11 +1,10 @@
+import type { Client, KeyValue } from '@lockstep/client';
 import {
-  type Client,
   checkedValues,
-  type KeyValue,
   type OptionRules,
   processName,
   optionRule as rule,
-} from '@lockstep/client';
+} from '@lockstep/client/internal';
 
 /** Stored in the queue entries of a client, for `inspect`. */
 export interface HolderOptions {

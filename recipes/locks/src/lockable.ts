@@ -2,17 +2,19 @@ import {
   AmbiguousError,
   type CallOptions,
   type Client,
-  checkedOptions,
-  checkedValues,
   DeadlineError,
-  invalid,
-  keepOpen,
   LeaseLostError,
-  type OptionRules,
-  optionRule as rule,
   type Session,
   UnavailableError,
 } from '@lockstep/client';
+import {
+  checkedOptions,
+  checkedValues,
+  invalid,
+  keepOpen,
+  type OptionRules,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import { admit } from './admission.ts';
 import { type Claim, claimsOf } from './claim.ts';
 import { untilTurnOrDeadlock } from './deadlock.ts';

@@ -2,13 +2,10 @@ import {
   type Client,
   ClosedError,
   DeadlineError,
-  hasSubscribers,
   LeaseLostError,
   type TracedWait,
-  traceBegin,
-  traceSettled,
-  waitChannels,
 } from '@lockstep/client';
+import { hasSubscribers, traceBegin, traceSettled, waitChannels } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 
 interface WaitDetails extends Pick<TracedWait, 'kind' | 'name'> {

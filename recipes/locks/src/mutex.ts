@@ -1,4 +1,5 @@
-import { type Client, checkedOptions, type KeyValue, type Session } from '@lockstep/client';
+import type { Client, KeyValue, Session } from '@lockstep/client';
+import { checkedOptions } from '@lockstep/client/internal';
 import { type Claim, claimsOf } from './claim.ts';
 import { type HolderOptions, holderOf, holderRules, type LockQueue, record } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';

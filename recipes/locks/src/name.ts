@@ -1,11 +1,5 @@
-import {
-  invalid,
-  isQueueKeyOf,
-  type KeyValue,
-  kindInQueueKey,
-  type LeaseId,
-  leaseInHex,
-} from '@lockstep/client';
+import type { KeyValue, LeaseId } from '@lockstep/client';
+import { invalid, isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/internal';
 import { nanoid } from 'nanoid';
 
 export const noLease = '0';

@@ -7,13 +7,13 @@ import {
   type KeyValue,
   LeaseLostError,
   LeaseNotFoundError,
-  lockChannel,
   NoSpaceError,
   type Operation,
   op,
   type Session,
   TooLargeError,
 } from '@lockstep/client';
+import { lockChannel } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import { newEntryId, type QueueKind } from './name.ts';
 import { firstFound, type Queues, type QueuesRequest, readQueues } from './queue.ts';

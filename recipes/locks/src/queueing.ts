@@ -1,42 +1,71 @@
-/** The queue of the locks, for other recipes. */
-export { warn } from '@lockstep/client';
-export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
-export { measuredWait } from './measured-wait.ts';
-/** The names after `as` are old names that remain available. */
+/** Version 1.0 exported these inner names. The mark keeps editors from suggesting them. */
 export {
-  checkedName,
-  isQueueEntry,
-  isQueueEntry as isPlace,
-  type QueueId,
-  type QueueKind,
-  queueOfEntry,
-  recordsSuffix,
-} from './name.ts';
+  /** @deprecated Not meant for applications. */
+  warn,
+} from '@lockstep/client/internal';
 export {
-  noNewKeys,
-  noNewKeys as nothingNew,
-  readQueue,
-  readQueue as placesIn,
-  readQueues,
-} from './queue.ts';
-export {
+  /** @deprecated Not meant for applications. */
   abandon,
+  /** @deprecated Not meant for applications. */
+  checkedHolder,
+  /** @deprecated Not meant for applications. */
+  checkedName,
+  /** @deprecated Not meant for applications. */
+  holderOf,
+  /** @deprecated Not meant for applications. */
+  isQueueEntry,
+  /** @deprecated Not meant for applications. */
+  isQueueEntry as isPlace,
+  /** @deprecated Not meant for applications. */
   leave,
-  QueueEntry,
-  QueueEntry as Place,
-  type QueueRules,
-  type QueueRules as Spot,
-  type Relation,
-  type Relation as Verdict,
-  type TurnOptions,
-} from './queue-entry.ts';
-export { Run } from './reentry.ts';
-export { releasedAfter, withLimit } from './run-task.ts';
-export { onAbort } from './shared-listener.ts';
-export {
+  /** @deprecated Not meant for applications. */
+  measuredWait,
+  /** @deprecated Not meant for applications. */
   noDeadline,
+  /** @deprecated Not meant for applications. */
   noDeadline as untilGivenUp,
+  /** @deprecated Not meant for applications. */
+  noNewKeys,
+  /** @deprecated Not meant for applications. */
+  noNewKeys as nothingNew,
+  /** @deprecated Not meant for applications. */
+  objectIn,
+  /** @deprecated Not meant for applications. */
+  onAbort,
+  /** @deprecated Not meant for applications. */
+  QueueEntry,
+  /** @deprecated Not meant for applications. */
+  QueueEntry as Place,
+  /** @deprecated Not meant for applications. */
+  type QueueId,
+  /** @deprecated Not meant for applications. */
+  type QueueKind,
+  /** @deprecated Not meant for applications. */
+  type QueueRules,
+  /** @deprecated Not meant for applications. */
+  type QueueRules as Spot,
+  /** @deprecated Not meant for applications. */
+  queueOfEntry,
+  /** @deprecated Not meant for applications. */
+  type Relation,
+  /** @deprecated Not meant for applications. */
+  type Relation as Verdict,
+  /** @deprecated Not meant for applications. */
+  Run,
+  /** @deprecated Not meant for applications. */
+  readQueue,
+  /** @deprecated Not meant for applications. */
+  readQueue as placesIn,
+  /** @deprecated Not meant for applications. */
+  recordsSuffix,
+  /** @deprecated Not meant for applications. */
+  releasedAfter,
+  /** @deprecated Not meant for applications. */
+  type TurnOptions,
+  /** @deprecated Not meant for applications. */
   WaitDeadline,
+  /** @deprecated Not meant for applications. */
   WaitDeadline as Patience,
+  /** @deprecated Not meant for applications. */
   type WaitEnds,
-} from './wait-deadline.ts';
+} from './internal.ts';

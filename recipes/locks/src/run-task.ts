@@ -1,4 +1,5 @@
-import { DeadlineError, type OptionRules, optionRule as rule } from '@lockstep/client';
+import { DeadlineError } from '@lockstep/client';
+import { type OptionRules, optionRule as rule } from '@lockstep/client/internal';
 import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import type { Lock } from './lock.ts';

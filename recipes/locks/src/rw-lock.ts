@@ -1,11 +1,5 @@
-import {
-  type Client,
-  checkedOptions,
-  compare,
-  type KeyValue,
-  op,
-  type Session,
-} from '@lockstep/client';
+import { type Client, compare, type KeyValue, op, type Session } from '@lockstep/client';
+import { checkedOptions } from '@lockstep/client/internal';
 import { type Claim, claimsOf } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import {

@@ -1,15 +1,17 @@
 import {
   type CallOptions,
   type Client,
-  checkedOptions,
   compare,
-  invalid,
   type KeyValue,
-  type OptionRules,
   op,
-  optionRule as rule,
   type Session,
 } from '@lockstep/client';
+import {
+  checkedOptions,
+  invalid,
+  type OptionRules,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import { type Claim, claimsOf } from './claim.ts';
 import { LimitMismatchError, NoLimitError } from './errors.ts';
 import {

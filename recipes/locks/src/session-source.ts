@@ -1,4 +1,5 @@
-import { type Client, invalid, Session } from '@lockstep/client';
+import { type Client, Session } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 
 /** A session, or what stands for the one that the locks of a client share. */
 export interface SessionSource extends Pick<Session, 'client' | 'remainingMs' | 'current'> {

@@ -1,4 +1,4 @@
-import { TransientMap } from '@lockstep/client';
+import { TransientMap } from '@lockstep/client/internal';
 
 type Run = (reason: unknown) => void;
 

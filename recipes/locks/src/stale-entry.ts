@@ -1,4 +1,5 @@
-import { type CallOptions, compare, invalid, op, type Session } from '@lockstep/client';
+import { type CallOptions, compare, op, type Session } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { type HolderOptions, holderOf } from './holder.ts';
 import { isQueueEntry, type QueueKind } from './name.ts';
 import { readQueues } from './queue.ts';

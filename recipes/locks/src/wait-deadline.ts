@@ -1,4 +1,5 @@
-import { type Client, DeadlineError, isFinishing, type Session } from '@lockstep/client';
+import { type Client, DeadlineError, type Session } from '@lockstep/client';
+import { isFinishing } from '@lockstep/client/internal';
 import { isUnderLock } from './reentry.ts';
 import type { SessionSource } from './session-source.ts';
 import { onAbort } from './shared-listener.ts';

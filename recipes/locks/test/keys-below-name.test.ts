@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Client, invalid, op, type ScanOptions, type Selector } from '@lockstep/client';
+import { type Client, op, type ScanOptions, type Selector } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { Election, PeriodicJob } from '@lockstep/election';
 import { inspectMutex, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';

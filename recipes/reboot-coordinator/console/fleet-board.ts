@@ -3,11 +3,9 @@ import type { HostSign } from '@lockstep/reboot-coordinator/description';
 import { FleetFeed } from '@lockstep/reboot-coordinator/feed';
 import { type Fleet, FleetKeys, statusOf, voterFault } from '@lockstep/reboot-coordinator/policy';
 import type { ClusterBoard } from '../../../console/src/members/cluster-board.ts';
-import { pause } from '../../../console/src/page/pause.ts';
 import { failureText } from '../../../console/src/page/wording.ts';
 import { type FleetPicture, pictureOf } from './fleet-picture.ts';
 
-const retryMs = 1_000;
 /** Minimum interval between two updates of the fleet view. */
 const updateMsMin = 100;
 /** Minimum pause after an update, as a multiple of its duration. Keeps the page responsive for large fleets. */
@@ -128,27 +126,18 @@ export class FleetBoard {
     this.#changed();
   }
 
-  async #run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        await this.#watch(signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#fault = failureText(error, 'read the records of the fleet');
-        this.#changed();
-      }
-      await pause(retryMs, signal);
-    }
-  }
-
-  /** Uses a new feed for each attempt. The old view remains until the new feed has read all records. */
-  async #watch(signal: AbortSignal): Promise<void> {
+  /** After an error, the old view remains until all records were read again. */
+  #run(signal: AbortSignal): Promise<void> {
     const feed = new FleetFeed(this.#client, this.#keys);
-    await feed.follow(() => {
+    const changed = (): void => {
       this.#fleet = feed.fleet;
       this.#fault = undefined;
       this.refresh();
-    }, signal);
+    };
+    return feed.follow(changed, signal, (error) => {
+      this.#fault = failureText(error, 'read the records of the fleet');
+      this.#changed();
+    });
   }
 }
 

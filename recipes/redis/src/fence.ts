@@ -1,4 +1,5 @@
-import { checkedOptions, type InvalidError, invalid, optionRule as rule } from '@lockstep/client';
+import type { InvalidError } from '@lockstep/client';
+import { checkedOptions, invalid, optionRule as rule } from '@lockstep/client/internal';
 import { StaleTokenError } from './errors.ts';
 import type { RedisArgument, ScriptRedis } from './redis.ts';
 

@@ -2,19 +2,22 @@ import {
   type CallOptions,
   type Client,
   ClosedError,
-  checkedClient,
-  checkedOptions,
-  checkedValues,
-  invalid,
   type KeyValue,
-  type OptionRules,
   pause,
-  RevisionWaiters,
-  optionRule as rule,
   type Watch,
   WatchCompactedError,
   type WatchEvent,
 } from '@lockstep/client';
+import {
+  backoffMs,
+  checkedClient,
+  checkedOptions,
+  checkedValues,
+  invalid,
+  type OptionRules,
+  RevisionWaiters,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import { MirrorMismatchError } from './errors.ts';
 import { type Mark, MirrorTarget } from './mirror-target.ts';
 import type { OriginRedis, RedisArgument } from './redis.ts';
@@ -191,7 +194,7 @@ export class Mirror implements AsyncDisposable {
         this.#onFailure(error);
       }
       failures = this.#revision > revision ? 1 : failures + 1;
-      const ceiling = Math.min(retryMsMax, retryMsBase * 2 ** Math.min(failures - 1, 10));
+      const ceiling = backoffMs(failures - 1, retryMsBase, retryMsMax);
       await pause(clock, clock.random() * ceiling, signal);
     }
     this.#state = 'ended';

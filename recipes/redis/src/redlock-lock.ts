@@ -1,4 +1,5 @@
-import { invalid, type Session, type TxnBuilder } from '@lockstep/client';
+import type { Session, TxnBuilder } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { type Lock, LockLostError } from '@lockstep/locks';
 import { ExecutionError } from './errors.ts';
 

@@ -1,16 +1,12 @@
+import { type Client, DeadlineError, InvalidError, LockstepError, Session } from '@lockstep/client';
 import {
-  type Client,
   checkedOptions,
-  DeadlineError,
-  InvalidError,
   invalid,
-  LockstepError,
   type OptionRules,
   optionRule as rule,
-  Session,
-} from '@lockstep/client';
+} from '@lockstep/client/internal';
 import { AllOf, type Lock, Mutex } from '@lockstep/locks';
-import { Run, releasedAfter } from '@lockstep/locks/queueing';
+import { Run, releasedAfter } from '@lockstep/locks/internal';
 import { ExecutionError } from './errors.ts';
 import { checkedDuration, RedlockLock } from './redlock-lock.ts';
 

@@ -1,14 +1,10 @@
+import { type CallOptions, type Client, compare, op, type Session } from '@lockstep/client';
 import {
-  type CallOptions,
-  type Client,
   checkedClient,
   checkedOptions,
-  compare,
   type OptionRules,
-  op,
   optionRule as rule,
-  type Session,
-} from '@lockstep/client';
+} from '@lockstep/client/internal';
 import { checkedName } from './name.ts';
 import { snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';

@@ -2,13 +2,12 @@ import {
   type CallOptions,
   type Client,
   ConflictError,
-  checkedClient,
   compare,
   DecodeError,
-  invalid,
   type KeyValue,
   op,
 } from '@lockstep/client';
+import { checkedClient, invalid } from '@lockstep/client/internal';
 import { ResetError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
 import { snapshots } from './snapshot.ts';

@@ -1,12 +1,5 @@
-import {
-  ClosedError,
-  compare,
-  invalid,
-  LeaseLostError,
-  op,
-  pause,
-  type Session,
-} from '@lockstep/client';
+import { ClosedError, compare, LeaseLostError, op, pause, type Session } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
 import { type Entrant, Layout, type Round } from './round.ts';

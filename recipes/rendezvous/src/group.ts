@@ -4,17 +4,19 @@ import {
   type Client,
   ClosedError,
   type Codec,
-  checkedClient,
-  checkedOptions,
   codecs,
   DecodeError,
   type Entry,
-  isQueueKeyOf,
-  type OptionRules,
-  optionRule as rule,
   type Session,
   Space,
 } from '@lockstep/client';
+import {
+  checkedClient,
+  checkedOptions,
+  isQueueKeyOf,
+  type OptionRules,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import { nanoid } from 'nanoid';
 import { Membership } from './membership.ts';
 import { checkedId, checkedName } from './name.ts';

@@ -14,6 +14,7 @@ import {
   TooLargeError,
   WatchCompactedError,
 } from '@lockstep/client';
+import { backoffMs } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
@@ -235,7 +236,7 @@ export class Membership<Value> implements AsyncDisposable {
   /** Waits for a random delay, so that the members of a large group do not restore their entries at the same time. */
   #pause(failures: number): Promise<void> {
     const { client, healMs } = this.#parts;
-    const ceiling = Math.min(healMs * 2 ** Math.min(16, failures), Math.max(healMs, healMsMax));
+    const ceiling = backoffMs(failures, healMs, Math.max(healMs, healMsMax));
     return pause(client.clock, client.clock.random() * ceiling, this.ended);
   }
 

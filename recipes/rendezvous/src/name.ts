@@ -1,4 +1,4 @@
-import { invalid } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 
 export function checkedName(name: string): string {
   return checked('name', name);

@@ -1,14 +1,5 @@
-import {
-  type Client,
-  ClosedError,
-  type KeyValue,
-  LockstepError,
-  op,
-  pause,
-  type Selector,
-  type WatchBatch,
-  WatchCompactedError,
-} from '@lockstep/client';
+import { type Client, type KeyValue, LockstepError, op, type Selector } from '@lockstep/client';
+import { follow, type KeyChanges, type KeySource } from '@lockstep/client/internal';
 
 /** The keys of several ranges at one revision. */
 export interface Snapshot {
@@ -49,32 +40,26 @@ export async function* snapshots(
   client: Client,
   ranges: readonly Selector[],
   { signal, after }: SnapshotOptions,
-): AsyncGenerator<Snapshot, never, undefined> {
+): AsyncGenerator<Snapshot, void, undefined> {
   let snapshot = after ?? (await read(client, ranges, signal));
-  if (after === undefined) yield snapshot;
-  for (;;) {
-    const watch = client.watch({
-      ranges,
-      startRevision: snapshot.revision + 1,
-      // Lets an idle watch resume after a compaction.
-      progressNotify: true,
-      signal,
-    });
-    try {
-      for await (const batch of watch.batches()) {
-        snapshot = applyBatch(snapshot, batch);
-        yield snapshot;
-      }
-      throw new ClosedError();
-    } catch (error) {
-      if (!(error instanceof WatchCompactedError)) throw error;
-    }
-    snapshot = await readWithRetries(client, ranges, signal);
-    yield snapshot;
+  let isCurrent = true;
+  const source: KeySource = async () => {
+    if (!isCurrent) snapshot = await read(client, ranges, signal);
+    isCurrent = false;
+    return { ranges, revision: snapshot.revision };
+  };
+  // Retries until the signal aborts, because the caller waits anyway.
+  const retryAfter = (error: unknown): number => {
+    if (error instanceof LockstepError && error.retryable) return retryMs;
+    throw error;
+  };
+  for await (const changes of follow(client, source, { signal, retryAfter })) {
+    if (!changes.isFirst) snapshot = applyBatch(snapshot, changes);
+    if (snapshot !== after) yield snapshot;
   }
 }
 
-function applyBatch({ kvs }: Snapshot, { revision, events }: WatchBatch): Snapshot {
+function applyBatch({ kvs }: Snapshot, { revision, events }: KeyChanges): Snapshot {
   const now = new Map(kvs);
   for (const { type, kv } of events) {
     if (typeof kv.wireKey !== 'string') continue;
@@ -91,21 +76,4 @@ async function read(
 ): Promise<Snapshot> {
   const reply = await client.txn({ success: snapshotReads(ranges) }, { signal });
   return snapshotOf(reply.results, reply.header.revision);
-}
-
-/** Retries until the signal aborts, because the caller waits anyway. */
-async function readWithRetries(
-  client: Client,
-  ranges: readonly Selector[],
-  signal: AbortSignal,
-): Promise<Snapshot> {
-  for (;;) {
-    try {
-      return await read(client, ranges, signal);
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof LockstepError && error.retryable)) throw error;
-    }
-    await pause(client.clock, retryMs, signal);
-  }
 }

@@ -1,10 +1,5 @@
-import {
-  type Clock,
-  checkedValues,
-  DeadlineError,
-  type OptionRules,
-  optionRule as rule,
-} from '@lockstep/client';
+import { type Clock, DeadlineError } from '@lockstep/client';
+import { checkedValues, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
 
 export interface WaitOptions {
   /** Cancels the call, which rejects with the signal's reason. */

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { messageOf } from '@lockstep/client/internal/base';
 import { MachineRestorer } from '../core/machine-restorer.ts';
 import { isDatabase, type ReadableFile } from '../etcd/file/database.ts';
 import { readEtcdSnapshot } from '../etcd/file/etcd-snapshot.ts';
@@ -79,7 +80,7 @@ function opened(file: string): number {
   try {
     return openSync(file, 'r');
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`the snapshot ${file} cannot be read (${reason})`, { cause: error });
   }
 }

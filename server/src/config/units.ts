@@ -1,18 +1,11 @@
 /** Parses numbers with units, as people and other tools write them. */
 
-const msPerUnit: Readonly<Record<string, number>> = {
-  ...{ ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 },
-};
+import { parseDuration } from '@lockstep/client/internal/base';
 
-/** Parses a duration in Go's syntax, such as `1h30m`. Returns undefined if it is invalid. */
+/** Parses a duration as etcd does, such as `1h30m`, which has no days. Returns undefined if it is invalid. */
 export function durationMs(text: string): number | undefined {
-  if (text === '0') return 0;
-  if (!/^(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
-  let total = 0;
-  for (const [, number, , unit] of text.matchAll(/(\d+(\.\d+)?)(ns|us|µs|ms|s|m|h)/g)) {
-    total += Number(number) * (msPerUnit[unit ?? ''] ?? 0);
-  }
-  return Math.round(total);
+  const ms = parseDuration(text);
+  return ms === undefined || text.includes('d') ? undefined : Math.round(ms);
 }
 
 /** Parses a size, such as `1GiB`, `512Mi` or `2GB`. Returns undefined if it is invalid. */

@@ -1,4 +1,5 @@
 /** Reads the configuration file: YAML with the names of Lockstep and of etcd. */
+import { messageOf } from '@lockstep/client/internal/base';
 import { nearest } from '@lockstep/client/protocol';
 import { ConfigError } from './config-error.ts';
 import { type EtcdGiven, rawFromEtcd } from './etcd-settings.ts';
@@ -72,7 +73,7 @@ async function parse(source: string, where: string): Promise<unknown> {
     if (error instanceof Error && 'code' in error && error.code === 'MULTIPLE_DOCS') {
       throw new ConfigError(['it has several documents, separated by "---": keep one'], where);
     }
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new ConfigError([`it is not YAML: ${reason.trimEnd()}`], where);
   }
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '@lockstep/client/internal/base';
 import {
   type MemberHealth,
   type MemberId,
@@ -62,7 +63,7 @@ export class MemberConnections {
       if (status.leader !== '0') return known;
       return { ...known, fault: `the member ${name} has no leader` };
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       return { fault: `the member ${name} does not answer at ${url} (${reason})` };
     }
   }

@@ -1,5 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { messageOf, parseDuration } from '@lockstep/client/internal/base';
 import type { Credentials, Tokens } from '../ports.ts';
 import { JwtTokens } from './jwt-tokens.ts';
 import { PasswordThread } from './password-thread.ts';
@@ -75,7 +76,7 @@ async function tokensOf({ authToken, simpleTtlMs }: SystemCredentialsOptions): P
     signMethod,
     publicKey: await keyFile('pub-key', given.get('pub-key')),
     privateKey: await keyFile('priv-key', given.get('priv-key')),
-    ttlMs: durationMs(given.get('ttl') ?? '5m'),
+    ttlMs: ttlMsOf(given.get('ttl') ?? '5m'),
   });
 }
 
@@ -84,21 +85,14 @@ async function keyFile(name: string, path: string | undefined): Promise<string |
   try {
     return await readFile(path, 'utf8');
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`cannot read the file of ${name}: ${reason}`);
   }
 }
 
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-
-/** Parses a duration in etcd's format, such as `10m` or `1h30m`. */
-function durationMs(text: string): number {
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)];
-  const ms = parts.reduce(
-    (sum, [, count, unit = 's']) => sum + Number(count) * (unitMs[unit] ?? 0),
-    0,
-  );
-  if (parts.map(([whole]) => whole).join('') !== text || !(ms >= 1_000)) {
+function ttlMsOf(text: string): number {
+  const ms = parseDuration(text) ?? 0;
+  if (ms < 1_000) {
     throw new Error(
       `ttl must be a duration of at least a second, such as 10m or 1h30m; got "${text}"`,
     );

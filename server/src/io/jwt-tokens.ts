@@ -8,6 +8,7 @@ import {
   timingSafeEqual,
   verify,
 } from 'node:crypto';
+import { messageOf } from '@lockstep/client/internal/base';
 import type { TokenClaims, Tokens } from '../ports.ts';
 
 /** Signature algorithms (RFC 7518, RFC 8037). */
@@ -142,9 +143,7 @@ function keyOf(option: string, read: () => KeyObject, method: string, scheme: Sc
   try {
     key = read();
   } catch (error) {
-    throw new Error(
-      `${option} is not a key in PEM: ${error instanceof Error ? error.message : error}`,
-    );
+    throw new Error(`${option} is not a key in PEM: ${messageOf(error)}`);
   }
   const curve = key.asymmetricKeyDetails?.namedCurve;
   const fits =

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { messageOf } from '@lockstep/client/internal/base';
 import type { Created, Disk, DiskFile, Done } from '../ports.ts';
 import { WriteSpeed } from './write-speed.ts';
 
@@ -31,7 +32,7 @@ export class SystemDisk implements Disk {
       if (mode === 'read') checkAccess(this.location);
       else prepareDirectory(this.location);
     } catch (error) {
-      const why = advice[codeOf(error)] ?? (error instanceof Error ? error.message : String(error));
+      const why = advice[codeOf(error)] ?? messageOf(error);
       throw new Error(
         `the data directory ${this.location} cannot be used (${codeOf(error)}): ${why}`,
         { cause: error },

@@ -1,6 +1,8 @@
 /** Checks the files that a member or a gateway needs. */
+
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished } from '../backup/old-files.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
 import { SystemCredentials } from '../io/credentials.ts';
@@ -76,6 +78,6 @@ export async function openCredentials(config: MemberConfig): Promise<SystemCrede
   try {
     return await SystemCredentials.open({ authToken, simpleTtlMs: authTokenTtl * 1000 });
   } catch (error) {
-    throw new ConfigError([`--auth-token: ${error instanceof Error ? error.message : error}`]);
+    throw new ConfigError([`--auth-token: ${messageOf(error)}`]);
   }
 }

@@ -118,7 +118,7 @@ export class DocumentFile {
         const isSeen = name !== undefined && !binary.has(name) && !change.unseen.has(name);
         if (!isSeen)
           note(
-            `kept ${printable(current.keyBytes)}: no file can hold it beside the other keys; "lockstep del" deletes it`,
+            `kept ${printable(current.keyBytes)}: no file can hold it beside the other keys; "lockstep del KEY" deletes it`,
           );
         return isSeen;
       },

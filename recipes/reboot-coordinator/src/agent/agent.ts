@@ -1,4 +1,5 @@
-import { type Client, InvalidError, invalid, LockstepError, pause } from '@lockstep/client';
+import { type Client, InvalidError, LockstepError, pause } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { isAsked } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import type { HostRecord } from '../policy/records.ts';

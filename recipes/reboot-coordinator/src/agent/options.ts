@@ -1,4 +1,4 @@
-import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client';
+import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
 import type { Labels } from '../policy/labels.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
 import { CompleteHost, type Host } from './host.ts';

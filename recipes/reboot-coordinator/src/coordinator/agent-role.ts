@@ -3,10 +3,10 @@ import {
   type Bytes,
   type CallOptions,
   type Client,
-  invalid,
   LockstepError,
   type Permission,
 } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import { checkedId } from '../store/names.ts';

@@ -1,4 +1,5 @@
 /** Keeps the election of the coordinator small: each change of the leader costs as much as there are candidates. */
+
 import {
   type Client,
   compare,
@@ -8,6 +9,7 @@ import {
   pause,
   UnauthenticatedError,
 } from '@lockstep/client';
+import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
 /** A process stands if fewer candidates have at least its priority. */
@@ -40,7 +42,7 @@ export async function waitForRoom(
           { signal },
         );
         if (reply.succeeded) return;
-        waitMs = Math.min(lookMs, retryMs * 2 ** losses++);
+        waitMs = backoffMs(losses++, retryMs, lookMs);
       }
     } catch (error) {
       if (signal.aborted) return;

@@ -1,15 +1,10 @@
+import { type CallOptions, type Client, compare, LockstepError, op, pause } from '@lockstep/client';
 import {
-  type CallOptions,
-  type Client,
   checkedValues,
-  compare,
   invalid,
-  LockstepError,
   type OptionRules,
-  op,
-  pause,
   optionRule as rule,
-} from '@lockstep/client';
+} from '@lockstep/client/internal';
 import { durationOption } from '../description/time.ts';
 import type { Circumstances } from '../policy/blocks.ts';
 import { type Due, dueOf } from '../policy/deadlines.ts';

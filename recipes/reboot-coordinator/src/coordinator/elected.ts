@@ -1,4 +1,5 @@
 import { type Client, DeniedError, pause, UnauthenticatedError } from '@lockstep/client';
+import { backoffMs } from '@lockstep/client/internal';
 import { Election, type Term } from '@lockstep/election';
 import { troubleText } from '../store/errors.ts';
 
@@ -45,7 +46,7 @@ export async function whileElected(
       if (signal.aborted) return;
       if (!isRefusal(error)) throw error;
       onError(error);
-      await pause(client.clock, Math.min(retryMsMax, retryMs * 2 ** refusals), signal);
+      await pause(client.clock, backoffMs(refusals, retryMs, retryMsMax), signal);
     }
   }
 }

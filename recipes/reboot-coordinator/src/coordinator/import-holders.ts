@@ -1,11 +1,5 @@
-import {
-  type CallOptions,
-  compare,
-  invalid,
-  type KeyValue,
-  type Operation,
-  op,
-} from '@lockstep/client';
+import { type CallOptions, compare, type KeyValue, type Operation, op } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import type { HostRecord } from '../policy/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';

@@ -1,4 +1,5 @@
-import { type CallOptions, type Client, compare, invalid, op } from '@lockstep/client';
+import { type CallOptions, type Client, compare, op } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { type Circumstances, circumstances } from '../policy/blocks.ts';
 import { Fleet } from '../policy/fleet.ts';

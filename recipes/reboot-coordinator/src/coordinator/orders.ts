@@ -1,11 +1,5 @@
-import {
-  type CallOptions,
-  type Compare,
-  compare,
-  invalid,
-  type Operation,
-  op,
-} from '@lockstep/client';
+import { type CallOptions, type Compare, compare, type Operation, op } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import type { HistoryKind, HostRecord, Order, RefusedMachine } from '../policy/records.ts';
 import { confirmed, machineToConfirm } from '../policy/refusals.ts';

@@ -1,4 +1,5 @@
-import { type CallOptions, compare, invalid, op } from '@lockstep/client';
+import { type CallOptions, compare, op } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { durationOption } from '../description/time.ts';
 import type { Circumstances } from '../policy/blocks.ts';

@@ -1,4 +1,5 @@
-import { type CallOptions, compare, invalid, op } from '@lockstep/client';
+import { type CallOptions, compare, op } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { PolicyError } from '../policy/fault.ts';
 import type { HostRecord } from '../policy/records.ts';
 import { readHost } from '../policy/shapes.ts';

@@ -1,4 +1,5 @@
-import { type CallOptions, compare, historyOf, op } from '@lockstep/client';
+import { type CallOptions, compare, op } from '@lockstep/client';
+import { historyOf } from '@lockstep/client/internal';
 import type { Order } from '../policy/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 

@@ -1,13 +1,5 @@
-import {
-  type Client,
-  checkedOptions,
-  compare,
-  LockstepError,
-  type OptionRules,
-  op,
-  pause,
-  optionRule as rule,
-} from '@lockstep/client';
+import { type Client, compare, LockstepError, op, pause } from '@lockstep/client';
+import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
 import { PolicyError } from '../policy/fault.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import type { HostRecord } from '../policy/records.ts';

@@ -1,10 +1,5 @@
-import {
-  type Client,
-  type KeyValue,
-  LockstepError,
-  pause,
-  type WatchEvent,
-} from '@lockstep/client';
+import { type Client, type KeyValue, LockstepError } from '@lockstep/client';
+import { follow } from '@lockstep/client/internal';
 import { Fleet } from '../policy/fleet.ts';
 import type { FleetKeys } from '../policy/keys.ts';
 
@@ -19,8 +14,8 @@ export function applyRecord(fleet: Fleet, kv: KeyValue, isDeleted = false): void
 }
 
 /**
- * Keeps a {@link Fleet} up to date by a watch. `fleet` always has the state of a single revision. If the watch missed
- * deletions because of a compaction, `fleet` is replaced by a new instance.
+ * Keeps a {@link Fleet} up to date by a watch. `fleet` always has the state of a single revision. After a restore
+ * of the store or an error, `fleet` is replaced by a new instance.
  */
 export class FleetFeed {
   readonly #keys: FleetKeys;
@@ -53,46 +48,23 @@ export class FleetFeed {
     signal: AbortSignal,
     onError?: (error: LockstepError) => void,
   ): Promise<void> {
-    for (;;) {
-      let hasFailed = false;
-      try {
-        await this.#followOnce(changed, signal);
-      } catch (error) {
-        const isRetried = error instanceof LockstepError && error.code !== 'closed';
-        if (signal.aborted || !isRetried || onError === undefined) throw error;
-        onError(error);
-        hasFailed = true;
-      }
-      signal.throwIfAborted();
-      this.#fleet = new Fleet(this.#keys);
-      this.#revision = 0;
-      if (hasFailed) await pause(this.#client.clock, retryMs, signal);
+    const retryAfter = (error: unknown): number => {
+      if (!(error instanceof LockstepError) || onError === undefined) throw error;
+      onError(error);
+      this.#forget();
+      return retryMs;
+    };
+    const all = follow(this.#client, [{ prefix: this.#keys.root }], { signal, retryAfter });
+    for await (const { revision, events, isFirst } of all) {
+      if (isFirst && this.#revision > 0) this.#forget();
+      for (const { type, kv } of events) applyRecord(this.#fleet, kv, type === 'delete');
+      this.#revision = Math.max(this.#revision, revision);
+      changed();
     }
   }
 
-  /** Returns if deletions may have been missed or revisions started again, so that all records must be read again. */
-  async #followOnce(changed: () => void, signal: AbortSignal): Promise<void> {
-    const watch = this.#client.watch({
-      prefix: this.#keys.root,
-      initial: true,
-      onCompaction: 'relist',
-      progressNotify: true,
-      signal,
-    });
-    // Apply the initial list at once: a part of it could lack a host that holds a slot.
-    const listed: WatchEvent[] = [];
-    for await (const item of watch.items()) {
-      if (item.type === 'relisted' && (!item.complete || item.reset !== undefined)) return;
-      if (item.type === 'events' && item.isListed) {
-        listed.push(...item.events);
-        continue;
-      }
-      for (const { type, kv } of item.type === 'events' ? item.events : listed.splice(0)) {
-        applyRecord(this.#fleet, kv, type === 'delete');
-      }
-      this.#revision = Math.max(this.#revision, item.revision);
-      changed();
-    }
-    signal.throwIfAborted();
+  #forget(): void {
+    this.#fleet = new Fleet(this.#keys);
+    this.#revision = 0;
   }
 }

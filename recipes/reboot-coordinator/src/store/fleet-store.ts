@@ -3,11 +3,11 @@ import {
   type Client,
   type Compare,
   compare,
-  invalid,
   type KeyValue,
   type Operation,
   op,
 } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { PolicyError } from '../policy/fault.ts';
 import type { FleetKeys } from '../policy/keys.ts';
 import type { HistoryEntry, HostRecord } from '../policy/records.ts';

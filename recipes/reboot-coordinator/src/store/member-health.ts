@@ -1,4 +1,5 @@
 import { type CallOptions, type Client, Maintenance, Members } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal';
 import { voterFault } from '../policy/blocks.ts';
 import type { Fleet } from '../policy/fleet.ts';
 
@@ -61,7 +62,7 @@ export async function memberFaultOf(
 }
 
 function sentence(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }
 
 /** Returns whether a host that runs a store member is waiting. Otherwise the members need not be checked. */

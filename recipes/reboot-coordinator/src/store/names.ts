@@ -1,4 +1,4 @@
-import { invalid } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { groupPattern } from '../policy/keys.ts';
 
 /** @throws InvalidError. */

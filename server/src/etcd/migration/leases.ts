@@ -1,7 +1,7 @@
 import { Lease, type LeaseTimeToLiveResponse } from '../gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { Operation } from './marker.ts';
-import { pause, type Side } from './side.ts';
+import { pauseOrThrow, type Side } from './side.ts';
 
 /** Operations per transaction; must be below the limit of 128. */
 const detachedAtOnce = 120;
@@ -84,7 +84,7 @@ export class Leases {
   /** Renews the leases even while the source is down. */
   async #renewDue(): Promise<void> {
     for (;;) {
-      await pause(renewEveryMs, this.#stop.signal);
+      await pauseOrThrow(renewEveryMs, this.#stop.signal);
       const now = performance.now();
       const due = [...this.#kept].filter(([, { renewAt }]) => renewAt <= now);
       if (due.length === 0) continue;
@@ -198,7 +198,7 @@ export class Leases {
     for (;;) {
       const left = await this.#timeOf(id);
       if (left.TTL !== 0n || performance.now() >= until) return left;
-      await pause(askAgainMs, this.#host.source.signal);
+      await pauseOrThrow(askAgainMs, this.#host.source.signal);
     }
   }
 

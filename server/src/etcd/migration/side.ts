@@ -1,4 +1,5 @@
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import { pause, systemClock } from '@lockstep/client/internal/base';
 import type { ByteString } from '@lockstep/client/protocol';
 import { prefixEnd } from '@lockstep/client/protocol';
 import pRetry from 'p-retry';
@@ -107,7 +108,7 @@ export class Side {
   /** Reports an outage once, and waits. */
   async silent(why: string, waitMs: number): Promise<void> {
     this.#reportSilence(why);
-    await pause(waitMs, this.signal);
+    await pauseOrThrow(waitMs, this.signal);
   }
 
   #reportSilence(why: string): void {
@@ -132,17 +133,7 @@ export class Side {
 }
 
 /** @throws the reason of the signal if it is aborted. */
-export function pause(waitMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => {
-      clearTimeout(timer);
-      reject(signal.reason);
-    };
-    const timer = setTimeout(() => {
-      signal.removeEventListener('abort', stop);
-      resolve();
-    }, waitMs);
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
-  });
+export async function pauseOrThrow(waitMs: number, signal: AbortSignal): Promise<void> {
+  await pause(systemClock, waitMs, signal);
+  signal.throwIfAborted();
 }

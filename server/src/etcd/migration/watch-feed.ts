@@ -1,3 +1,4 @@
+import { backoffMs } from '@lockstep/client/internal/base';
 import type { ByteString } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import { isTransient } from '../client/endpoint-faults.ts';
@@ -67,11 +68,11 @@ export class WatchFeed {
 
   /** @throws GrpcError for a permanent error, such as a missing permission. */
   async *items(): AsyncGenerator<FeedItem, void> {
-    let waitMs = firstWaitMs;
+    let failures = 0;
     while (!this.#isClosed) {
       try {
         for await (const item of this.#itemsOfOneStream()) {
-          waitMs = firstWaitMs;
+          failures = 0;
           yield item;
           if (item.type === 'overtaken') return;
         }
@@ -79,8 +80,10 @@ export class WatchFeed {
         if (this.#isClosed) return;
         const { client } = this.#side;
         if (!isTransient(error) && !client.dropInvalidToken(error)) throw this.#side.refusal(error);
-        await this.#side.silent((error as GrpcError).message, waitMs);
-        waitMs = Math.min(2 * waitMs, waitMsMax);
+        await this.#side.silent(
+          (error as GrpcError).message,
+          backoffMs(failures++, firstWaitMs, waitMsMax),
+        );
       }
     }
   }

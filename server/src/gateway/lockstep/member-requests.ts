@@ -6,6 +6,7 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { messageOf } from '@lockstep/client/internal/base';
 import { TableError } from '@lockstep/client/protocol';
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
@@ -111,7 +112,7 @@ export class MemberSnapshot implements SnapshotStream {
       const { value, done } = await this.#parts.next();
       return done === true ? undefined : value;
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       throw new TableError('server_stopped', `the member ended the snapshot: ${reason}`);
     }
   }

@@ -1,3 +1,4 @@
+import { backoffMs } from '@lockstep/client/internal/base';
 import { TableError, type WatchEndReason } from '@lockstep/client/protocol';
 import type { WatchBatch } from '../../core/model.ts';
 import { GrpcError } from '../../etcd/messages/status.ts';
@@ -220,8 +221,8 @@ export class Feed implements WatchFeed {
     if (!this.#isClosed) history.lost();
     const now = clock.monotonicMs();
     this.#silentSince ??= now;
-    const waitMs = this.#failures === 0 ? 0 : retryMsMin * 2 ** Math.min(this.#failures, 10);
-    this.#retryAt = now + Math.min(waitMs, retryMsMax);
+    const waitMs = this.#failures === 0 ? 0 : backoffMs(this.#failures, retryMsMin, retryMsMax);
+    this.#retryAt = now + waitMs;
     this.#failures++;
   }
 

@@ -1,6 +1,8 @@
 /** Reads certificates and private keys in PEM format, with errors that name the file. */
+
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
+import { messageOf } from '@lockstep/client/internal/base';
 
 const fileBytesMax = 8 * 1024 * 1024;
 
@@ -15,7 +17,7 @@ export async function readFileOf(what: string, file: string): Promise<Buffer> {
     if (size > fileBytesMax) throw new Error(`it has ${size} bytes; the limit is ${fileBytesMax}`);
     return await readFile(file);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`cannot read the ${what} ${file}: ${reason}`, { cause: error });
   }
 }

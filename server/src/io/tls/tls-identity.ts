@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
+import { messageOf } from '@lockstep/client/internal/base';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
 import { isRevoked, type RevocationList, readRevocationLists } from './revocation-list.ts';
@@ -129,7 +130,7 @@ export class TlsIdentity {
     } catch (error) {
       // Do not report the same files again. The next change triggers another attempt.
       this.#refusedStamp = stamp;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#events.warned(
         `the old certificate stays in use, because the new files are invalid: ${reason}`,
       );
@@ -204,7 +205,7 @@ async function load(options: TlsIdentityOptions): Promise<Loaded> {
   try {
     createSecureContext(context);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`${certFile} cannot be used: ${reason}`, { cause: error });
   }
   const [own = leaf, firstCa] = [chain, trusted].map(
@@ -233,7 +234,7 @@ async function readLists(file: string): Promise<readonly RevocationList[]> {
   try {
     return readRevocationLists(bytes);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`${file} contains no valid revocation list: ${reason}`, { cause: error });
   }
 }

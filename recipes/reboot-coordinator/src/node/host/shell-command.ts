@@ -1,6 +1,5 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { readdir, readFile } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { type Exit, exitText, killedMsMax, ProcessGroup } from '@lockstep/client/internal/node';
 import { durationText, oneLine } from './sentence.ts';
 
 export interface CommandOptions {
@@ -31,7 +30,6 @@ export interface CommandEnd {
 const graceMsDefault = 5_000;
 /** The maximum time to read output after the exit: a background process may keep the pipe open. */
 const lingerMs = 250;
-const killedMsMax = 1_000;
 
 export function runShell(line: string, options: CommandOptions): Promise<CommandEnd> {
   return runProgram(['sh', '-c', line], options);
@@ -46,41 +44,34 @@ export async function runProgram(
   words: readonly string[],
   { env, timeoutMs, graceMs = graceMsDefault, signal }: CommandOptions,
 ): Promise<CommandEnd> {
-  const [file = '', ...args] = words;
-  if (signal?.aborted) return notStarted('aborted');
-  let child: ChildProcess;
-  try {
-    child = spawn(file, args, {
-      env,
-      stdio: ['ignore', 'pipe', 'pipe'],
-      detached: true,
-    });
-  } catch (error) {
-    // `spawn` throws for some errors instead of emitting `error`, such as for arguments that are too long.
-    return notStarted(startFailure(file, error as NodeJS.ErrnoException));
-  }
-  const output = new CapturedOutput(child.stdout);
-  const errors = new CapturedOutput(child.stderr);
-  const exit = exitOf(child, file);
-  const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
-  const release = child.pid === undefined ? () => {} : killGroupOnExit(child.pid);
+  if (signal?.aborted)
+    return { code: undefined, how: 'aborted', output: '', errors: '', lastWords: '' };
+  const group = new ProcessGroup(words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const { child, exited } = group;
+  const output = new CapturedOutput(child?.stdout);
+  const errors = new CapturedOutput(child?.stderr);
+  const closed = new Promise<void>((resolve) =>
+    child ? child.once('close', () => resolve()) : resolve(),
+  );
+  const release = group.killOnExit();
   const stopping = new Deadline(timeoutMs, signal);
   try {
-    const first = await Promise.race([exit, stopping.reached]);
-    const end = typeof first === 'string' ? { code: undefined, how: first } : first;
-    if (typeof first !== 'string') await waitAtMost(closed, lingerMs);
-    else if (child.pid !== undefined) {
-      await terminateGroup(child.pid, graceMs);
-      // A process in uninterruptible sleep cannot be killed. Do not wait for its exit any longer.
-      await waitAtMost(exit, killedMsMax);
-    }
+    const first = await Promise.race([exited, stopping.reached]);
+    if (typeof first === 'string') {
+      await group.terminate(graceMs);
+      await waitAtMost(exited, killedMsMax);
+    } else await waitAtMost(closed, lingerMs);
+    const end =
+      typeof first === 'string'
+        ? { code: undefined, how: first }
+        : { code: first.code ?? undefined, how: howOf(words[0] ?? '', first) };
     const lastWords = errors.tail.trim() === '' ? output.tail : errors.tail;
     return { ...end, output: output.head, errors: errors.tail, lastWords };
   } finally {
     stopping.clear();
     release();
-    child.stdout?.destroy();
-    child.stderr?.destroy();
+    child?.stdout?.destroy();
+    child?.stderr?.destroy();
   }
 }
 
@@ -100,28 +91,8 @@ export function firstLine({ output }: CommandEnd): string | undefined {
   return line === undefined ? undefined : oneLine(line, 200);
 }
 
-function notStarted(how: string): CommandEnd {
-  return { code: undefined, how, output: '', errors: '', lastWords: '' };
-}
-
-function startFailure(file: string, { code, message }: NodeJS.ErrnoException): string {
-  if (code === 'ENOENT') return `there is no program "${file}"`;
-  if (code === 'EACCES') return `"${file}" is not executable`;
-  return message;
-}
-
-type Exit = Pick<CommandEnd, 'code' | 'how'>;
-
-function exitOf(child: ChildProcess, file: string): Promise<Exit> {
-  return new Promise((resolve) => {
-    child.once('error', (error) => {
-      if (child.pid === undefined) resolve({ code: undefined, how: startFailure(file, error) });
-    });
-    child.once('exit', (code, signal) => {
-      if (signal !== null) resolve({ code: undefined, how: `signal ${signal}` });
-      else resolve({ code: code ?? undefined, how: `exit code ${code}` });
-    });
-  });
+function howOf(file: string, exit: Exit): string {
+  return exit.error?.code === 'ENOENT' ? `there is no program "${file}"` : exitText(file, exit);
 }
 
 class Deadline {
@@ -153,72 +124,6 @@ async function waitAtMost(promise: Promise<unknown>, ms: number): Promise<void> 
   }
 }
 
-const runningGroups = new Set<number>();
-
-function killGroups(): void {
-  for (const group of runningGroups) sendToGroup(group, 'SIGKILL');
-}
-
-/** Kills the process group if this process exits before the returned function is called. */
-function killGroupOnExit(group: number): () => void {
-  if (runningGroups.size === 0) process.once('exit', killGroups);
-  runningGroups.add(group);
-  return () => {
-    runningGroups.delete(group);
-    if (runningGroups.size === 0) process.off('exit', killGroups);
-  };
-}
-
-const pollMsFirst = 10;
-const pollMsMax = 250;
-
-/** Terminates all processes of a process group: with SIGTERM, then with SIGKILL after the grace period. */
-async function terminateGroup(group: number, graceMs: number): Promise<void> {
-  sendToGroup(group, 'SIGTERM');
-  sendToGroup(group, 'SIGCONT'); // Stopped processes handle SIGTERM only after SIGCONT.
-  await waitUntilGone(group, graceMs);
-  // Always send SIGKILL: a process may have forked while the list was being read.
-  if (!sendToGroup(group, 'SIGKILL')) return;
-  await waitUntilGone(group, killedMsMax);
-}
-
-/** @returns whether the group has any processes, including zombies. */
-function sendToGroup(group: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    process.kill(-group, signal);
-    return true;
-  } catch (error) {
-    // EPERM means that the group exists, but belongs to another user.
-    return (error as NodeJS.ErrnoException).code !== 'ESRCH';
-  }
-}
-
-/** Polls, because the kernel reports only the exit of direct child processes. */
-async function waitUntilGone(group: number, withinMs: number): Promise<boolean> {
-  const timeoutAt = performance.now() + withinMs;
-  for (let ms = pollMsFirst; ; ms = Math.min(ms * 2, pollMsMax)) {
-    if (!sendToGroup(group, 0) || !(await hasLiveProcess(group))) return true;
-    const leftMs = timeoutAt - performance.now();
-    if (leftMs <= 0) return false;
-    await new Promise((resolve) => setTimeout(resolve, Math.min(ms, leftMs)));
-  }
-}
-
-/** Ignores zombies: they stay in the group until their parent reaps them, which in a container may never happen. */
-async function hasLiveProcess(group: number): Promise<boolean> {
-  const names = await readdir('/proc').catch(() => undefined);
-  if (names === undefined) return true; // Assume so if /proc is not mounted.
-  const pids = names.filter((name) => /^\d+$/.test(name));
-  const stats = await Promise.all(
-    pids.map((pid) => readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')),
-  );
-  return stats.some((stat) => {
-    // Format: pid (name) state parent group ... The name may contain parentheses and spaces.
-    const [state, , processGroup] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return Number(processGroup) === group && state !== 'Z' && state !== 'X';
-  });
-}
-
 const bytesMax = 4096;
 
 /** Keeps only the first and the last 4 KiB of a stream, so that memory use is limited. */
@@ -226,7 +131,7 @@ class CapturedOutput {
   #head: Buffer = Buffer.alloc(0);
   #tail: Buffer = Buffer.alloc(0);
 
-  constructor(stream: Readable | null) {
+  constructor(stream: Readable | null | undefined) {
     stream?.on('data', (chunk: Buffer) => this.#add(chunk));
     stream?.on('error', () => {}); // The output up to the error is kept.
   }

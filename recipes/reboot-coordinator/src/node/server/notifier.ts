@@ -1,4 +1,5 @@
-import { type Client, invalid } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { whileElected } from '../../coordinator/elected.ts';
 import { FleetKeys } from '../../policy/keys.ts';
 import type { HistoryKind } from '../../policy/records.ts';

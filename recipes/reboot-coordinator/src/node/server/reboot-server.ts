@@ -3,7 +3,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Client, invalid } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
+import { invalid, messageOf } from '@lockstep/client/internal';
 import { coordinate } from '../../coordinator/coordinate.ts';
 import { FleetLock } from '../../fleetlock/fleet-lock.ts';
 import { FleetView } from '../../store/fleet-view.ts';
@@ -210,7 +211,7 @@ function serverOf(tls: RebootServerTls | undefined): Server {
 }
 
 function unusable(error: unknown): Error {
-  const why = error instanceof Error ? error.message : String(error);
+  const why = messageOf(error);
   return invalid(`the certificate, the key or the client CA is invalid: ${why}`);
 }
 

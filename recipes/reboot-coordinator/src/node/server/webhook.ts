@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { type Client, invalid, type KeyValue, LockstepError, pause } from '@lockstep/client';
+import { type Client, type KeyValue, LockstepError, pause } from '@lockstep/client';
+import { backoffMs, invalid } from '@lockstep/client/internal';
 import type { FleetKeys } from '../../policy/keys.ts';
 import type { HistoryEntry, HistoryKind } from '../../policy/records.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
@@ -194,7 +195,7 @@ export class Webhook {
       this.#repetitions.add(entry);
       return;
     }
-    const { fleet, backoffMs, backoffMaxMs, onTrouble } = this.#settings;
+    const { fleet, backoffMs: firstMs, backoffMaxMs, onTrouble } = this.#settings;
     const message = notificationOf(fleet, kv.key, entry);
     const { clock } = this.#client;
     for (let attempt = 0; ; attempt++) {
@@ -213,7 +214,7 @@ export class Webhook {
         return;
       }
       if (attempt === 0) onTrouble(`${where} failed and will be retried: ${fault.why}`);
-      const longest = Math.min(backoffMaxMs, backoffMs * 2 ** Math.min(attempt, 30));
+      const longest = backoffMs(attempt, firstMs, backoffMaxMs);
       await pause(clock, Math.max(longest * clock.random(), fault.retryAfterMs ?? 0), signal);
       signal.throwIfAborted();
     }

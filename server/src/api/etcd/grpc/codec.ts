@@ -5,6 +5,7 @@ import {
   type MessageInitShape,
   toBinary,
 } from '@bufbuild/protobuf';
+import { messageOf } from '@lockstep/client/internal/base';
 import { limits } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { Encoded, frameOf } from './encoded.ts';
@@ -18,7 +19,7 @@ export function decodeRequest(input: DescMessage, bytes: Uint8Array): never {
     // The caller passes the message to the method whose request type `input` describes.
     return fromBinary(input, bytes, { recursionLimit }) as never;
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new GrpcError(
       grpcCodes.internal,
       `grpc: error unmarshalling request: not a valid ${input.typeName}: ${why}`,

@@ -1,3 +1,4 @@
+import { messageOf } from '@lockstep/client/internal/base';
 import { TableError } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
@@ -214,7 +215,7 @@ function timeoutMs(header: string | undefined): number | undefined {
   try {
     return timeoutMsOf(header);
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     throw new GrpcError(grpcCodes.invalidArgument, message);
   }
 }

@@ -2,6 +2,7 @@
  * JSON as in etcd's gateway: field names of the .proto files, bytes as base64, 64-bit numbers as strings, no zero
  * values.
  */
+
 import {
   create,
   type DescField,
@@ -18,6 +19,7 @@ import {
   type ReflectMessage,
   reflect,
 } from '@bufbuild/protobuf/reflect';
+import { messageOf } from '@lockstep/client/internal/base';
 import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { recursionLimit } from '../grpc/codec.ts';
@@ -133,8 +135,4 @@ function exactNumbers(text: string): string {
 
 function invalid(message: string): GrpcError {
   return new GrpcError(grpcCodes.invalidArgument, message);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '@lockstep/client/internal/base';
 import { type Alarm, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import { decodeQuery, type Target } from './url.ts';
@@ -96,7 +97,7 @@ export class HealthPages {
         lines.push(`[+]${name} ok`);
       } catch (error) {
         isHealthy = false;
-        lines.push(`[-]${name} failed: ${error instanceof Error ? error.message : String(error)}`);
+        lines.push(`[-]${name} failed: ${messageOf(error)}`);
       }
     }
     const isListed = !isHealthy || options.has('verbose');

@@ -1,0 +1,4 @@
+/** The part of the entry `internal` that loads no client, for the server. It may change with any version. */
+export { pause, systemClock } from '../clock.ts';
+export { messageOf } from './message-of.ts';
+export { backoffMs, parseDuration } from './time-spans.ts';

@@ -1,0 +1,129 @@
+/** The one way to run the command of a user. The entry `internal/node` may change with any version. */
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { readdir, readFile } from 'node:fs/promises';
+import { backoffMs } from './base/time-spans.ts';
+import { pause, systemClock } from './clock.ts';
+
+export interface GroupOptions extends Pick<SpawnOptions, 'env' | 'stdio'> {
+  /** Called if a signal cannot be sent, for example because the command runs as another user. */
+  readonly onRefused?: ((signal: NodeJS.Signals, code: string) => void) | undefined;
+}
+
+export interface Exit {
+  /** Null if a signal has ended the command, or it was not started. */
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+  /** Why the command was not started. */
+  readonly error?: NodeJS.ErrnoException | undefined;
+}
+
+const pollMsFirst = 10;
+const pollMsMax = 50;
+/** A process in uninterruptible sleep cannot be killed. */
+export const killedMsMax = 1_000;
+
+/** A command in a process group of its own: signals reach all its processes, and Ctrl-C reaches them only if it is forwarded. */
+export class ProcessGroup {
+  /** Undefined if the command was not started. */
+  readonly child: ChildProcess | undefined;
+  /** Resolves when the command itself has exited, although other processes of its group may still run. */
+  readonly exited: Promise<Exit>;
+  readonly #onRefused: GroupOptions['onRefused'];
+
+  constructor([file = '', ...args]: readonly string[], { onRefused, ...options }: GroupOptions) {
+    this.#onRefused = onRefused;
+    try {
+      const child = spawn(file, args, { ...options, detached: true });
+      this.child = child;
+      this.exited = new Promise((resolve) => {
+        child.once('error', (error) => {
+          if (child.pid === undefined) resolve({ code: null, signal: null, error });
+        });
+        child.once('exit', (code, signal) => resolve({ code, signal }));
+      });
+    } catch (error) {
+      // Some errors are thrown instead of emitted, such as for arguments that are too long.
+      this.exited = Promise.resolve({ code: null, signal: null, error: error as Error });
+    }
+  }
+
+  /** Returns whether the group has any processes, including zombies. */
+  send(signal: NodeJS.Signals | 0): boolean {
+    const pid = this.child?.pid;
+    if (pid === undefined) return false;
+    try {
+      return process.kill(-pid, signal);
+    } catch (error) {
+      const { code = '' } = error as NodeJS.ErrnoException;
+      if (code !== 'ESRCH' && signal !== 0) this.#onRefused?.(signal, code);
+      return code !== 'ESRCH';
+    }
+  }
+
+  /** Kills the group if this process exits before the returned function is called. */
+  killOnExit(): () => void {
+    if (killedOnExit.size === 0) process.once('exit', killAll);
+    killedOnExit.add(this);
+    return () => {
+      killedOnExit.delete(this);
+      if (killedOnExit.size === 0) process.off('exit', killAll);
+    };
+  }
+
+  /** Ends all processes of the group: with SIGTERM, and with SIGKILL after `graceMs`. */
+  async terminate(graceMs: number): Promise<void> {
+    if (graceMs > 0) {
+      this.send('SIGTERM');
+      this.send('SIGCONT'); // A stopped process does not handle SIGTERM.
+      await this.#gone(graceMs);
+    }
+    // Also if none is left: a process may have forked while the list was being read.
+    if (this.send('SIGKILL')) await this.#gone(killedMsMax);
+  }
+
+  /** Polls, because the kernel reports only the exit of direct child processes. A slow look does not delay the result. */
+  async #gone(withinMs: number): Promise<void> {
+    const over = new AbortController();
+    const poll = async (): Promise<void> => {
+      for (let looks = 0; !over.signal.aborted && (await this.#isAlive()); looks++)
+        await pause(systemClock, backoffMs(looks, pollMsFirst, pollMsMax), over.signal);
+    };
+    await Promise.race([poll(), pause(systemClock, withinMs, over.signal)]);
+    over.abort();
+  }
+
+  /** Ignores zombies: they stay in the group until their parent reaps them, which in a container may never happen. */
+  async #isAlive(): Promise<boolean> {
+    if (!this.send(0)) return false;
+    const names = await readdir('/proc').catch(() => undefined);
+    if (names === undefined) return true; // Assume so if /proc is not mounted.
+    const pids = names.filter((name) => /^\d+$/.test(name));
+    const stats = await Promise.all(
+      pids.map((pid) => readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')),
+    );
+    return stats.some((stat) => {
+      // Format: pid (name) state parent group ... The name may contain parentheses and spaces.
+      const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+      return Number(group) === this.child?.pid && state !== 'Z' && state !== 'X';
+    });
+  }
+}
+
+const killedOnExit = new Set<ProcessGroup>();
+
+function killAll(): void {
+  for (const group of killedOnExit) group.send('SIGKILL');
+}
+
+function startFailure(file: string, { code, message }: NodeJS.ErrnoException): string {
+  if (code === 'ENOENT') return `"${file}" was not found`;
+  if (code === 'EACCES') return `"${file}" is not executable`;
+  if (code === 'E2BIG') return 'the arguments and the environment are too large for this system';
+  return message;
+}
+
+/** Returns `exit code 3`, `signal SIGKILL`, or why the command was not started. */
+export function exitText(file: string, { code, signal, error }: Exit): string {
+  if (error !== undefined) return startFailure(file, error);
+  return signal === null ? `exit code ${code}` : `signal ${signal}`;
+}

@@ -1,0 +1,32 @@
+/** The queue of the locks, for other recipes. It may change with any version. */
+export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
+export { measuredWait } from './measured-wait.ts';
+export {
+  checkedName,
+  isQueueEntry,
+  type QueueId,
+  type QueueKind,
+  queueOfEntry,
+  recordsSuffix,
+} from './name.ts';
+export {
+  noNewKeys,
+  readQueue,
+  readQueues,
+} from './queue.ts';
+export {
+  abandon,
+  leave,
+  QueueEntry,
+  type QueueRules,
+  type Relation,
+  type TurnOptions,
+} from './queue-entry.ts';
+export { Run } from './reentry.ts';
+export { releasedAfter, withLimit } from './run-task.ts';
+export { onAbort } from './shared-listener.ts';
+export {
+  noDeadline,
+  WaitDeadline,
+  type WaitEnds,
+} from './wait-deadline.ts';
