@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
@@ -338,4 +339,15 @@ test('after invalid certificate files are reported once, the old certificate rem
   const socket = await handshake(port, tls);
   assert.equal(socket.getPeerCertificate().subject.CN, 'renewed');
   socket.destroy();
+});
+
+test('an empty file of trusted authorities is refused, and does not stand for the default ones', async (t) => {
+  const scene = await secureApis(t);
+  writeFileSync(scene.authority.caFile, '');
+  (await handshake(scene.port, clientOf(scene))).destroy();
+  assert.match(scene.warned.join(), /stays in use.*contains no certificate/);
+  await assert.rejects(
+    openIdentity(scene.server, { caFile: scene.authority.caFile }),
+    /contains no certificate/,
+  );
 });

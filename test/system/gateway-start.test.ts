@@ -1,6 +1,7 @@
 /** Starts gateways before an etcd that cannot serve them yet, or not with these settings. */
 
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Auth, Client, DeniedError, Session, UnauthenticatedError } from '@lockstep/client';
@@ -93,7 +94,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     await assert.rejects(Session.open(wrong), /password|authentication failed/);
   });
 
-  test('logs why the TLS handshake with etcd fails, and lets users log in once it works', async (t) => {
+  test('logs why the TLS handshake with etcd fails, and lets users log in once the files are replaced', async (t) => {
     const [authority, other] = [new TestAuthority(t), new TestAuthority(t)];
     const server = authority.issue('etcd');
     const own = authority.issue('gateway');
@@ -125,8 +126,11 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     const gateway = await startGateway(
       t,
       [`https://${etcd.address}`],
-      [...trusting, ...certified(own)],
+      [...trusting, ...certified(foreign)],
     );
+    await gateway.program.said(/no member of the cluster answers/);
+    writeFileSync(foreign.certFile, own.cert);
+    writeFileSync(foreign.keyFile, own.key);
     await gateway.ready();
     const endpoints = gateway.address;
     await using anonymous = new Client({ endpoints });

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
 import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
@@ -107,4 +108,38 @@ export async function readUpstreamTls({
   const key = await readTextOf('private key', keyFile);
   checkKeyPair(certificatesIn(cert, certFile), key, { certFile, keyFile });
   return { ca, cert, key };
+}
+
+const upstreamCheckMs = 2_000;
+
+/** Returns an object that has the latest valid content of these files. @throws as {@link readUpstreamTls}. */
+export async function followUpstreamTls(
+  files: UpstreamTls,
+  log: Log,
+  closers: (() => Promise<void>)[],
+): Promise<UpstreamPem> {
+  const pem = await readUpstreamTls(files);
+  let refusal = '';
+  const check = async (): Promise<void> => {
+    try {
+      const next = await readUpstreamTls(files);
+      refusal = '';
+      if (JSON.stringify(next) === JSON.stringify(pem)) return;
+      Object.assign(pem, next);
+      log.process(
+        'certificate_reloaded',
+        'new connections to the cluster use the new certificates',
+      );
+    } catch (error) {
+      if (refusal === messageOf(error)) return;
+      refusal = messageOf(error);
+      log.process(
+        'certificate_problem',
+        `the old certificates for the cluster stay in use, because the new files are invalid: ${refusal}`,
+      );
+    }
+  };
+  const timer = setInterval(check, upstreamCheckMs).unref();
+  closers.push(async () => clearInterval(timer));
+  return pem;
 }

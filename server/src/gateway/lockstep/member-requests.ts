@@ -43,18 +43,25 @@ export interface MemberRequest {
 export class MemberRequests {
   readonly #plain: Agent;
   readonly #secure: HttpsAgent;
+  readonly #tls: EtcdTls | undefined;
 
   constructor(tls: EtcdTls | undefined) {
     const kept = { keepAlive: true, timeout: idleMsMax, maxSockets: connectionsMax } as const;
     this.#plain = new Agent(kept);
-    this.#secure = new HttpsAgent({ ...kept, ...secureOptions(tls) });
+    this.#secure = new HttpsAgent(kept);
+    this.#tls = tls;
   }
 
   /** Resolves with the start of the response. @throws LostCallError (rejects) */
   send({ url, method, path, headers, body, started }: MemberRequest): Promise<IncomingMessage> {
     const isTls = url.startsWith('https:');
     const call = isTls
-      ? httpsRequest(`${url}${path}`, { method, headers, agent: this.#secure })
+      ? httpsRequest(`${url}${path}`, {
+          method,
+          headers,
+          agent: this.#secure,
+          ...secureOptions(this.#tls),
+        })
       : httpRequest(`${url}${path}`, { method, headers, agent: this.#plain });
     started?.(call);
     return new Promise((resolve, reject) => {

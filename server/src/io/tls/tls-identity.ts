@@ -191,7 +191,7 @@ async function load(options: TlsIdentityOptions): Promise<Loaded> {
     crlFile === undefined ? [] : readLists(crlFile),
   ]);
   const chain = certificatesIn(cert, certFile);
-  const trusted = ca && caFile ? certificatesIn(ca, caFile) : [];
+  const trusted = caFile === undefined ? [] : certificatesIn(ca ?? '', caFile);
   const [leaf] = chain;
   checkKeyPair(chain, key, { certFile, keyFile });
   const context = {
