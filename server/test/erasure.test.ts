@@ -68,12 +68,25 @@ test('[W-88] an erased value leaves history and all disks, also with crashes and
       const values = ['pw/a', 'pw/gone', 'color'].map((key) => valuesOf(new KeyHistory(own), key));
       assert.deepEqual(
         await run(Promise.all(values)),
-        [['new'], [], ['red', 'blue']],
+        [['new'], [null], ['red', 'blue']],
         `seed ${seed}`,
       );
       assert.equal((await run(new Maintenance(own).status())).isErasing, undefined);
     }
   }
+});
+
+test('an erased key is unknown at its time, and not absent', async () => {
+  await using cluster = await createTestCluster({ members: 1 });
+  const client = cluster.client();
+  const history = new KeyHistory(client);
+  await client.put('d/again', secret);
+  const { header } = await client.put('d/gone', secret);
+  await client.delete({ prefix: 'd/' });
+  await client.put('d/again', 'new');
+  await cluster.advanceUntil(history.erase({ prefix: 'd/' }));
+  const { value } = await history.at({ prefix: 'd/' }, header.revision).next();
+  assert.deepEqual([value.kvs, value.unknown.map(({ key }) => key)], [[], ['d/again', 'd/gone']]);
 });
 
 test('a write whose stored reply was erased does not run again', async () => {

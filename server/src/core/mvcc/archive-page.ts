@@ -103,6 +103,17 @@ export function replacedSince(
   };
 }
 
+/** Keeps only a deletion at the end. Without it, the key would seem not to have existed before. */
+export function withoutValues(pages: readonly Page[]): Page[] {
+  const last = pages.at(-1);
+  if (last?.endsDeleted !== true) return [];
+  writer.reset();
+  writeMessage(writer, versionMessage, versionsOf(last).at(-1) as KeyValue, pageVersion);
+  return [
+    { ...last, index: last.index + 1, versions: joined(emptyBytes, writer.written()), count: 1 },
+  ];
+}
+
 /** Returns one flat string. The operator + would keep each part as an object. */
 function joined(start: ByteString, added: Uint8Array): ByteString {
   return [start, decodeLatin1(added, 0, added.length)].join('') as ByteString;

@@ -9,6 +9,7 @@ import {
   pagesBytes,
   type Replacement,
   replacedSince,
+  withoutValues,
   withReplaced,
 } from './archive-page.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
@@ -197,10 +198,10 @@ export class Archive {
     if (pages.at(-1)?.endsDeleted) this.#deletedBytes += change;
   }
 
-  /** Drops all versions of a range, as if these keys had never been archived. */
+  /** Drops all values of a range. */
   *erase(range: KeyRange, pace: Pace): Steps<void> {
     for (const [key, pages] of this.#keysOf(range)) {
-      this.#replace(key, pages, []);
+      this.#replace(key, pages, withoutValues(pages));
       if (pace.visit()) yield;
     }
   }
