@@ -195,6 +195,24 @@ test('[W-93] a member that lost its disk stops with the command to replace it, a
   assert.equal((await cluster.advanceUntil(clientOf(cluster, back).get('kept')))?.value, '1');
 });
 
+test('[W-93] a member with its old files makes room for a successor at its address, once the others can do without it', async (t) => {
+  const cluster = await start(t);
+  const [leader, old] = [leaderOf(cluster), followerOf(cluster)];
+  const third = cluster.members.find((one) => one !== leader && one !== old);
+  const client = clientOf(cluster, leader);
+  const { memberId, peerAddress } = await cluster.advanceUntil(infoOf(client, old.name));
+  old.kill();
+  await cluster.advance(5_000);
+  await cluster.advanceUntil(new Members(client).replace(memberId, peerAddress));
+  third.kill();
+  old.restart();
+  await cluster.advance(10_000);
+  assert.equal(old.stoppedBy, undefined);
+  third.restart();
+  await cluster.advance(10_000);
+  assert.equal(old.stoppedBy?.name, 'ReplaceMemberError');
+});
+
 test('a leader can be replaced by a new member, and stops afterwards', async (t) => {
   const cluster = await start(t);
   const leader = leaderOf(cluster);

@@ -149,3 +149,24 @@ test('a member with a damaged log joins again by itself after it was replaced', 
   assert.ok(existsSync(join(dataDir, 'old', log)));
   assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
 });
+
+test('a member with readable files also joins again by itself after it was replaced', async (t) => {
+  const cluster = await startCluster(t, 3);
+  const { leader } = await cluster.leader();
+  const [member] = cluster.others(leader);
+  await put(leader, 'k', 'x');
+  await member.kill();
+  await until('the member is replaced', () =>
+    run(cluster.others(member), 'member', 'replace', member.name).then(
+      () => true,
+      () => false,
+    ),
+  );
+  member.start();
+  await member.program.said(/joins as a new member/);
+  await until(
+    'the new member votes',
+    async () => (await run([leader], 'member', 'list')).trim().split('\n').length === 3,
+  );
+  assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
+});

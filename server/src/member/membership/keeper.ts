@@ -1,4 +1,5 @@
 import { decodeChange, isJoint, isMember } from '../../core/raft/membership.ts';
+import { ReplaceMemberError } from '../../storage/errors.ts';
 import type { EventReports } from '../event-reports.ts';
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
@@ -141,6 +142,10 @@ class OwnRemoval {
       return this.#host.fail(new Error(removedSentence(options.name)));
     }
     this.#goneTicks = 0;
+    if (this.#hasSuccessorHere) {
+      const sentence = `the cluster waits for a successor of ${options.name} at its address`;
+      return this.#host.fail(new ReplaceMemberError(`${sentence}: start this member again`));
+    }
     const { leaderlessTicks } = leadership;
     if (leaderlessTicks < 3 * electionTicks || leaderlessTicks % inquiryPauseTicks !== 0) return;
     for (const { peer } of links.up()) peer.send({ type: 'inquiry' });
@@ -149,6 +154,21 @@ class OwnRemoval {
   get #isGone(): boolean {
     // At index 0, this member has not applied its own addition yet.
     return this.#isReportedRemoved || (this.#host.appliedIndex > 0 && !this.#isInOwnState);
+  }
+
+  /** Returns false while this member may be behind, or the others need its vote. */
+  get #hasSuccessorHere(): boolean {
+    const { machine, raft, options, leadership, links, appliedIndex } = this.#host;
+    if (leadership.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
+    const { voters } = raft.membership;
+    if (voters.filter((id) => links.peer(id)?.isUp).length < quorumOf(voters.length)) return false;
+    const own = machine.members.get(options.memberId);
+    return machine.members
+      .list()
+      .some(
+        ({ promotion, peerAddress }) =>
+          promotion?.replaces === options.memberId && peerAddress === own?.peerAddress,
+      );
   }
 
   get #isInOwnState(): boolean {
