@@ -20,6 +20,7 @@ export {
   byAge,
   isValue,
   type Layout,
+  layeredValues,
   type NamedValue,
   namedValue,
 } from './documents/named-value.ts';

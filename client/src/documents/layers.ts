@@ -112,3 +112,28 @@ function withDefaults(value: DocumentValue, defaults: DocumentValue | undefined)
   for (const [name, other] of defaults) if (!all.has(name)) all.set(name, other);
   return all;
 }
+
+/**
+ * Returns the own and the default names that a flat file or a directory has, by the rule of {@link layeredDocument}: an own value
+ * replaces a section of the defaults and the reverse, but an own `{}` only stands for the section.
+ */
+export function layeredNames(
+  own: Values,
+  defaults: Iterable<string>,
+): { readonly own: Set<string>; readonly defaults: Set<string> } {
+  const sectionsOf = (name: string): string[] =>
+    foldersAbove(name)
+      .slice(1)
+      .map((folder) => folder.slice(0, -1));
+  const sections = new Set([...own.keys()].flatMap(sectionsOf));
+  const isReplaced = (name: string): boolean =>
+    own.has(name) ||
+    sections.has(name) ||
+    sectionsOf(name).some((one) => (own.get(one) ?? '{}') !== '{}');
+  const left = [...defaults].filter((name) => !isReplaced(name));
+  const filled = new Set(left.flatMap(sectionsOf));
+  return {
+    own: new Set([...own.keys()].filter((name) => !filled.has(name))),
+    defaults: new Set(left),
+  };
+}

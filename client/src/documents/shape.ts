@@ -88,7 +88,7 @@ export function kindOf(value: DocumentValue, path: string): Kind {
 }
 
 /** The words that a person puts in the place of another: `no` for `yes`, `0600` for `0644`. */
-const usualWord = /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF|0\d+)$/;
+const usualWord = /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF|0\d+|(?=.{7})\d+e\d+)$/;
 
 /** Returns the value that the text of a key stands for. */
 export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {

@@ -8,9 +8,14 @@ import {
   type WatchSelector,
 } from '@lockstep/client';
 import {
+  changedKinds,
+  describedBy,
   describedFolder,
   foldersAbove,
+  joined,
+  type Shape,
   shapeName,
+  shapeText,
   typeOf,
   valueIn,
 } from '@lockstep/client/internal';
@@ -110,9 +115,11 @@ export async function revertComparison(
     ...(await shapesAbove((key) => target.earlierValue(key), inside)),
     ...past,
   ]);
-  const [before, after] = [new Kinds(earlier), new Kinds(shapes)];
   const keys = new Set<string>();
   for await (const [key] of textsOf(comparison.target)) keys.add(key);
+  const restored = partOfLostDocument(earlier, shapes, home, keys);
+  if (restored !== undefined) shapes.set(home, restored);
+  const [before, after] = [new Kinds(earlier), new Kinds(shapes)];
   const staying = new Set(keys);
   if (until !== undefined)
     for await (const [key] of textsOf(now)) if (!isWanted(bytesOfText(key))) staying.add(key);
@@ -120,7 +127,31 @@ export async function revertComparison(
   after.restoreNames(earlier, keys);
   for await (const [key, text] of textsOf(comparison.target))
     after.keep(key, text, before.of(key, 'key' in selector ? '' : home), home);
-  return withValues(comparison, after.corrected());
+  const texts = restored === undefined ? [] : [[home + shapeName, shapeText(restored)] as const];
+  return withValues(comparison, new Map([...texts, ...after.corrected()]));
+}
+
+/** Returns a shape for the folder `home`, if only a document above it knew its keys, and that is gone. */
+function partOfLostDocument(
+  earlier: Shapes,
+  now: Shapes,
+  home: string,
+  keys: ReadonlySet<string>,
+): Shape | undefined {
+  const [was, is] = [earlier, now].map((shapes) =>
+    describedBy(
+      new Map([...shapes].filter(([folder]) => folder !== home && home.startsWith(folder))),
+      home,
+    ),
+  );
+  if (was === undefined || is !== undefined) return undefined;
+  const names = changedKinds(was.names, (path, kind) => (keys.has(home + path) ? kind : undefined));
+  const own = now.get(home);
+  return names.size === 0
+    ? undefined
+    : own === undefined
+      ? { ...was, names }
+      : joined({ ...was, names }, own);
 }
 
 /** Yields the keys and values that can be part of a document. */
@@ -200,6 +231,10 @@ async function keysToUndo(
     )
       changed.set(bytesFromArray(key), [old?.value, recent?.value]);
   }
+  if (changed.size === 0)
+    throw new Error(
+      'that change has not changed these keys; "lockstep history KEY" prints the revisions',
+    );
   const current = new Map<ByteString, Uint8Array>();
   for await (const { key, value } of now.pairs())
     if (changed.has(bytesFromArray(key))) current.set(bytesFromArray(key), value);

@@ -109,6 +109,8 @@ export class DocumentFile {
           ),
       },
       includes: ({ type, current }) => {
+        if (type === 'change' && current.lease !== noLease)
+          note(`${printable(current.keyBytes)} keeps its lease, and is deleted when that ends`);
         if (type !== 'delete') return true;
         const name = textOf(current.keyBytes)?.slice(prefix.length);
         if (current.lease !== noLease || !(deletes || change.merged.has(name ?? '/'))) return false;

@@ -1,4 +1,4 @@
-import { describedFolder } from '@lockstep/client/internal';
+import { describedFolder, layeredNames } from '@lockstep/client/internal';
 import { compareBytes } from '../bytes.ts';
 import { textOf } from '../printable.ts';
 
@@ -38,4 +38,22 @@ export function namedValue(
 ): NamedValue {
   const { keyBytes: key, valueBytes: value, createRevision } = kv;
   return { name: textOf(key)?.slice(prefix.length), key, value, createRevision };
+}
+
+/** Returns the values of a folder and of its defaults that a flat file or a directory has. */
+export function layeredValues(
+  own: readonly NamedValue[],
+  defaults: readonly NamedValue[],
+): readonly [readonly NamedValue[], readonly NamedValue[]] {
+  if (defaults.length === 0) return [own, defaults];
+  const texts = own.flatMap(({ name, value }) =>
+    name === undefined ? [] : [[name, textOf(value) ?? ''] as const],
+  );
+  const names = layeredNames(
+    new Map(texts),
+    defaults.flatMap(({ name }) => name ?? []),
+  );
+  const among = (values: readonly NamedValue[], wanted: ReadonlySet<string>): NamedValue[] =>
+    values.filter(({ name }) => name === undefined || wanted.has(name));
+  return [among(own, names.own), among(defaults, names.defaults)];
 }

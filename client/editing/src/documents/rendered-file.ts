@@ -10,7 +10,7 @@ import { printable, textOf } from '../printable.ts';
 import { isInterpreted } from './env.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
-import { byAge, isValue, type Layout, type NamedValue } from './named-value.ts';
+import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
 import { yamlString, yamlText } from './yaml-text.ts';
 
 export { type ExportedFolder, readFolder, type Shape, shapeOf };
@@ -54,9 +54,10 @@ export function renderedFile(
   const isDescribed =
     (outer ?? defaults?.outer) !== undefined || all.some(({ name }) => name === shapeName);
   const isDocument = format !== 'env' && (nested || isDescribed);
-  const [own, below] = [values, defaults?.values ?? []].map((some) =>
-    writablePairs(isDocument ? some : some.filter(isValue), options),
-  ) as [Writable, Writable];
+  const layers = isDocument
+    ? [values, defaults?.values ?? []]
+    : layeredValues(values.filter(isValue), defaults?.values.filter(isValue) ?? []);
+  const [own, below] = layers.map((some) => writablePairs(some, options)) as [Writable, Writable];
   const problems = [...own.problems, ...below.problems];
   let text: string;
   if (!isDocument) {

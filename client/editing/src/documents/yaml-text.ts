@@ -1,5 +1,6 @@
 import { type DocumentValue, isObject, Word } from '@lockstep/client/internal';
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
+import { isLikeHash } from './yaml.ts';
 
 /** Characters that YAML takes for line breaks or does not allow. The library writes them as they are. */
 const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
@@ -28,8 +29,8 @@ export function yamlText(value: DocumentValue, plainNames: readonly string[] = [
   const plain = new Set(plainNames);
   const nodeOf = (one: DocumentValue): Scalar | YAMLMap | YAMLSeq => {
     if (one instanceof Word) return written(one.text);
-    if (typeof one === 'string')
-      return one.startsWith('"') ? textNode(JSON.parse(one)) : written(one);
+    if (typeof one === 'string' && one.startsWith('"')) return textNode(JSON.parse(one));
+    if (typeof one === 'string') return written(isLikeHash(one) ? `!!float ${one}` : one);
     if (!isObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
     const nameOf = (name: string): Scalar => (plain.has(name) ? written(name) : textNode(name));
     const items = [...one].map(([name, item]) => new Pair(nameOf(name), nodeOf(item)));

@@ -34,6 +34,11 @@ const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?$/;
 const agreed =
   /^(?:~|[Nn]ull|NULL|[Tt]rue|TRUE|[Ff]alse|FALSE|0x[\da-fA-F]+|-?\d*\.\d*|[-+]?\.(?:inf|Inf|INF|nan|NaN|NAN)|)$/;
 
+/** Returns true for a short Git hash such as `1234e56`, which is a number in JSON and in YAML 1.2. */
+export function isLikeHash(text: string): boolean {
+  return text.length >= 7 && /^\d+e\d+$/.test(text);
+}
+
 function isJsonNumber(text: string): boolean {
   return jsonNumber.test(text);
 }
@@ -43,6 +48,7 @@ function isJsonNumber(text: string): boolean {
  * `no`, `0644`, `22:22`, `2024-01-01`, `+4930123`.
  */
 function isWord(text: string): boolean {
+  if (isLikeHash(text)) return true;
   if (isJsonNumber(text) || (agreed.test(text) && !/^-?0\d/.test(text))) return false;
   return /^0o[0-7]+$/.test(text) || (/[\d]|^[a-zA-Z]{1,3}$/.test(text) && isTyped(text));
 }
