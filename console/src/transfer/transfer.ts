@@ -123,7 +123,8 @@ export class Transfer {
     try {
       await writing.run();
       const count =
-        changes.filter((change) => !isOfShape(change)).length + this.#plan.retyped.length;
+        changes.filter((change) => !isOfShape(change)).length +
+        this.#plan.retyped.filter(({ keepsText }) => keepsText).length;
       return {
         count,
         undo: undoing(this.#client, comparison, changes, (writing.revisions[0] ?? 1) - 1),

@@ -57,17 +57,25 @@ export interface Comparison<Pair extends TargetPair = TargetPair> {
   readonly ignoresOrder?: boolean | undefined;
   /** Says what the differences of shapes mean for people. */
   readonly retypedBy?:
-    | ((client: Client, ofShapes: readonly Difference[], compared: Compared) => Promise<Retyped[]>)
+    | ((client: Client, shown: Shown, compared: Compared) => Promise<Retyped[]>)
     | undefined;
   /** Selects the differences to show and write. */
   includes(difference: Difference<Pair>): boolean;
 }
 
-/** A key whose text stays, but is read differently. */
+export interface Shown {
+  readonly ofShapes: readonly Difference[];
+  /** The old and the new text of changed keys, if both are short enough to be taken for a number or a boolean. */
+  readonly texts: ReadonlyMap<string, readonly [string, string]>;
+}
+
+/** A key that is read as another type afterwards. */
 export interface Retyped {
   readonly key: string;
   /** For example `text to number`. */
   readonly how: string;
+  /** False if its text changes too, so that it is among the changes. */
+  readonly keepsText: boolean;
 }
 
 /** What a write must find unchanged. */

@@ -26,13 +26,7 @@ import {
 import { bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
-import {
-  type Compared,
-  type Difference,
-  keyIn,
-  type Retyped,
-  type TargetPair,
-} from './difference.ts';
+import { type Compared, keyIn, type Retyped, type Shown, type TargetPair } from './difference.ts';
 
 /** By their folders. */
 export type Shapes = Map<string, Shape>;
@@ -166,16 +160,21 @@ export class Kinds {
   }
 }
 
-/** Returns the keys that keep their text, but get another type through the differences of shapes. */
+/** Returns the keys that get another type through the differences of shapes. */
 export async function retypedBy(
   client: Client,
-  ofShapes: readonly Difference[],
+  { ofShapes, texts }: Shown,
   { revision, kept }: Compared,
 ): Promise<Retyped[]> {
+  const read = currentKey(client, revision);
+  const textsOf = async (key: string): Promise<readonly [string, string]> => {
+    const text = texts.has(key) ? '' : (textOf((await read(key)) ?? new Uint8Array()) ?? '');
+    return texts.get(key) ?? [text, text];
+  };
   const retyped = new Map<string, Retyped>();
-  for (const difference of kept.size === 0 ? [] : ofShapes) {
+  for (const difference of kept.size + texts.size === 0 ? [] : ofShapes) {
     const prefix = describedFolder(textOf(keyIn(difference)) ?? '') ?? '';
-    const outer = await outerShape(currentKey(client, revision), prefix);
+    const outer = await outerShape(read, prefix);
     const [before, after] = [difference.current?.valueBytes, difference.target?.value].map(
       (value) => kindsIn(joined(outer, (value && shapeOf(textOf(value))) ?? emptyShape)),
     );
@@ -183,22 +182,22 @@ export async function retypedBy(
     const doubtful = [...paths].filter(
       (path) =>
         `${before?.get(path) ?? '0'}` !== `${after?.get(path) ?? '0'}` &&
-        kept.has(bytesFromArray(bytesOfText(prefix + path))),
+        (texts.has(prefix + path) || kept.has(bytesFromArray(bytesOfText(prefix + path)))),
     );
     for (let at = 0; at < doubtful.length; at += readTogether) {
       const some = doubtful.slice(at, at + readTogether);
-      const values = await Promise.all(
-        some.map((path) => currentKey(client, revision)(prefix + path)),
-      );
+      const all = await Promise.all(some.map((path) => textsOf(prefix + path)));
       for (const [index, path] of some.entries()) {
-        const text = textOf(values[index] ?? new Uint8Array()) ?? '';
-        const [old, recent] = [valueIn(text, before?.get(path)), valueIn(text, after?.get(path))];
-        if (isSame(old, recent)) continue;
-        const how =
-          typeOf(old) === typeOf(recent)
-            ? 'other quotes in YAML'
-            : `${typeOf(old)} to ${typeOf(recent)}`;
-        retyped.set(prefix + path, { key: printable(bytesOfText(prefix + path)), how });
+        const [oldText = '', text = ''] = all[index] ?? [];
+        const [old, recent] = [
+          valueIn(oldText, before?.get(path)),
+          valueIn(text, after?.get(path)),
+        ];
+        const keepsText = oldText === text;
+        const keepsType = typeOf(old) === typeOf(recent);
+        if (keepsText ? isSame(old, recent) : keepsType) continue;
+        const how = keepsType ? 'other quotes in YAML' : `${typeOf(old)} to ${typeOf(recent)}`;
+        retyped.set(prefix + path, { key: printable(bytesOfText(prefix + path)), how, keepsText });
       }
     }
   }
