@@ -2,13 +2,15 @@
 
 import { type Argument, Command, Option } from 'commander';
 import { addRebootCommands } from '../../recipes/reboot-coordinator/command/commands/reboot.ts';
-import { addRightsCommands } from './auth/commands.ts';
-import { addCertificateCommands } from './certificates/commands.ts';
-import { addClusterCommands } from './cluster/commands/cluster.ts';
-import { addMigrateCommand } from './cluster/commands/migrate.ts';
+import { auth } from './auth/auth.ts';
+import { role } from './auth/role.ts';
+import { user } from './auth/user.ts';
+import { certs } from './certificates/certs.ts';
+import { clusterVerbs } from './cluster/cluster.ts';
+import { migrate } from './cluster/migrate.ts';
 import { addDifferenceCommands } from './differences/commands.ts';
 import { addFilesCommand } from './files/commands.ts';
-import { addShellCommands } from './help/commands.ts';
+import { helpVerbs } from './help/help.ts';
 import { addElectCommand } from './locks/commands/elect.ts';
 import { addInspectCommands } from './locks/commands/inspect.ts';
 import { addJobsCommand } from './locks/commands/jobs.ts';
@@ -16,7 +18,7 @@ import { addLockCommand } from './locks/commands/lock.ts';
 import { addSemaphoreCommands } from './locks/commands/semaphore.ts';
 import { addUnlockCommand } from './locks/commands/unlock.ts';
 import { addSchemaCommands } from './schemas/commands.ts';
-import { addMemberCommands } from './serve/commands.ts';
+import { serveVerbs } from './serve/serve.ts';
 import { durationMs } from './shell/arguments.ts';
 import { childEnvironment } from './shell/child-environment.ts';
 import { withExamples } from './shell/commands.ts';
@@ -25,7 +27,9 @@ import { UsageError } from './shell/failure.ts';
 import type { Io } from './shell/io.ts';
 import { authOf } from './shell/password.ts';
 import { readTlsFiles, type TlsFiles } from './shell/tls-files.ts';
-import { addSnapshotCommands } from './snapshots/commands.ts';
+import type { Shell } from './shell/verb.ts';
+import { addVerbs } from './shell/verb.ts';
+import { snapshot } from './snapshots/snapshot.ts';
 import { addKeyCommands } from './store/commands/keys.ts';
 import { addLeaseCommands } from './store/commands/leases.ts';
 
@@ -89,8 +93,13 @@ export function buildProgram(io: Io): Program {
         .default('simple'),
     );
   const cli = { program, context, run };
-  program.commandsGroup('Run members:');
-  addMemberCommands(cli);
+  const shell: Shell = {
+    context,
+    setExitCode(code) {
+      exitCode = code;
+    },
+  };
+  addVerbs(program, { 'Run members:': serveVerbs }, shell);
   program.commandsGroup('Read, write and watch keys:');
   addKeyCommands(cli);
   addDifferenceCommands(cli);
@@ -107,15 +116,15 @@ export function buildProgram(io: Io): Program {
   addJobsCommand(cli);
   program.commandsGroup('Reboot a fleet:');
   addRebootCommands(cli);
-  program.commandsGroup('Manage the cluster:');
-  addClusterCommands(cli);
-  addSnapshotCommands(cli);
-  addMigrateCommand(cli);
-  addCertificateCommands(cli);
-  program.commandsGroup('Manage users and roles:');
-  addRightsCommands(cli);
-  program.commandsGroup('Help and completion:');
-  addShellCommands(cli);
+  addVerbs(
+    program,
+    {
+      'Manage the cluster:': [...clusterVerbs, snapshot, migrate, certs],
+      'Manage users and roles:': [role, user, auth],
+      'Help and completion:': helpVerbs,
+    },
+    shell,
+  );
   withExamples(program, firstSteps).addHelpText('after', furtherHelp);
   return { command: program, context, exitCode: () => exitCode };
 }

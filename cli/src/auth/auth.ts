@@ -1,70 +1,104 @@
-import { Auth, type Client, LockstepError } from '@lockstep/client';
-import { json } from '../output/format.ts';
+import type { Auth, Client } from '@lockstep/client';
+import { show } from '../output/answer.ts';
 import { warnOfDisabledAuth, withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
-import { print } from '../shell/io.ts';
+import { group, verb } from '../shell/verb.ts';
 
-export async function authStatus(context: Context): Promise<number> {
-  const { io, output } = context;
-  return withAuth(context, async (auth) => {
-    const { enabled, authRevision } = await auth.status();
-    if (output === 'json') await print(io, json({ enabled, authRevision }));
-    else await print(io, `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`);
-  });
+export const auth = group({
+  name: 'auth',
+  summary: 'enable or disable authentication',
+  description:
+    'Enables and disables authentication. With authentication, each request needs a user ' +
+    '(--user or --token), whose roles determine which keys it can read and write.',
+  verbs: [
+    verb({
+      usage: 'enable',
+      summary: 'enable authentication',
+      description:
+        'Enables authentication. The user root must exist, and is granted the role root if ' +
+        'necessary.',
+      examples: `
+lockstep user add root --new-user-password secret
+lockstep auth enable
+lockstep get hello --user root:secret
+# disable authentication
+lockstep auth disable --user root:secret
+lockstep user delete root`,
+      table: 'as text',
+      async run(context) {
+        await withClient(context, enable, { enablesAuth: true });
+        return { text: 'Authentication Enabled\n' };
+      },
+    }),
+    verb({
+      usage: 'disable',
+      summary: 'disable authentication',
+      description: 'Disables authentication. Users and roles are kept.',
+      examples: 'lockstep auth disable',
+      table: 'as text',
+      async run(context) {
+        await withAuth(context, (auth) => auth.disable());
+        return { text: 'Authentication Disabled\n' };
+      },
+    }),
+    verb({
+      usage: 'status',
+      summary: 'print whether authentication is enabled',
+      description: 'Prints whether authentication is enabled, and the auth revision.',
+      examples: 'lockstep auth status',
+      table: 'as text',
+      async run(context) {
+        const { enabled, authRevision } = await withAuth(context, (auth) => auth.status());
+        return {
+          json: { enabled, authRevision },
+          text: [`Authentication Status: ${enabled}`, `AuthRevision: ${authRevision}`],
+        };
+      },
+    }),
+  ],
+});
+
+/** If the user root lacks the role root, grants it first, as etcdctl does. */
+async function enable(client: Client): Promise<void> {
+  const { Auth, LockstepError } = await import('@lockstep/client');
+  const auth = new Auth(client);
+  try {
+    await auth.enable();
+  } catch (error) {
+    if (!(error instanceof LockstepError) || error.code !== 'root_role_missing') throw error;
+    await auth.addRole('root').catch((reason: unknown) => {
+      if (!(reason instanceof LockstepError) || reason.code !== 'role_exists') throw reason;
+    });
+    await auth.grantRole('root', 'root');
+    await auth.enable();
+  }
 }
 
-/** `auth enable`: if the user root lacks the role root, grants it first, as etcdctl does. */
-export async function authEnable(context: Context): Promise<number> {
-  const enable = async (client: Client): Promise<number> => {
-    const auth = new Auth(client);
-    try {
-      await auth.enable();
-    } catch (error) {
-      if (!(error instanceof LockstepError) || error.code !== 'root_role_missing') throw error;
-      await auth.addRole('root').catch((reason: unknown) => {
-        if (!(reason instanceof LockstepError) || reason.code !== 'role_exists') throw reason;
-      });
-      await auth.grantRole('root', 'root');
-      await auth.enable();
-    }
-    await print(context.io, 'Authentication Enabled\n');
-    return 0;
-  };
-  return withClient(context, enable, { enablesAuth: true });
-}
-
-export async function authDisable(context: Context): Promise<number> {
-  return withAuth(context, async (auth) => {
-    await auth.disable();
-    await print(context.io, 'Authentication Disabled\n');
-  });
-}
-
-export async function withAuth(
+export async function withAuth<Result>(
   context: Context,
-  use: (auth: Auth) => Promise<void>,
-): Promise<number> {
-  return withClient(context, async (client) => {
-    await use(new Auth(client));
-    return 0;
-  });
+  use: (auth: Auth) => Promise<Result>,
+): Promise<Result> {
+  const { Auth } = await import('@lockstep/client');
+  return withClient(context, (client) => use(new Auth(client)));
 }
 
-/** Like {@link withAuth}, for commands that grant or revoke. Warns if the change has no effect yet. */
+/** Grants or revokes, and prints `text`. Warns if the change has no effect yet. */
 export async function changeRights(
   context: Context,
-  change: (auth: Auth) => Promise<void>,
+  change: (auth: Auth) => Promise<unknown>,
+  text: string,
 ): Promise<number> {
+  const { LockstepError } = await import('@lockstep/client');
   return withAuth(context, async (auth) => {
     // Read before the change, which may take a right from the caller.
-    const status = await auth.status().catch(unlessRefused);
+    const status = await auth.status().catch((error: unknown) => {
+      // An etcd 3.4 behind a gateway cannot tell whether authentication is enabled.
+      if (error instanceof LockstepError && !error.retryable) return undefined;
+      throw error;
+    });
     await change(auth);
+    const exitCode = await show(context, { text });
     if (status?.enabled === false) warnOfDisabledAuth(context);
+    return exitCode;
   });
-}
-
-/** An etcd 3.4 behind a gateway cannot tell whether authentication is enabled. */
-function unlessRefused(error: unknown): undefined {
-  if (error instanceof LockstepError && !error.retryable) return undefined;
-  throw error;
 }

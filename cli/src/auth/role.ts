@@ -1,44 +1,95 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
-import { json, lines } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
-import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
-import { type SelectionOptions, selection } from '../store/selection.ts';
+import { group, verb } from '../shell/verb.ts';
+import { selection, selectionOptions } from '../store/selection.ts';
 import { changeRights, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
 
-export async function roleAdd(context: Context, role: string): Promise<number> {
-  return withAuth(context, async (auth) => {
-    await auth.addRole(role);
-    await print(context.io, `Role ${role} created\n`);
-  });
-}
-
-export async function roleDelete(context: Context, role: string): Promise<number> {
-  return withAuth(context, async (auth) => {
-    await auth.deleteRole(role);
-    await print(context.io, `Role ${role} deleted\n`);
-  });
-}
-
-export async function roleList(context: Context): Promise<number> {
-  const { io, output } = context;
-  return withAuth(context, async (auth) => {
-    const roles = await auth.roles();
-    await print(io, output === 'json' ? json({ roles }) : lines(roles.map(printableText)));
-  });
-}
-
-export async function roleGet(context: Context, role: string): Promise<number> {
-  const { io, output } = context;
-  return withAuth(context, async (auth) => {
-    const permissions = await auth.permissionsOf(role);
-    if (output === 'json') await print(io, json({ role, permissions }));
-    else await print(io, lines([`Role ${role}`, ...rowsOf(permissions)]));
-  });
-}
+export const role = group({
+  name: 'role',
+  summary: 'manage roles and their permissions',
+  description: 'Manages the roles of the cluster. This requires the role root.',
+  verbs: [
+    verb({
+      usage: 'add <role>',
+      summary: 'create a role',
+      description: 'Creates a role without permissions.',
+      examples: 'lockstep role add ops',
+      table: 'as text',
+      async run(context, { role }) {
+        await withAuth(context, (auth) => auth.addRole(role));
+        return { text: `Role ${role} created\n` };
+      },
+    }),
+    verb({
+      usage: 'grant-permission <role> <kind> <key> [end]',
+      summary: 'grant read or write access to keys',
+      description: 'Grants read, write or readwrite access to a key, or to the range [key, end).',
+      options: selectionOptions,
+      examples: 'lockstep role grant-permission ops readwrite config/ --prefix',
+      table: 'as text',
+      run(context, { role, kind, key, end, ...options }) {
+        const permission = kinds.find((known) => known === kind);
+        if (permission === undefined) {
+          throw new UsageError(
+            `unknown permission "${kind}"; valid permissions are ${kinds.join(', ')}`,
+          );
+        }
+        const keys = selection(key, end, options);
+        const text = `Role ${role} updated\n`;
+        return changeRights(context, (auth) => auth.grantPermission(role, permission, keys), text);
+      },
+    }),
+    verb({
+      usage: 'get <role>',
+      summary: 'print the permissions of a role',
+      description: 'Prints which keys a role can read and write.',
+      examples: 'lockstep role get ops',
+      table: 'as text',
+      async run(context, { role }) {
+        const permissions = await withAuth(context, (auth) => auth.permissionsOf(role));
+        return { json: { role, permissions }, text: [`Role ${role}`, ...rowsOf(permissions)] };
+      },
+    }),
+    verb({
+      usage: 'revoke-permission <role> <key> [end]',
+      summary: 'revoke a permission',
+      description: 'Revokes a permission. The key or range must be the same as in the grant.',
+      options: selectionOptions,
+      examples: 'lockstep role revoke-permission ops config/ --prefix',
+      table: 'as text',
+      run(context, { role, key, end, ...options }) {
+        const keys = selection(key, end, options);
+        const text = `Role ${role} updated\n`;
+        return changeRights(context, (auth) => auth.revokePermission(role, keys), text);
+      },
+    }),
+    verb({
+      usage: 'list',
+      summary: 'print all roles',
+      description: 'Prints the names of all roles.',
+      examples: 'lockstep role list',
+      table: 'as text',
+      async run(context) {
+        const roles = await withAuth(context, (auth) => auth.roles());
+        return { json: { roles }, text: roles.map(printableText) };
+      },
+    }),
+    verb({
+      usage: 'delete <role>',
+      summary: 'delete a role',
+      description: 'Deletes a role and revokes it from all users.',
+      examples: 'lockstep role delete ops',
+      table: 'as text',
+      async run(context, { role }) {
+        await withAuth(context, (auth) => auth.deleteRole(role));
+        return { text: `Role ${role} deleted\n` };
+      },
+    }),
+  ],
+});
 
 function rowsOf(permissions: readonly Permission[]): string[] {
   const rows = (action: PermissionKind): string[] =>
@@ -56,32 +107,4 @@ function rangeText({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): str
     return key === '' || key === '\0' ? '[, <open ended>' : `[${text(key)}, <open ended>`;
   }
   return `[${text(key)}, ${text(rangeEnd)})`;
-}
-
-export async function roleGrantPermission(
-  context: Context,
-  [role, kind, key, rangeEnd]: readonly [string, string, string, string | undefined],
-  options: SelectionOptions,
-): Promise<number> {
-  const permission = kinds.find((known) => known === kind);
-  if (permission === undefined) {
-    throw new UsageError(`unknown permission "${kind}"; valid permissions are ${kinds.join(', ')}`);
-  }
-  const selected = selection(key, rangeEnd, options);
-  return changeRights(context, async (auth) => {
-    await auth.grantPermission(role, permission, selected);
-    await print(context.io, `Role ${role} updated\n`);
-  });
-}
-
-export async function roleRevokePermission(
-  context: Context,
-  [role, key, rangeEnd]: readonly [string, string, string | undefined],
-  options: SelectionOptions,
-): Promise<number> {
-  const selected = selection(key, rangeEnd, options);
-  return changeRights(context, async (auth) => {
-    await auth.revokePermission(role, selected);
-    await print(context.io, `Role ${role} updated\n`);
-  });
 }

@@ -1,93 +1,115 @@
-import { json, lines } from '../output/format.ts';
 import { printableText } from '../output/printable.ts';
-import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
 import { newPassword } from '../shell/password.ts';
+import { group, verb } from '../shell/verb.ts';
 import { changeRights, withAuth } from './auth.ts';
 
-export interface PasswordOptions {
-  readonly newUserPassword?: string;
-}
+const passwordOption = {
+  '--new-user-password <password>': 'the password; visible in the process list',
+};
 
-export interface UserAddOptions extends PasswordOptions {
-  readonly password?: boolean;
-}
-
-/** `user add NAME[:PASSWORD]`: reads the password from standard input if it is not in the arguments. */
-export async function userAdd(
-  context: Context,
-  given: string,
-  { newUserPassword, password: hasPassword = true }: UserAddOptions,
-): Promise<number> {
-  const colon = given.indexOf(':');
-  const name = colon < 0 ? given : given.slice(0, colon);
-  const inName = colon < 0 ? undefined : given.slice(colon + 1);
-  const known = newUserPassword ?? inName;
-  if (!hasPassword && known !== undefined) {
-    throw new UsageError('--no-password and a password cannot be used together');
-  }
-  const password = hasPassword ? (known ?? (await newPassword(context.io, name))) : undefined;
-  return withAuth(context, async (auth) => {
-    await auth.addUser(name, password);
-    await print(context.io, `User ${name} created\n`);
-  });
-}
-
-export async function userDelete(context: Context, name: string): Promise<number> {
-  return withAuth(context, async (auth) => {
-    await auth.deleteUser(name);
-    await print(context.io, `User ${name} deleted\n`);
-  });
-}
-
-export async function userPasswd(
-  context: Context,
-  name: string,
-  { newUserPassword }: PasswordOptions,
-): Promise<number> {
-  const password = newUserPassword ?? (await newPassword(context.io, name));
-  return withAuth(context, async (auth) => {
-    await auth.changePassword(name, password);
-    await print(context.io, 'Password updated\n');
-  });
-}
-
-export async function userGet(context: Context, name: string): Promise<number> {
-  const { io, output } = context;
-  return withAuth(context, async (auth) => {
-    const roles = await auth.rolesOf(name);
-    if (output === 'json') await print(io, json({ name, roles }));
-    else
-      await print(
-        io,
-        `User: ${printableText(name)}\nRoles:${roles.map((role) => ` ${printableText(role)}`).join('')}\n`,
-      );
-  });
-}
-
-export async function userList(context: Context): Promise<number> {
-  const { io, output } = context;
-  return withAuth(context, async (auth) => {
-    const users = await auth.users();
-    await print(io, output === 'json' ? json({ users }) : lines(users.map(printableText)));
-  });
-}
-
-export async function userGrantRole(context: Context, name: string, role: string): Promise<number> {
-  return changeRights(context, async (auth) => {
-    await auth.grantRole(name, role);
-    await print(context.io, `Role ${role} is granted to user ${name}\n`);
-  });
-}
-
-export async function userRevokeRole(
-  context: Context,
-  name: string,
-  role: string,
-): Promise<number> {
-  return changeRights(context, async (auth) => {
-    await auth.revokeRole(name, role);
-    await print(context.io, `Role ${role} is revoked from user ${name}\n`);
-  });
-}
+export const user = group({
+  name: 'user',
+  summary: 'manage users, their passwords and roles',
+  description: 'Manages the users of the cluster. This requires the role root.',
+  verbs: [
+    verb({
+      usage: 'add <name>',
+      summary: 'create a user',
+      description:
+        'Creates a user. The password is read from the terminal or from the first line of ' +
+        'standard input, unless it is given as NAME:PASSWORD or with --new-user-password.',
+      options: {
+        ...passwordOption,
+        '--no-password': 'allow login only with a certificate or a signed token',
+      },
+      examples: `
+echo secret | lockstep user add ada
+lockstep user add bob --new-user-password secret`,
+      table: 'as text',
+      async run(context, { name: given, newUserPassword, password: hasPassword }) {
+        const colon = given.indexOf(':');
+        const name = colon < 0 ? given : given.slice(0, colon);
+        const inName = colon < 0 ? undefined : given.slice(colon + 1);
+        const known = newUserPassword ?? inName;
+        if (!hasPassword && known !== undefined) {
+          throw new UsageError('--no-password and a password cannot be used together');
+        }
+        const password = hasPassword ? (known ?? (await newPassword(context.io, name))) : undefined;
+        await withAuth(context, (auth) => auth.addUser(name, password));
+        return { text: `User ${name} created\n` };
+      },
+    }),
+    verb({
+      usage: 'passwd <name>',
+      summary: 'change the password of a user',
+      description: 'Changes the password of a user and invalidates its tokens.',
+      options: passwordOption,
+      examples: 'echo other | lockstep user passwd ada',
+      table: 'as text',
+      async run(context, { name, newUserPassword }) {
+        const password = newUserPassword ?? (await newPassword(context.io, name));
+        await withAuth(context, (auth) => auth.changePassword(name, password));
+        return { text: 'Password updated\n' };
+      },
+    }),
+    verb({
+      usage: 'grant-role <name> <role>',
+      summary: 'grant a role to a user',
+      description: 'Grants a role to a user. The role root has all permissions.',
+      examples: 'lockstep user grant-role ada root',
+      table: 'as text',
+      run(context, { name, role }) {
+        const text = `Role ${role} is granted to user ${name}\n`;
+        return changeRights(context, (auth) => auth.grantRole(name, role), text);
+      },
+    }),
+    verb({
+      usage: 'get <name>',
+      summary: 'print the roles of a user',
+      description: 'Prints the roles of a user.',
+      examples: 'lockstep user get ada',
+      table: 'as text',
+      async run(context, { name }) {
+        const roles = await withAuth(context, (auth) => auth.rolesOf(name));
+        return {
+          json: { name, roles },
+          text: [`User: ${printableText(name)}`, ['Roles:', ...roles.map(printableText)].join(' ')],
+        };
+      },
+    }),
+    verb({
+      usage: 'list',
+      summary: 'print all users',
+      description: 'Prints the names of all users.',
+      examples: 'lockstep user list',
+      table: 'as text',
+      async run(context) {
+        const users = await withAuth(context, (auth) => auth.users());
+        return { json: { users }, text: users.map(printableText) };
+      },
+    }),
+    verb({
+      usage: 'revoke-role <name> <role>',
+      summary: 'revoke a role from a user',
+      description: 'Revokes a role from a user.',
+      examples: 'lockstep user revoke-role ada root',
+      table: 'as text',
+      run(context, { name, role }) {
+        const text = `Role ${role} is revoked from user ${name}\n`;
+        return changeRights(context, (auth) => auth.revokeRole(name, role), text);
+      },
+    }),
+    verb({
+      usage: 'delete <name>',
+      summary: 'delete a user',
+      description: 'Deletes a user and invalidates its tokens.',
+      examples: 'lockstep user delete ada',
+      table: 'as text',
+      async run(context, { name }) {
+        await withAuth(context, (auth) => auth.deleteUser(name));
+        return { text: `User ${name} deleted\n` };
+      },
+    }),
+  ],
+});

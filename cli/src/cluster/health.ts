@@ -1,18 +1,13 @@
-import { type Client, DeniedError, LockstepError, Maintenance, Members } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
+import type { Answer } from '../output/answer.ts';
 import { coloursOf } from '../output/colours.ts';
-import { json } from '../output/format.ts';
-import { table } from '../output/table.ts';
-import { whyNotAlive } from '../shell/alive.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';
-import { type Io, print, warn } from '../shell/io.ts';
+import type { Io } from '../shell/io.ts';
+import type { Verb } from '../shell/verb.ts';
+import { verb } from '../shell/verb.ts';
 import { endpointsToCheck } from './status.ts';
-
-export interface HealthOptions {
-  readonly cluster?: boolean;
-  readonly alive?: boolean;
-}
 
 interface Finding {
   readonly endpoint: string;
@@ -21,35 +16,50 @@ interface Finding {
   readonly reason: string;
 }
 
-/** `health`: sends a linearizable read, which requires a quorum, to each endpoint. */
-export async function health(context: Context, options: HealthOptions): Promise<number> {
-  const { io, output } = context;
-  if (options.alive === true) return alive(context, options);
-  const endpoints = await endpointsToCheck(context, options);
-  const findings = await Promise.all(endpoints.map((endpoint) => probe(context, endpoint)));
-  if (output === 'json') await print(io, json(findings));
-  else if (output === 'table') {
-    const rows = findings.map((one) => [
-      one.endpoint,
-      String(one.healthy),
-      `${one.tookMs} ms`,
-      one.reason,
-    ]);
-    await print(io, await table(io, ['endpoint', 'healthy', 'took', 'reason'], rows));
-  } else for (const finding of findings) await print(io, `${sentence(io, finding)}\n`);
-  return findings.every(({ healthy }) => healthy) ? exitCodes.ok : exitCodes.refused;
+/** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
+export function healthVerb(path: string): Verb {
+  return verb({
+    usage: 'health',
+    summary: 'check the health of each endpoint',
+    description:
+      'Sends a linearizable read, which requires a quorum, to each endpoint. Exits with 0 if ' +
+      'all succeed.',
+    options: {
+      '--cluster': 'check every member of the cluster',
+      '--alive':
+        'only ask the service in this container whether it responds, without endpoint, certificate and user',
+    },
+    examples: `lockstep ${path}\nlockstep ${path} --cluster`,
+    table: true,
+    async run(context, { cluster, alive }) {
+      if (alive && cluster) throw new UsageError('--alive and --cluster exclude each other');
+      if (alive) return aliveness(context);
+      const endpoints = await endpointsToCheck(context, cluster);
+      const findings = await Promise.all(endpoints.map((endpoint) => probe(context, endpoint)));
+      return {
+        json: findings,
+        text: findings.map((finding) => sentence(context.io, finding)),
+        table: () => ({
+          head: ['endpoint', 'healthy', 'took', 'reason'],
+          rows: findings.map(cells),
+        }),
+        exitCode: findings.every(({ healthy }) => healthy) ? exitCodes.ok : exitCodes.refused,
+      };
+    },
+  });
 }
 
 /** `health --alive`: tells a container engine whether to restart the container. */
-async function alive({ io, timeoutMs }: Context, { cluster }: HealthOptions): Promise<number> {
-  if (cluster === true) throw new UsageError('--alive and --cluster exclude each other');
+async function aliveness({ timeoutMs }: Context): Promise<Answer> {
+  const { whyNotAlive } = await import('../shell/alive.ts');
   const reason = await whyNotAlive(timeoutMs);
-  if (reason === undefined) await print(io, 'alive\n');
-  else warn(io, reason);
-  return reason === undefined ? exitCodes.ok : exitCodes.refused;
+  if (reason === undefined) return { text: 'alive\n' };
+  return { text: '', warnings: [reason], exitCode: exitCodes.refused };
 }
 
 async function probe(context: Context, endpoint: string): Promise<Finding> {
+  // The time of the read must not include loading the client.
+  await import('@lockstep/client');
   const start = performance.now();
   let reason = '';
   try {
@@ -64,6 +74,7 @@ async function probe(context: Context, endpoint: string): Promise<Finding> {
 }
 
 async function read(client: Client): Promise<void> {
+  const { DeniedError, LockstepError, Maintenance, Members } = await import('@lockstep/client');
   try {
     await client.range('health', { countOnly: true });
   } catch (error) {
@@ -84,4 +95,8 @@ function sentence(io: Io, { endpoint, healthy, tookMs, reason }: Finding): strin
   return healthy
     ? `${endpoint} is ${green('healthy')}: a linearizable read took ${tookMs} ms`
     : `${endpoint} is ${red('unhealthy')}: ${reason}`;
+}
+
+function cells({ endpoint, healthy, tookMs, reason }: Finding): string[] {
+  return [endpoint, String(healthy), `${tookMs} ms`, reason];
 }

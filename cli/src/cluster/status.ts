@@ -1,24 +1,36 @@
-import { Maintenance, Members, type StatusResult } from '@lockstep/client';
-import { counted, json, lines } from '../output/format.ts';
-import { table } from '../output/table.ts';
+import type { StatusResult } from '@lockstep/client';
+import type { Answer } from '../output/answer.ts';
+import { counted } from '../output/format.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { describeFailure } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
-
-export interface StatusOptions {
-  readonly cluster?: boolean;
-}
+import { warn } from '../shell/io.ts';
+import type { Verb } from '../shell/verb.ts';
+import { verb } from '../shell/verb.ts';
 
 interface Row {
   readonly endpoint: string;
   readonly status: StatusResult;
 }
 
-/** `status`: fails if an endpoint does not answer, but prints all others. */
-export async function status(context: Context, options: StatusOptions): Promise<number> {
-  const { io, output } = context;
-  const endpoints = await endpointsToCheck(context, options);
+/** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
+export function statusVerb(path: string): Verb {
+  return verb({
+    usage: 'status',
+    summary: 'print the status of each endpoint',
+    description:
+      'Prints the status of the member at each endpoint: role, revision, number of keys ...',
+    options: { '--cluster': 'check every member of the cluster' },
+    examples: `lockstep ${path}\nlockstep ${path} --cluster --output table`,
+    table: true,
+    run: async (context, { cluster }) =>
+      statusOf(context, await endpointsToCheck(context, cluster)),
+  });
+}
+
+/** Fails if an endpoint does not answer, but prints all others. */
+async function statusOf(context: Context, endpoints: readonly string[]): Promise<Answer> {
+  const { Maintenance } = await import('@lockstep/client');
   let exitCode = 0;
   const requests = endpoints.map(async (endpoint): Promise<Row | undefined> => {
     try {
@@ -29,27 +41,29 @@ export async function status(context: Context, options: StatusOptions): Promise<
       };
     } catch (error) {
       const failure = describeFailure(error, { endpoints: [endpoint] });
-      warn(io, failure.message);
+      warn(context.io, failure.message);
       exitCode = failure.exitCode;
       return undefined;
     }
   });
   const rows = (await Promise.all(requests)).filter((row) => row !== undefined);
-  if (output === 'json') await print(io, json(rows));
-  else if (output === 'table' && rows.length > 0) {
-    await print(io, await table(io, heading, rows.map(cells)));
-    await print(io, lines(rows.flatMap(errorLines)));
-  } else for (const row of rows) await print(io, `${sentence(row)}\n`);
-  return exitCode;
+  return {
+    json: rows,
+    text: () => rows.map(sentence),
+    table: () =>
+      rows.length === 0 ? [] : [{ head, rows: rows.map(cells) }, ...rows.flatMap(errorLines)],
+    exitCode,
+  };
 }
 
 /** Returns the given endpoints, or those of all members for `--cluster` and `--discovery-srv`. */
 export async function endpointsToCheck(
   context: Context,
-  options: StatusOptions,
+  isCluster = false,
 ): Promise<readonly string[]> {
   const isKnown = !context.endpoints.some((endpoint) => endpoint.startsWith('srv:'));
-  if (isKnown && options.cluster !== true) return context.endpoints;
+  if (isKnown && !isCluster) return context.endpoints;
+  const { Members } = await import('@lockstep/client');
   return withClient(context, async (client) => {
     const members = await new Members(client).list({ serializable: true });
     // Members report addresses without a scheme. All members use the same scheme.
@@ -63,7 +77,7 @@ export async function endpointsToCheck(
   });
 }
 
-const heading = [
+const head = [
   'endpoint',
   'name',
   'id',

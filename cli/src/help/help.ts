@@ -1,20 +1,49 @@
 import type { Command } from 'commander';
-import type { Context } from '../shell/context.ts';
+import { programOf } from '../shell/commands.ts';
 import { exitCodes, UsageError } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
+import { verb } from '../shell/verb.ts';
 
-/** `help [TOPIC...]`: prints the help of a command or topic. */
-export async function help(
-  { io }: Context,
-  program: Command,
-  words: readonly string[],
-): Promise<number> {
-  const [first = ''] = words;
-  const topic = words.length === 1 && Object.hasOwn(topics, first) ? topics[first] : undefined;
-  if (topic !== undefined) await print(io, topic);
-  else commandAt(program, words).outputHelp();
-  return exitCodes.ok;
-}
+export const helpVerbs = [
+  verb({
+    usage: 'completion <shell>',
+    summary: 'print a completion script for your shell',
+    description: 'Prints a script that completes commands, options and their values in your shell.',
+    operands: {
+      shell: { help: 'bash, zsh or fish', choices: ['bash', 'zsh', 'fish'] },
+    },
+    examples: `
+# bash: for the current shell, or for all new shells
+source <(lockstep completion bash)
+echo 'source <(lockstep completion bash)' >> ~/.bashrc
+# zsh: for all new shells (needs compinit in ~/.zshrc)
+echo 'source <(lockstep completion zsh)' >> ~/.zshrc
+# fish: for all new shells
+mkdir -p ~/.config/fish/completions
+lockstep completion fish > ~/.config/fish/completions/lockstep.fish`,
+    async run(_, { shell }, command) {
+      const { completionScript } = await import('./completion/script.ts');
+      return { text: completionScript(programOf(command), shell) };
+    },
+  }),
+  verb({
+    usage: 'help [topic...]',
+    summary: 'print the help of a command or topic',
+    description: 'Prints the help of a command, or of a topic: exit-codes or environment.',
+    examples: `
+lockstep help put
+lockstep help lease grant
+lockstep help exit-codes
+lockstep help environment`,
+    table: 'as text',
+    async run(_, { topic: words }, command) {
+      const [first = ''] = words;
+      const topic = words.length === 1 && Object.hasOwn(topics, first) ? topics[first] : undefined;
+      if (topic !== undefined) return { text: topic };
+      commandAt(programOf(command), words).outputHelp();
+      return exitCodes.ok;
+    },
+  }),
+];
 
 function commandAt(program: Command, words: readonly string[]): Command {
   let command = program;

@@ -1,4 +1,4 @@
-import { Client } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
 import type { Context } from './context.ts';
 import { type Io, warn } from './io.ts';
 import { withPassword } from './password.ts';
@@ -28,6 +28,7 @@ export async function withClient<Result>(
   } = {},
 ): Promise<Result> {
   const { io, timeoutMs, endpoints } = context;
+  const { Client } = await import('@lockstep/client');
   const tls = context.tls();
   const auth = await withPassword(io, context.auth);
   const client = new Client({

@@ -21,9 +21,7 @@ export function withExamples(command: Command, examples: string): Command {
 
 /** Returns the arguments as typed, with the first "--", which commander removes from `command.args`. */
 export function typedLine(command: Command): readonly string[] {
-  let top = command;
-  while (top.parent !== null) top = top.parent;
-  return (top as Command & { readonly rawArgs: readonly string[] }).rawArgs;
+  return (programOf(command) as Command & { readonly rawArgs: readonly string[] }).rawArgs;
 }
 
 /** Returns for example `['lease', 'grant']`. */
@@ -33,4 +31,8 @@ export function pathOf(command: Command): string[] {
 
 export function helpCommandOf(command: Command): string {
   return ['lockstep', ...pathOf(command), '--help'].join(' ');
+}
+
+export function programOf(command: Command): Command {
+  return command.parent === null ? command : programOf(command.parent);
 }

@@ -1,53 +1,64 @@
 import type { MemberConfig } from '@lockstep/server/config';
-import { counted, json, refuseTable } from '../output/format.ts';
-import type { Context } from '../shell/context.ts';
+import { counted } from '../output/format.ts';
 import { UsageError } from '../shell/failure.ts';
-import { type Io, print } from '../shell/io.ts';
+import type { Io } from '../shell/io.ts';
+import { verb } from '../shell/verb.ts';
 
-export interface RestoreOptions {
-  readonly dataDir?: string;
-  readonly name?: string;
-  readonly initialCluster?: string;
-  readonly initialClusterToken?: string;
-  readonly peerAdvertise?: string;
-  readonly initialAdvertisePeerUrls?: string;
-  readonly bumpRevision?: string;
-  readonly markCompacted?: boolean;
-}
+export const bumpOption = {
+  '--bump-revision <count>':
+    'amount to add to the revision; 0 keeps the revision and the history (1000000000)',
+};
 
-export async function snapshotRestore(
-  context: Context,
-  file: string,
-  options: RestoreOptions,
-): Promise<number> {
-  refuseTable(context, 'snapshot restore');
-  const revisionBump = bumpOf(options);
-  const { name, dataDir, initialCluster, initialClusterToken, walSegmentBytes } = await configOf(
-    context.io,
-    options,
-  );
-  const { restoreBackup } = await import('@lockstep/server/backup');
-  const restored = await restoreBackup({
-    file,
-    dataDir,
-    name,
-    initialCluster,
-    initialClusterToken,
-    revisionBump,
-    segmentBytes: walSegmentBytes,
-  });
-  const { io, output } = context;
-  const { clusterId, memberId, revision, keys } = restored;
-  const lines = [
-    `Made ${dataDir} for member "${name}" (${memberId}) of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
-    ...nextStep(initialCluster, name),
-  ];
-  await print(
-    io,
-    output === 'json' ? json({ dataDir, name, ...restored }) : `${lines.join('\n')}\n`,
-  );
-  return 0;
-}
+export const restore = verb({
+  usage: 'restore <file>',
+  summary: 'create the data directory of a member from a backup',
+  description:
+    'Creates the data directory of a member of a new cluster from a backup. Run the command ' +
+    'for each member, with the same file and the same --initial-cluster, and then start the ' +
+    'members with "lockstep serve". The file can also be a snapshot of an etcd.',
+  options: {
+    '--data-dir <directory>': 'new data directory; must be empty or missing (./lockstep-data)',
+    '--name <name>': 'name of the member (default)',
+    '--initial-cluster <list>': 'name=host:port of all members, comma-separated (this member only)',
+    '--initial-cluster-token <text>':
+      'token of the new cluster, the same for all its members (lockstep)',
+    '--peer-advertise <host:port>':
+      'address at which other members reach this member (from --initial-cluster)',
+    '--initial-advertise-peer-urls <url>': "etcd's name for --peer-advertise",
+    ...bumpOption,
+    '--mark-compacted':
+      'accepted for etcdctl scripts; a --bump-revision above 0 already discards the history',
+  },
+  examples: `
+lockstep snapshot save backup.snap --force
+lockstep snapshot restore backup.snap --data-dir ./restored`,
+  async run({ io }, { file, ...options }) {
+    const revisionBump = bumpOf(options.bumpRevision);
+    if (revisionBump === 0 && options.markCompacted === true) {
+      throw new UsageError('--mark-compacted requires a --bump-revision above 0');
+    }
+    const config = await configOf(io, options);
+    const { name, dataDir, initialCluster, initialClusterToken, walSegmentBytes } = config;
+    const { restoreBackup } = await import('@lockstep/server/backup');
+    const restored = await restoreBackup({
+      file,
+      dataDir,
+      name,
+      initialCluster,
+      initialClusterToken,
+      revisionBump,
+      segmentBytes: walSegmentBytes,
+    });
+    const { clusterId, memberId, revision, keys } = restored;
+    return {
+      json: { dataDir, name, ...restored },
+      text: [
+        `Made ${dataDir} for member "${name}" (${memberId}) of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
+        ...nextStep(initialCluster, name),
+      ],
+    };
+  },
+});
 
 function nextStep(members: MemberConfig['initialCluster'], name: string): string[] {
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
@@ -59,7 +70,7 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
 }
 
 /** Uses the same checks, variables and defaults as `serve`. @throws ConfigError */
-async function configOf(io: Io, options: RestoreOptions): Promise<MemberConfig> {
+async function configOf(io: Io, options: object): Promise<MemberConfig> {
   const { resolveConfig } = await import('@lockstep/server/config');
   const { mergeSources } = await import('@lockstep/server/etcd-settings');
   const { raw } = mergeSources({ ...options }, io.env);
@@ -81,20 +92,9 @@ function addressIn(cluster: string | undefined, name: unknown = 'default'): stri
 }
 
 /** @throws UsageError */
-export function bumpOf(options: {
-  bumpRevision?: string;
-  markCompacted?: boolean;
-}): number | undefined {
-  const { bumpRevision, markCompacted } = options;
-  if (bumpRevision === undefined) return undefined;
-  const bump = /^\d{1,16}$/.test(bumpRevision) ? Number(bumpRevision) : Number.NaN;
-  if (!Number.isSafeInteger(bump)) {
-    throw new UsageError(
-      `--bump-revision is "${bumpRevision}"; it must be a whole number, 0 or more`,
-    );
-  }
-  if (bump === 0 && markCompacted === true) {
-    throw new UsageError('--mark-compacted requires a --bump-revision above 0');
-  }
-  return bump;
+export function bumpOf(given: string | undefined): number | undefined {
+  if (given === undefined) return undefined;
+  const bump = /^\d{1,16}$/.test(given) ? Number(given) : Number.NaN;
+  if (Number.isSafeInteger(bump)) return bump;
+  throw new UsageError(`--bump-revision is "${given}"; it must be a whole number, 0 or more`);
 }

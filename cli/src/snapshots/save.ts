@@ -3,16 +3,10 @@ import { constants, existsSync } from 'node:fs';
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance } from '@lockstep/client';
-import { json, refuseTable } from '../output/format.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
-import { print, warn } from '../shell/io.ts';
+import { warn } from '../shell/io.ts';
 import { byteCount, hexHash } from './byte-count.ts';
-
-export interface SaveOptions {
-  readonly force?: boolean;
-  readonly serializable?: boolean;
-}
 
 const noQuorum: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);
 
@@ -24,35 +18,19 @@ export interface SavedSnapshot {
   readonly hash: number;
 }
 
-/** `snapshot save FILE` */
-export async function snapshotSave(
-  context: Context,
-  file: string,
-  options: SaveOptions,
-): Promise<number> {
-  refuseTable(context, 'snapshot save');
-  const stop = new AbortController();
-  const release = context.io.onStop(() =>
-    stop.abort(new Error('interrupted; no file was written')),
-  );
-  try {
-    const saved = await saveSnapshot(context, file, { ...options, signal: stop.signal });
-    await print(context.io, context.output === 'json' ? json(saved) : savedLine(saved));
-    return 0;
-  } finally {
-    release();
-  }
-}
-
 export function savedLine({ file, revision, bytes, endpoint, hash }: SavedSnapshot): string {
-  return `Saved revision ${revision} of the member at ${endpoint} as ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}\n`;
+  return `Saved revision ${revision} of the member at ${endpoint} as ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}`;
 }
 
 /** Verifies the data while writing a temporary file, which it syncs and renames. */
 export async function saveSnapshot(
   context: Context,
   file: string,
-  options: SaveOptions & { readonly signal: AbortSignal },
+  options: {
+    readonly force?: boolean;
+    readonly serializable?: boolean;
+    readonly signal: AbortSignal;
+  },
 ): Promise<SavedSnapshot> {
   const { force = false, serializable = false, signal } = options;
   if (!force && existsSync(file)) throw alreadyExists(file);

@@ -3,21 +3,21 @@ import { access, constants, readdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pRetry from 'p-retry';
-import { json, refuseTable } from '../output/format.ts';
+import { show } from '../output/answer.ts';
 import { answerAlive } from '../shell/alive.ts';
-import { durationMs, wholeNumber } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
+import { warn } from '../shell/io.ts';
 import { withPassword } from '../shell/password.ts';
 import { hexHash } from './byte-count.ts';
 import { type SavedSnapshot, savedLine, saveSnapshot } from './save.ts';
 
-export interface ScheduleOptions {
-  readonly every: string;
-  readonly keep: string;
-  readonly once?: boolean;
-  readonly serializable?: boolean;
+interface BackupSchedule {
+  readonly directory: string;
+  readonly everyMs: number;
+  readonly keep: number;
+  readonly once: boolean;
+  readonly serializable: boolean;
 }
 
 const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
@@ -25,15 +25,10 @@ const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
 /** The wait after a failed backup, which doubles up to an hour. */
 const retryWaits = { retries: Infinity, minTimeout: 60_000, maxTimeout: 3_600_000 };
 
-/** `snapshot schedule DIRECTORY` */
-export async function snapshotSchedule(
+export async function saveOnSchedule(
   context: Context,
-  directory: string,
-  options: ScheduleOptions,
+  { directory, everyMs, keep, once, serializable }: BackupSchedule,
 ): Promise<number> {
-  refuseTable(context, 'snapshot schedule');
-  const everyMs = durationMs(options.every, '--every');
-  const keep = wholeNumber(options.keep, '--keep', 1);
   await access(directory, constants.W_OK).catch((error: Error) => {
     throw new Error(`cannot write to the directory ${directory}: ${error.message}`);
   });
@@ -44,15 +39,12 @@ export async function snapshotSchedule(
   try {
     const loggedIn = { ...context, auth: await withPassword(io, context.auth) };
     const backup = async (): Promise<void> => {
-      const saved = await saveVerified(loggedIn, directory, { ...options, signal });
+      const saved = await saveVerified(loggedIn, directory, { serializable, signal });
       const deleted = await deleteOld(directory, keep, saved.file);
-      const lines = deleted.map((file) => `Deleted ${file}\n`).join('');
-      await print(
-        io,
-        context.output === 'json' ? json({ ...saved, deleted }) : savedLine(saved) + lines,
-      );
+      const text = [savedLine(saved), ...deleted.map((file) => `Deleted ${file}`)];
+      await show(context, { json: { ...saved, deleted }, text });
     };
-    if (options.once === true) {
+    if (once) {
       await backup();
       return exitCodes.ok;
     }
@@ -70,7 +62,7 @@ export async function snapshotSchedule(
       });
     }
   } catch (error) {
-    if (signal.aborted && options.once !== true) return exitCodes.ok;
+    if (signal.aborted && !once) return exitCodes.ok;
     throw error;
   } finally {
     release();

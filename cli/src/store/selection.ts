@@ -1,10 +1,13 @@
 import type { Bytes, WatchSelector } from '@lockstep/client';
 import { UsageError } from '../shell/failure.ts';
+import type { OptionsOf } from '../shell/options.ts';
 
-export interface SelectionOptions {
-  readonly prefix?: boolean;
-  readonly fromKey?: boolean;
-}
+export const selectionOptions = {
+  '--prefix': 'select all keys with this prefix',
+  '--from-key': 'select all keys greater than or equal to the key',
+};
+
+export type SelectionOptions = OptionsOf<typeof selectionOptions>;
 
 /** Interprets `KEY [RANGE_END] [--prefix|--from-key]` like etcdctl. @throws UsageError */
 export function selection(

@@ -1,17 +1,9 @@
 import { access, mkdir, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
+import { UsageError } from '../shell/failure.ts';
 import { shellQuoted } from '../shell/own-command.ts';
 import { createAuthority, type Issued, isHostName, issue } from './certificate.ts';
-
-export interface CertsDevOptions {
-  readonly dir: string;
-  readonly hosts: string;
-  readonly client: string;
-}
 
 const dayMs = 24 * 60 * 60 * 1_000;
 const authorityDays = 3_650;
@@ -22,10 +14,13 @@ const peerName = 'lockstep-peer';
 const keyMode = 0o600;
 const commonNameCharactersMax = 64;
 
-/** `certs dev`: creates a CA and certificates for a server, a peer and a client. */
-export async function certsDev({ io }: Context, options: CertsDevOptions): Promise<number> {
-  const { dir, client } = options;
-  const hosts = checkedHosts(options.hosts);
+/** Writes a CA and certificates for a server, a peer and a client. Returns how to use them. */
+export async function writeDevCertificates(
+  dir: string,
+  hostList: string,
+  client: string,
+): Promise<string> {
+  const hosts = checkedHosts(hostList);
   if (client === '' || [...client].length > commonNameCharactersMax) {
     throw new UsageError(`--client must have 1 to ${commonNameCharactersMax} characters`);
   }
@@ -36,8 +31,7 @@ export async function certsDev({ io }: Context, options: CertsDevOptions): Promi
     // The flag wx fails if the file was created since the check.
     await writeFile(join(dir, name), pem, { flag: 'wx', mode: isSecret ? keyMode : 0o644 });
   }
-  await print(io, usage(dir, hosts, client, files));
-  return exitCodes.ok;
+  return usage(dir, hosts, client, files);
 }
 
 function checkedHosts(given: string): string[] {

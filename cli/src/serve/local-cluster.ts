@@ -4,36 +4,27 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { wholeNumber } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { print, warn } from '../shell/io.ts';
 import { isSingleExecutable, ownCommand, shellQuoted } from '../shell/own-command.ts';
-import { type PlannedMember, planMembers } from './dev-members.ts';
-
-export interface DevOptions {
-  readonly members: string;
-  readonly basePort: string;
-  readonly dataDir?: string;
-  /** False for `--no-restart`. */
-  readonly restart: boolean;
-}
+import type { PlannedMember } from './dev-members.ts';
 
 const restartMsMin = 1_000;
 const restartMsMax = 10_000;
 /** After a member has run for this long, the restart delay is reset. */
 const stableMs = 10_000;
 
-/** `dev`: runs each member in a child process. */
-export async function dev(context: Context, options: DevOptions): Promise<number> {
+/** Runs each member in a child process. Without `directory`, the data is temporary. */
+export async function runLocalCluster(
+  context: Context,
+  members: readonly PlannedMember[],
+  directory: string | undefined,
+  restart: boolean,
+): Promise<number> {
   const { io } = context;
-  io.dropUnwritable();
-  const members = planMembers(
-    wholeNumber(options.members, '--members'),
-    wholeNumber(options.basePort, '--base-port'),
-  );
-  const dataDir = resolve(options.dataDir ?? (await mkdtemp(join(tmpdir(), 'lockstep-dev-'))));
-  const cluster = new LocalCluster(context, dataDir, options.restart);
+  const dataDir = resolve(directory ?? (await mkdtemp(join(tmpdir(), 'lockstep-dev-'))));
+  const cluster = new LocalCluster(context, dataDir, restart);
   const stopped = new Promise<void>((done) => {
     const release = io.onStop(() => {
       release();
@@ -41,7 +32,7 @@ export async function dev(context: Context, options: DevOptions): Promise<number
     });
   });
   try {
-    const kept = options.dataDir === undefined ? ' (removed at the end)' : '';
+    const kept = directory === undefined ? ' (removed at the end)' : '';
     await print(io, `Starting ${members.length} members; data in ${dataDir}${kept}\n`);
     const failed = cluster.start(members).then(
       () => cluster.lost,
@@ -54,7 +45,7 @@ export async function dev(context: Context, options: DevOptions): Promise<number
     return exitCodes.ok;
   } finally {
     await cluster.stop();
-    if (options.dataDir === undefined) await rm(dataDir, { recursive: true, force: true });
+    if (directory === undefined) await rm(dataDir, { recursive: true, force: true });
   }
 }
 

@@ -1,0 +1,98 @@
+import type { AlarmsReply, Maintenance } from '@lockstep/client';
+import type { Answer } from '../output/answer.ts';
+import { wholeNumber } from '../shell/arguments.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { group, verb } from '../shell/verb.ts';
+import { healthVerb } from './health.ts';
+import { findMember, member, memberTitle } from './member.ts';
+import { statusVerb } from './status.ts';
+
+export const clusterVerbs = [
+  group({
+    name: 'endpoint',
+    summary: 'check the endpoints: status, health',
+    description: 'Checks each endpoint in --endpoints.',
+    verbs: [statusVerb('endpoint status'), healthVerb('endpoint health')],
+  }),
+  statusVerb('status'),
+  healthVerb('health'),
+  member,
+  verb({
+    usage: 'move-leader <member>',
+    summary: 'transfer leadership to a member',
+    description:
+      'Transfers leadership to a member, given by name or id (see "lockstep member list").',
+    examples: `
+# member b of the cluster that "lockstep dev" starts
+lockstep move-leader b`,
+    async run(context, { member: target }) {
+      const { Maintenance, Members } = await import('@lockstep/client');
+      return withClient(context, async (client) => {
+        const leader = findMember(await new Members(client).list({ serializable: true }), target);
+        await new Maintenance(client).moveLeader(leader.memberId);
+        return {
+          json: { leaderId: leader.memberId },
+          text: `leadership moved to ${memberTitle(leader)}\n`,
+        };
+      });
+    },
+  }),
+  verb({
+    usage: 'compact <revision>',
+    alias: 'compaction',
+    summary: 'discard the history below a revision',
+    description:
+      'Discards the history below a revision, also the earlier values that "lockstep history" ' +
+      'shows. By default, members compact the history after an hour, and keep these values.',
+    options: { '--physical': 'wait until the member has removed the history from memory' },
+    examples: `
+# the revision must not be greater than the one that status prints
+lockstep status
+lockstep compact 2`,
+    async run(context, { revision: given, physical = false }) {
+      const revision = wholeNumber(given, 'the revision', 1);
+      const reply = await withClient(context, (client) => client.compact(revision, { physical }));
+      return { json: reply, text: `compacted revision ${revision}\n` };
+    },
+  }),
+  group({
+    name: 'alarm',
+    summary: 'list and disarm alarms, which block writes',
+    description:
+      'Lists and disarms alarms. While the alarm nospace is raised, the cluster refuses writes ' +
+      'that need space.',
+    verbs: [
+      verb({
+        usage: 'list',
+        summary: 'print the raised alarms',
+        description: 'Prints the raised alarms.',
+        examples: 'lockstep alarm list',
+        table: true,
+        run: (context) => alarmsOf(context, (maintenance) => maintenance.alarms()),
+      }),
+      verb({
+        usage: 'disarm',
+        summary: 'clear all alarms',
+        description: 'Clears all alarms, and prints the alarms that it cleared.',
+        examples: 'lockstep alarm disarm',
+        table: true,
+        run: (context) => alarmsOf(context, (maintenance) => maintenance.disarm()),
+      }),
+    ],
+  }),
+];
+
+async function alarmsOf(
+  context: Context,
+  request: (maintenance: Maintenance) => Promise<AlarmsReply>,
+): Promise<Answer> {
+  const { Maintenance } = await import('@lockstep/client');
+  const reply = await withClient(context, (client) => request(new Maintenance(client)));
+  const rows = reply.alarms.map(({ memberId, alarm }) => [memberId, alarm.toUpperCase()]);
+  return {
+    json: reply,
+    text: rows.map(([id, alarm]) => `memberID:${id} alarm:${alarm}`),
+    table: () => ({ head: ['member', 'alarm'], rows }),
+  };
+}

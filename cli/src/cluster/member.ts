@@ -1,0 +1,240 @@
+import type { Members } from '@lockstep/client';
+import type { MemberInfo } from '@lockstep/client/protocol';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { UsageError } from '../shell/failure.ts';
+import { group, verb } from '../shell/verb.ts';
+import { recover } from './member-recover.ts';
+import { writes } from './member-writes.ts';
+
+const peerAddressOption = {
+  '--peer-address <host:port>': {
+    help: 'address at which other members reach the member',
+    required: true,
+  },
+} as const;
+
+export const member = group({
+  name: 'member',
+  summary: 'list and change the members of the cluster',
+  description: 'Lists and changes the members of the cluster.',
+  verbs: [
+    verb({
+      usage: 'list',
+      summary: 'print the members of the cluster',
+      description: 'Prints id, state, name, peer address, client address and kind of each member.',
+      options: {
+        '--consistency <level>': {
+          help: 'l: linearizable; s: serializable, from the local data of the endpoint',
+          choices: ['l', 's'],
+          default: 'l',
+        },
+      },
+      examples: `
+lockstep member list
+lockstep member list --output table`,
+      table: true,
+      async run(context, { consistency }) {
+        const list = await withMembers(context, (members) =>
+          members.list({ serializable: consistency === 's' }),
+        );
+        const rows = list.map((member) => [
+          member.memberId,
+          member.name === '' ? 'not started' : 'started',
+          member.name,
+          member.peerAddress,
+          member.clientAddress,
+          member.isLearner ? 'learner' : 'voter',
+        ]);
+        const head = ['id', 'state', 'name', 'peer address', 'client address', 'kind'];
+        return {
+          json: list,
+          text: rows.map((row) => row.join(', ')),
+          table: () => ({ head, rows }),
+        };
+      },
+    }),
+    verb({
+      usage: 'add <name>',
+      summary: 'add a member and print how to start it',
+      description:
+        'Adds a member and prints the settings with which to start it. The member joins as a ' +
+        'learner, and becomes a voter when it has caught up.',
+      options: {
+        ...peerAddressOption,
+        '--learner': 'keep the member a learner until "member promote"',
+      },
+      examples: 'lockstep member add d --peer-address 127.0.0.1:4010',
+      run(context, { name, peerAddress, learner = false }) {
+        checkName(name);
+        return withMembers(context, async (members) => {
+          const existing = (await members.list()).find((member) => member.name === name);
+          if (existing !== undefined) {
+            throw new UsageError(
+              `member ${name} already exists (${existing.memberId}): choose another name, or replace the member with ` +
+                `"lockstep member replace ${name}"`,
+            );
+          }
+          const result = await members.add({ peerAddress, learner });
+          const fate = learner
+            ? `it stays a learner until "lockstep member promote ${name}"`
+            : 'it begins as a learner, and votes when it has caught up';
+          const said = `member ${name} (${result.member.memberId}) is added: ${fate}`;
+          return {
+            json: result,
+            text: `${said}\n${howToStart(name, result.member, result.members)}`,
+          };
+        });
+      },
+    }),
+    verb({
+      usage: 'update <member>',
+      summary: 'change the peer address of a member',
+      description: 'Changes the peer address of a member, given by name, id or peer address.',
+      options: peerAddressOption,
+      examples: 'lockstep member update 127.0.0.1:4010 --peer-address 127.0.0.1:4012',
+      run: (context, { member: target, peerAddress }) =>
+        withMembers(context, async (members) => {
+          const member = findMember(await members.list(), target);
+          const result = await members.update(member.memberId, peerAddress);
+          return {
+            json: result,
+            text: `member ${memberTitle(member)} is at ${peerAddress} from now on\n`,
+          };
+        }),
+    }),
+    verb({
+      usage: 'promote <member>',
+      summary: 'promote a learner to a voter',
+      description:
+        'Promotes a learner, given by name, id or peer address, to a voter. The learner must ' +
+        'have caught up.',
+      examples: 'lockstep member promote d',
+      run: (context, { member: target }) =>
+        withMembers(context, async (members) => {
+          const member = findMember(await members.list(), target);
+          const result = await members.promote(member.memberId);
+          return { json: result, text: `member ${memberTitle(member)} votes now\n` };
+        }),
+    }),
+    verb({
+      usage: 'replace <member>',
+      summary: 'replace a member with a new one',
+      description:
+        'Replaces a member, given by name, id or peer address. When the new member has caught ' +
+        'up, it becomes a voter and the old member is removed, in one change. Prints the ' +
+        'settings with which to start the new member.',
+      options: {
+        '--peer-address <host:port>':
+          'address at which other members reach the member (address of the old member)',
+        '--name <name>': 'name of the new member (name of the old member)',
+      },
+      examples: 'lockstep member replace c --peer-address 127.0.0.1:4014',
+      run: (context, { member: target, ...options }) =>
+        withMembers(context, async (members) => {
+          const old = findMember(await members.list(), target);
+          const { peerAddress = old.peerAddress, name = old.name } = options;
+          if (options.name === undefined && name === '') {
+            throw new UsageError(
+              `${memberTitle(old)} has not started, so it has no name: give --name`,
+            );
+          }
+          checkName(name);
+          const result = await members.replace(old.memberId, peerAddress);
+          const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
+          const said =
+            `member ${name} (${result.member.memberId}) is added: it takes the place of ` +
+            `${memberTitle(old)} when it has caught up`;
+          return { json: result, text: `${said}\n${howToStart(name, result.member, others)}` };
+        }),
+    }),
+    verb({
+      usage: 'remove <member>',
+      summary: 'remove a member from the cluster',
+      description:
+        'Removes a member, given by name, id or peer address. The id is never used again.',
+      examples: `
+# the members that the other examples add
+lockstep member remove 127.0.0.1:4012
+lockstep member remove 127.0.0.1:4014`,
+      run: (context, { member: target }) =>
+        withMembers(context, async (members) => {
+          const list = await members.list();
+          const member = findMember(list, target);
+          if (target !== member.memberId) refuseReplaced(list, target, member.memberId);
+          const result = await members.remove(member.memberId);
+          return { json: result, text: `member ${memberTitle(member)} is removed\n` };
+        }),
+    }),
+    recover,
+    writes,
+  ],
+});
+
+async function withMembers<Result>(
+  context: Context,
+  use: (members: Members) => Promise<Result>,
+): Promise<Result> {
+  const { Members } = await import('@lockstep/client');
+  return withClient(context, (client) => use(new Members(client)));
+}
+
+/** @param target name, id or peer address. @throws UsageError unless exactly one member matches. */
+export function findMember(members: readonly MemberInfo[], target: string): MemberInfo {
+  const found = members.filter(
+    ({ name, memberId, peerAddress }) =>
+      target !== '' && [name, memberId, peerAddress].includes(target),
+  );
+  const [only] = found;
+  if (only !== undefined && found.length === 1) return only;
+  if (only !== undefined) {
+    throw new UsageError(`"${target}" matches several members: ${listed(found)}; give the id`);
+  }
+  const hint = members.some(({ name }) => name === '')
+    ? '\n  a member has no name until it has started: give its peer address or id'
+    : '';
+  throw new UsageError(`unknown member "${target}"; the members are ${listed(members)}${hint}`);
+}
+
+/** Returns the name and the id, or the peer address and the id of a member that has not started. */
+export function memberTitle({ name, peerAddress, memberId }: MemberInfo): string {
+  return `${name || peerAddress} (${memberId})`;
+}
+
+function listed(members: readonly MemberInfo[]): string {
+  return members.map(memberTitle).join(', ');
+}
+
+/** The new member has no name until it starts, so an operator could remove the old one by mistake. */
+function refuseReplaced(members: readonly MemberInfo[], target: string, memberId: string): void {
+  const successor = members.find(({ replaces }) => replaces === memberId);
+  if (successor === undefined) return;
+  throw new UsageError(
+    `${target} is being replaced: give the id ${successor.memberId} to remove the new member, or ${memberId} for the old one`,
+  );
+}
+
+/** The new member would refuse an invalid name only when it is started, on another host. */
+function checkName(name: string): void {
+  if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name)) return;
+  throw new UsageError(
+    `the name is "${name}"; it must have 1 to 64 letters, digits, ".", "_" or "-", and begin with a ` +
+      'letter or digit',
+  );
+}
+
+/** The settings can be pasted into a shell or an environment file. */
+function howToStart(name: string, added: MemberInfo, members: readonly MemberInfo[]): string {
+  const others = members
+    .filter((member) => member.memberId !== added.memberId && member.name !== '')
+    .map((member) => `${member.name}=${member.peerAddress}`);
+  const list = [...others, `${name}=${added.peerAddress}`].join(',');
+  return `
+Start it on its machine with an empty data directory, and these settings of "lockstep serve":
+
+LOCKSTEP_NAME="${name}"
+LOCKSTEP_PEER_LISTEN="${added.peerAddress}"
+LOCKSTEP_INITIAL_CLUSTER="${list}"
+LOCKSTEP_INITIAL_CLUSTER_STATE="existing"
+`;
+}

@@ -1,0 +1,143 @@
+import { bytesFromText, errorTable } from '@lockstep/client/protocol';
+import {
+  type EtcdClientOptions,
+  type LockHandling,
+  Migration,
+  type MigrationEvent,
+  type MigrationResult,
+  SideError,
+  type SideName,
+  SilentError,
+} from '@lockstep/server/migration';
+import type { Answer } from '../output/answer.ts';
+import { show } from '../output/answer.ts';
+import { counted } from '../output/format.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes, UsageError } from '../shell/failure.ts';
+import { warn } from '../shell/io.ts';
+import { withPassword } from '../shell/password.ts';
+import { endpointsToCheck } from './status.ts';
+
+interface MigrationPlan {
+  readonly etcd: EtcdClientOptions;
+  /** Whether the etcd cluster is the source. */
+  readonly isImport: boolean;
+  readonly prefix: string;
+  readonly locks: LockHandling;
+  readonly overwrite: boolean;
+  readonly lowerRevision: boolean;
+  readonly untilCaughtUp: boolean;
+}
+
+/** Timeout for raising the revision of the target; long enough for a leader election. */
+const advanceMsMax = 60_000;
+
+/** Copies keys between this cluster and an etcd cluster until Ctrl-C, or until both are equal. */
+export async function runMigration(
+  context: Context,
+  plan: MigrationPlan,
+): Promise<Answer | number> {
+  const { io } = context;
+  const { etcd, isImport, locks, overwrite, lowerRevision, untilCaughtUp } = plan;
+  const prefix = bytesFromText(plan.prefix);
+  if (prefix === undefined)
+    throw new UsageError('--prefix is not valid Unicode: it contains an unpaired surrogate');
+  const auth = await withPassword(io, context.auth);
+  const own: EtcdClientOptions = {
+    endpoints: await endpointsToCheck({ ...context, auth }),
+    tls: context.tls(),
+    callTimeoutMs: context.timeoutMs,
+    user: auth,
+  };
+  const migration = new Migration({
+    ...(isImport ? { source: etcd, target: own } : { source: own, target: etcd }),
+    prefix,
+    locks,
+    overwrite,
+    lowerRevision,
+    advance: isImport ? (revision) => advance({ ...context, auth }, revision) : undefined,
+    tell: (event) => void show(context, { json: event, text: [lineOf(event)] }),
+  });
+  if (untilCaughtUp) migration.finish();
+  let isEnding = untilCaughtUp;
+  const release = io.onStop((signal) => {
+    // Only Ctrl-C completes the cut-over. SIGTERM, for example at a shutdown, aborts it.
+    if (isEnding || signal !== 'SIGINT') return migration.stop();
+    isEnding = true;
+    warn(io, 'stopping when source and target are equal; press Ctrl-C again to abort');
+    migration.finish();
+  });
+  try {
+    const result = await migration.run();
+    return { json: { type: 'done', ...result }, text: [summaryOf(result)] };
+  } catch (error) {
+    if (error instanceof SilentError) {
+      warn(io, error.message);
+      return exitCodes.noAnswer;
+    }
+    if (!(error instanceof Error && error.cause instanceof SideError)) throw error;
+    const { side, message } = error.cause;
+    const flag = isImport === (side === 'source') ? '--etcd-user' : '--user';
+    const next = nextStepOf(message, side, flag);
+    throw next === undefined ? error : new Error(`${error.message}\n  ${next}`, { cause: error });
+  } finally {
+    release();
+  }
+}
+
+/** Returns the next step for an authentication error. Watch errors have a prefix before etcd's text. */
+function nextStepOf(refusal: string, side: SideName, flag: string): string | undefined {
+  const { user_name_empty: noUser, auth_failed: failed, permission_denied: denied } = errorTable;
+  if (refusal.endsWith(noUser.text)) {
+    return `authentication is enabled at the ${side}: log in with ${flag} NAME:PASSWORD`;
+  }
+  if (refusal.endsWith(failed.text)) return `the user name or password of ${flag} is wrong`;
+  if (!refusal.endsWith(denied.text)) return undefined;
+  const needed = side === 'source' ? 'that can read all keys of the prefix' : 'with the role root';
+  return `the migration requires a user ${needed}: set ${flag}`;
+}
+
+async function advance(context: Context, revision: number): Promise<void> {
+  const withTimeout = { ...context, timeoutMs: Math.max(context.timeoutMs, advanceMsMax) };
+  try {
+    await withClient(withTimeout, (client) => client.compact(revision, { advance: true }));
+  } catch (error) {
+    // An earlier attempt whose answer was lost has succeeded, or another client has compacted the revision.
+    if ((error as { code?: unknown }).code !== 'compacted') throw error;
+  }
+}
+
+function lineOf(event: MigrationEvent): string {
+  switch (event.type) {
+    case 'raised':
+      return `the target goes on above revision ${event.revision}`;
+    case 'raising':
+      return `the target is raised by writing: revision ${event.revision} of ${event.to}`;
+    case 'comparing':
+      return `compared ${counted(event.keys, 'key')} so far, and wrote ${event.written}`;
+    case 'compared': {
+      const { revision, keys, written, deleted } = event;
+      return `compared ${counted(keys, 'key')} as of revision ${revision} of the source: wrote ${written}, deleted ${deleted}`;
+    }
+    case 'caught up':
+      return `caught up with revision ${event.revision} of the source: ${counted(event.changes, 'change')} since`;
+    case 'again':
+      return `${event.why}: both sides are compared again`;
+    case 'waiting':
+      return `the ${event.side} does not answer (${event.why}): waiting for it`;
+    case 'answers':
+      return `the ${event.side} answers again`;
+    case 'locks': {
+      const more = event.count > event.held.length ? ', and others' : '';
+      return `waiting for locks to be released at the source: ${event.held.join(', ')}${more}`;
+    }
+  }
+}
+
+function summaryOf({ revision, targetRevision, keys, leases }: MigrationResult): string {
+  return (
+    `Done: both sides have the same ${counted(keys, 'key')}, as of revision ${revision} of the source; ${counted(leases, 'lease')} came along. ` +
+    `The target is at revision ${targetRevision}: clients may move there`
+  );
+}

@@ -1,0 +1,61 @@
+import type { Context } from '../shell/context.ts';
+import { exitCodes } from '../shell/failure.ts';
+import type { Io } from '../shell/io.ts';
+import { print, warn } from '../shell/io.ts';
+
+/** What a verb prints, in each format of `--output`. A function is called only for its own format. */
+export interface Answer {
+  /** Without it and without `jsonLines`, `--output json` prints the text. */
+  readonly json?: unknown;
+  /** Any number of values, each on a line. */
+  readonly jsonLines?: readonly unknown[];
+  readonly text: Text | (() => Text);
+  /** Returns a table, or tables and lines. Without it, `--output table` prints the text. */
+  readonly table?: () => Table | (Table | string)[];
+  /** Follow the text on standard error. JSON and tables do without them. */
+  readonly notes?: readonly string[];
+  /** Follow on standard error in every format. */
+  readonly warnings?: readonly string[];
+  readonly exitCode?: number;
+}
+
+/** A string or bytes are printed as they are. Each item of a list is a line. */
+type Text = string | Uint8Array | readonly string[];
+
+export interface Table {
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+/** Prints an answer in the format of `--output`, and returns its exit code. */
+export async function show(context: Context, answer: Answer): Promise<number> {
+  const { io, output } = context;
+  const { notes = [], warnings = [], exitCode = exitCodes.ok } = answer;
+  const parts = output === 'table' ? answer.table?.() : undefined;
+  await print(
+    io,
+    parts === undefined ? formatted(context, answer) : await drawn(io, [parts].flat()),
+  );
+  if (output === 'simple') for (const note of notes) warn(io, note);
+  for (const warning of warnings) warn(io, warning);
+  return exitCode;
+}
+
+/** Returns the JSON or the text of an answer, for a log that must not wait for its reader. */
+export function formatted({ output }: Context, answer: Answer): string | Uint8Array {
+  const values = answer.json === undefined ? answer.jsonLines : [answer.json];
+  if (output === 'json' && values !== undefined) {
+    return values.map((value) => `${JSON.stringify(value)}\n`).join('');
+  }
+  const text = typeof answer.text === 'function' ? answer.text() : answer.text;
+  if (typeof text === 'string' || text instanceof Uint8Array) return text;
+  return text.map((line) => `${line}\n`).join('');
+}
+
+async function drawn(io: Io, parts: readonly (Table | string)[]): Promise<string> {
+  const { table } = await import('./table.ts');
+  const texts = parts.map((part) =>
+    typeof part === 'string' ? `${part}\n` : table(io, part.head, part.rows),
+  );
+  return (await Promise.all(texts)).join('');
+}

@@ -1,0 +1,136 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Answer } from '../output/answer.ts';
+import { answerAlive } from '../shell/alive.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes } from '../shell/failure.ts';
+import { type Io, warn } from '../shell/io.ts';
+import { onReload } from '../shell/on-reload.ts';
+import { SystemdNotifications } from '../systemd/notifications.ts';
+import { checkedGateway, checkedStart } from './check.ts';
+import { optimiseEarly } from './early-optimisation.ts';
+import { gatewayGreeting, greeting } from './greeting.ts';
+import { type MemberOptions, readConfig } from './member-config.ts';
+import { createSelfSigned } from './self-signed.ts';
+
+const stopMsMax = 15_000;
+/** As in etcd, systemd waits at most this long for a leader: the first member of a new cluster finds none. */
+const leaderMsMax = 5_000;
+
+/** Runs a member or a gateway until a signal arrives or it fails, or only checks its start. */
+export async function runServer({ io }: Context, options: MemberOptions): Promise<Answer | number> {
+  io.dropUnwritable();
+  const given = await readConfig(io, options);
+  for (const warning of given.warnings) warn(io, warning);
+  const isCheck = options.check === true;
+  // Joining a cluster and reading a large store can take long.
+  if (!isCheck) answerAlive();
+  if ('gateway' in given) {
+    const { gateway } = given;
+    if (isCheck) return { text: await checkedGateway(io, gateway) };
+    const { runGateway } = await import('@lockstep/server');
+    return runUntilStopped(io, {
+      kind: 'gateway',
+      start: () => runGateway(gateway),
+      greetingOf: ({ clientAddress }) => gatewayGreeting(gateway, clientAddress, io.env),
+    });
+  }
+  const { config, selfSigned } = given;
+  if (isCheck) return { text: await checkedStart(io, config, selfSigned) };
+  await createSelfSigned(selfSigned, config);
+  const { runMember } = await import('@lockstep/server');
+  return runUntilStopped(io, {
+    kind: 'member',
+    start: () => runMember(config),
+    greetingOf: ({ clientAddress }) => greeting(config, clientAddress, io.env),
+  });
+}
+
+interface Running {
+  readonly clientAddress: string;
+  readonly peerAddress?: string;
+  readonly ready: Promise<void>;
+  readonly failed: Promise<Error>;
+  reloadCertificates(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+interface Plan<Server extends Running> {
+  readonly kind: 'member' | 'gateway';
+  start(): Promise<Server>;
+  /** Returns the text for a terminal. */
+  greetingOf(server: Server): string;
+}
+
+async function runUntilStopped<Server extends Running>(
+  io: Io,
+  { kind, start, greetingOf }: Plan<Server>,
+): Promise<number> {
+  const stopping = new AbortController();
+  const stopped = new Promise<'stop'>((done) => {
+    stopping.signal.addEventListener('abort', () => done('stop'), { once: true });
+  });
+  const release = onStop(io, stopping);
+  const systemd = new SystemdNotifications(io);
+  let reload = (): void => {};
+  const forget = onReload(io, () => reload());
+  try {
+    for (;;) {
+      const server = await Promise.race([start(), stopped]);
+      // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
+      if (server === 'stop') process.exit(exitCodes.ok);
+      void server.ready.then(optimiseEarly);
+      reload = () => void server.reloadCertificates();
+      const { clientAddress, peerAddress } = server;
+      // `dev` waits for this message.
+      process.send?.({ ready: true, clientAddress, peerAddress });
+      const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
+      void leader.then(() => {
+        systemd.ready();
+        // After the log of the start, so that it stays in view. Programs read the log from the same output.
+        if (io.stdout.isTTY && !stopping.signal.aborted) io.stdout.write(greetingOf(server));
+      });
+      const reason = await Promise.race([stopped, server.failed]);
+      if (reason === 'stop') {
+        systemd.stopping();
+        await withinTime(kind, server.stop());
+        return exitCodes.ok;
+      }
+      if (reason.name === 'SuccessorError') continue;
+      warn(io, `the ${kind} stopped: ${reason.message}`);
+      return exitCodes.refused;
+    }
+  } finally {
+    release();
+    forget();
+    if (process.connected) process.disconnect();
+  }
+}
+
+/** The first signal shuts down gracefully, the second exits. The member also shuts down if `dev` is killed. */
+function onStop(io: Io, stopping: AbortController): () => void {
+  const stop = (): void => {
+    if (stopping.signal.aborted) process.exit(130);
+    stopping.abort();
+    // `dev` prints its own message for all members.
+    if (!process.connected && io.stderr.isTTY === true) {
+      warn(io, 'shutting down; press Ctrl-C again to exit immediately');
+    }
+  };
+  const onDisconnect = (): void => stopping.abort();
+  process.on('disconnect', onDisconnect);
+  const release = io.onStop(stop);
+  return () => {
+    release();
+    process.off('disconnect', onDisconnect);
+  };
+}
+
+async function withinTime(kind: Plan<Running>['kind'], stop: Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    const safe = kind === 'member' ? ', its data is safe' : '';
+    const message = `the ${kind} did not shut down within ${stopMsMax / 1000} s; exiting now${safe}`;
+    timer = setTimeout(() => reject(new Error(message)), stopMsMax);
+  });
+  await Promise.race([stop, late]).finally(() => clearTimeout(timer));
+}

@@ -1,0 +1,76 @@
+/** The options of a verb as a table, from which commander's options and the type of their values follow. */
+
+import { type Command, Option } from 'commander';
+
+/** Has the flags of each option, such as `--limit <count>`, with its help or its row. */
+export type OptionTable = Readonly<Record<string, string | OptionRow>>;
+
+export interface OptionRow {
+  readonly help: string;
+  readonly choices?: readonly string[];
+  readonly default?: string | readonly string[];
+  readonly required?: true;
+  readonly hidden?: true;
+  /** Joins a value with those before it, as `repeated` does. Without it, the last value counts. */
+  collect?(value: string, before: unknown): unknown;
+}
+
+export function addOptions(command: Command, table: OptionTable): Command {
+  for (const [flags, given] of Object.entries(table)) {
+    const row: OptionRow = typeof given === 'string' ? { help: given } : given;
+    const option = new Option(flags, row.help).default(row.default);
+    if (row.choices !== undefined) option.choices(row.choices);
+    if (row.collect !== undefined) option.argParser(row.collect);
+    if (row.required) option.makeOptionMandatory();
+    if (row.hidden) option.hideHelp();
+    command.addOption(option);
+  }
+  return command;
+}
+
+/**
+ * The values of the options in a table:
+ *
+ *     '--dry-run'                         dryRun?: boolean
+ *     '--no-restart'                      restart: boolean
+ *     '--limit <count>'                   limit?: string
+ *     the same, required or with default  limit: string
+ */
+export type OptionsOf<Table> = {
+  readonly [Flags in AlwaysSet<Table> as NameOf<Flags>]: ValueOf<Flags, Table[Flags]>;
+} & {
+  readonly [Flags in Exclude<keyof Table, AlwaysSet<Table>> as NameOf<Flags>]?: ValueOf<
+    Flags,
+    Table[Flags]
+  >;
+};
+
+/** `--no-member` has no default if `--member <name>` exists. */
+type AlwaysSet<Table> = {
+  [Flags in keyof Table]: Table[Flags] extends { default: unknown } | { required: true }
+    ? Flags
+    : Flags extends `--no-${infer Name}`
+      ? Extract<keyof Table, `--${Name} ${string}`> extends never
+        ? Flags
+        : never
+      : never;
+}[keyof Table];
+
+type NameOf<Flags> = Flags extends `${string}--${infer Long}`
+  ? CamelCase<
+      Long extends `no-${infer Name}` ? Name : Long extends `${infer Name} ${string}` ? Name : Long
+    >
+  : never;
+
+type CamelCase<Name extends string> = Name extends `${infer First}-${infer Rest}`
+  ? `${First}${Capitalize<CamelCase<Rest>>}`
+  : Name;
+
+type ValueOf<Flags, Row> = Flags extends `${string}<${string}` ? TextOf<Row> : boolean;
+
+/** The value of an operand, or of an option that takes one. */
+export type TextOf<Row> = Row extends { choices: readonly (infer Choice)[] }
+  ? Choice
+  : Row extends { collect(...values: never): infer Collected }
+    ? Collected
+    : string;

@@ -1,0 +1,151 @@
+/**
+ * Declares verbs and groups of verbs. Every start loads the files that declare verbs, so they load the client, the
+ * recipes and long work with `await import(...)`.
+ */
+
+import type { Command } from 'commander';
+import { type Answer, show } from '../output/answer.ts';
+import { pathOf, withExamples } from './commands.ts';
+import type { Context } from './context.ts';
+import { UsageError } from './failure.ts';
+import type { OptionRow } from './options.ts';
+import { addOptions, type OptionsOf, type OptionTable, type TextOf } from './options.ts';
+
+interface Declaration<Usage extends string, OperandRows, Options, Request> {
+  /** The name and the operands, such as `get <key> [range_end]`. */
+  readonly usage: Usage;
+  /** Replaces what the help prints after the name. */
+  readonly shownUsage?: string;
+  readonly alias?: string;
+  readonly summary: string;
+  readonly description: string;
+  readonly operands?: OperandRows;
+  readonly options?: Options;
+  /** Follows the options in the help. */
+  readonly help?: string;
+  /** A test runs all examples. */
+  readonly examples: string;
+  /** Without it, `--output table` is refused before `run`. */
+  readonly table?: TableUse<NoInfer<Request>>;
+  /** Turns the operands and options into what `run` gets. Its errors come before the refusal of `--output table`. */
+  parse?(
+    given: Given<Usage, OperandRows, Options>,
+    command: Command,
+    context: Context,
+  ): Request | Promise<Request>;
+  /** Returns what to print. A verb that prints as it goes calls `show`, and returns its exit code. */
+  run(context: Context, request: NoInfer<Request>, command: Command): Promise<Answer | number>;
+}
+
+type TableUse<Request> =
+  | true
+  /** The verb has no table, but accepts `--output table`. */
+  | 'as text'
+  /** Returns the words for a use that has no table, such as `--follow`. */
+  | { except(request: Request, name: string): string | undefined };
+
+type OperandTable = Readonly<Record<string, Pick<OptionRow, 'help' | 'choices'>>>;
+
+/** The operands and the options, by their names. */
+type Given<Usage, Rows, Options> = OperandsOf<Usage, Rows> & OptionsOf<Options>;
+
+type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
+  ? OperandsOf<First, Rows> & OperandsOf<Rest, Rows>
+  : Words extends `[${infer Name}...]`
+    ? Record<Name, readonly string[]>
+    : Words extends `[${infer Name}]`
+      ? Record<Name, string | undefined>
+      : Words extends `<${infer Name}>`
+        ? Record<Name, Name extends keyof Rows ? TextOf<Rows[Name]> : string>
+        : unknown;
+
+/** What the verbs need of the program. */
+export interface Shell {
+  context(): Context;
+  setExitCode(code: number): void;
+}
+
+/** Adds a verb, or a group of verbs, to a command. */
+export type Verb = (parent: Command, shell: Shell) => void;
+
+export function verb<
+  const Usage extends string,
+  const OperandRows extends OperandTable = Record<never, never>,
+  const Options extends OptionTable = Record<never, never>,
+  Request = Given<Usage, OperandRows, Options>,
+>(declaration: Declaration<Usage, OperandRows, Options, Request>): Verb {
+  const { usage, shownUsage, alias, summary, description, help, examples, parse, run } =
+    declaration;
+  return (parent, shell) => {
+    const command = parent.command(usage).summary(summary).description(description);
+    if (shownUsage !== undefined) command.usage(shownUsage);
+    if (alias !== undefined) command.alias(alias);
+    describeOperands(command, declaration.operands ?? {});
+    addOptions(command, declaration.options ?? {});
+    if (help !== undefined) command.addHelpText('after', help);
+    withExamples(command, examples).action(async () => {
+      const context = shell.context();
+      const given = givenTo(command) as Given<Usage, OperandRows, Options>;
+      const request =
+        parse === undefined ? (given as Request) : await parse(given, command, context);
+      if (context.output === 'table') checkTable(declaration.table, request, command);
+      const answer = await run(context, request, command);
+      shell.setExitCode(typeof answer === 'number' ? answer : await show(context, answer));
+    });
+  };
+}
+
+function describeOperands({ registeredArguments }: Command, rows: OperandTable): void {
+  for (const operand of registeredArguments) {
+    const { help = '', choices } = rows[operand.name()] ?? {};
+    operand.description = help;
+    if (choices !== undefined) operand.choices(choices);
+  }
+}
+
+function givenTo(command: Command): unknown {
+  const operands = command.registeredArguments.map((one, at) => [
+    one.name(),
+    command.processedArgs[at],
+  ]);
+  return { ...command.opts(), ...Object.fromEntries(operands) };
+}
+
+function checkTable<Request>(
+  table: TableUse<Request> | undefined,
+  request: Request,
+  command: Command,
+): void {
+  if (table === true || table === 'as text') return;
+  const name = pathOf(command).join(' ');
+  const use = table === undefined ? `"${name}"` : table.except(request, name);
+  if (use === undefined) return;
+  throw new UsageError(`${use} does not support --output table; use simple or json`);
+}
+
+interface Group {
+  readonly name: string;
+  readonly summary: string;
+  readonly description: string;
+  /** Whether commander adds its verb `help` to the group. */
+  readonly hasHelpVerb?: true;
+  readonly verbs: Verbs;
+}
+
+/** A list, or a list for each heading in the help. */
+type Verbs = Verb[] | Readonly<Record<string, readonly Verb[]>>;
+
+export function group({ name, summary, description, hasHelpVerb, verbs }: Group): Verb {
+  return (parent, shell) => {
+    const command = parent.command(name).summary(summary).description(description);
+    if (!hasHelpVerb) command.helpCommand(false);
+    addVerbs(command, verbs, shell);
+  };
+}
+
+export function addVerbs(parent: Command, verbs: Verbs, shell: Shell): void {
+  for (const [heading, list] of Object.entries(Array.isArray(verbs) ? { '': verbs } : verbs)) {
+    if (heading !== '') parent.commandsGroup(heading);
+    for (const add of list) add(parent, shell);
+  }
+}

@@ -1,0 +1,81 @@
+import { durationMs, wholeNumber } from '../shell/arguments.ts';
+import { group, verb } from '../shell/verb.ts';
+import { byteCount, hexHash } from './byte-count.ts';
+import { restore } from './restore.ts';
+
+const serializableOption = {
+  '--serializable': 'save the local data of the member, without a quorum',
+};
+
+export const snapshot = group({
+  name: 'snapshot',
+  summary: 'save, verify and restore backups',
+  description: 'Saves, verifies and restores backups of the store.',
+  verbs: [
+    verb({
+      usage: 'save <file>',
+      summary: 'save the state of a member to a file',
+      description:
+        'Saves the whole state of a member without blocking writes. The file is only created ' +
+        'when it is complete.',
+      options: {
+        '--force': 'replace an existing file',
+        ...serializableOption,
+      },
+      examples: 'lockstep snapshot save backup.snap --force',
+      async run(context, { file, ...options }) {
+        const { savedLine, saveSnapshot } = await import('./save.ts');
+        const stop = new AbortController();
+        const release = context.io.onStop(() =>
+          stop.abort(new Error('interrupted; no file was written')),
+        );
+        try {
+          const saved = await saveSnapshot(context, file, { ...options, signal: stop.signal });
+          return { json: saved, text: [savedLine(saved)] };
+        } finally {
+          release();
+        }
+      },
+    }),
+    verb({
+      usage: 'schedule <directory>',
+      summary: 'save and verify backups at intervals',
+      description:
+        'Saves a backup at intervals until it is stopped, reads each file again to verify it, ' +
+        'and then deletes the oldest ones. A failed backup is repeated, and deletes nothing.',
+      options: {
+        '--every <duration>': { help: 'interval between backups, such as 6h', default: '1d' },
+        '--keep <count>': { help: 'number of backups to keep', default: '7' },
+        '--once': 'save one backup and exit, for cron and timers',
+        ...serializableOption,
+      },
+      examples: 'lockstep snapshot schedule . --once --keep 14',
+      async run(context, { directory, once = false, serializable = false, ...options }) {
+        const everyMs = durationMs(options.every, '--every');
+        const keep = wholeNumber(options.keep, '--keep', 1);
+        const { saveOnSchedule } = await import('./schedule.ts');
+        return saveOnSchedule(context, { directory, everyMs, keep, once, serializable });
+      },
+    }),
+    verb({
+      usage: 'status <file>',
+      summary: 'verify a backup and print a summary',
+      description:
+        'Verifies the checksums of a backup, and prints its hash, revision, keys and size. The ' +
+        'file can also be a snapshot of an etcd.',
+      examples: `
+lockstep snapshot save backup.snap --force
+lockstep snapshot status backup.snap --output table`,
+      table: true,
+      async run(_, { file }) {
+        const { backupStatus } = await import('@lockstep/server/backup');
+        const status = backupStatus(file);
+        const { hash, revision, keys, bytes } = status;
+        const head = ['hash', 'revision', 'total keys', 'total size'];
+        const cells = [hexHash(hash), String(revision), String(keys), byteCount(bytes)];
+        return { json: status, text: [cells.join(', ')], table: () => ({ head, rows: [cells] }) };
+      },
+    }),
+    restore,
+  ],
+});
