@@ -8,16 +8,12 @@ import { user } from './auth/user.ts';
 import { certs } from './certificates/certs.ts';
 import { clusterVerbs } from './cluster/cluster.ts';
 import { migrate } from './cluster/migrate.ts';
-import { addDifferenceCommands } from './differences/commands.ts';
-import { addFilesCommand } from './files/commands.ts';
+import { configurationVerbs } from './configuration/configuration.ts';
+import { files } from './files/files.ts';
 import { helpVerbs } from './help/help.ts';
-import { addElectCommand } from './locks/commands/elect.ts';
-import { addInspectCommands } from './locks/commands/inspect.ts';
-import { addJobsCommand } from './locks/commands/jobs.ts';
-import { addLockCommand } from './locks/commands/lock.ts';
-import { addSemaphoreCommands } from './locks/commands/semaphore.ts';
-import { addUnlockCommand } from './locks/commands/unlock.ts';
-import { addSchemaCommands } from './schemas/commands.ts';
+import { keyVerbs } from './keys/keys.ts';
+import { lease } from './leases/lease.ts';
+import { lockVerbs } from './locks/locks.ts';
 import { serveVerbs } from './serve/serve.ts';
 import { durationMs } from './shell/arguments.ts';
 import { childEnvironment } from './shell/child-environment.ts';
@@ -30,8 +26,6 @@ import { readTlsFiles, type TlsFiles } from './shell/tls-files.ts';
 import type { Shell } from './shell/verb.ts';
 import { addVerbs } from './shell/verb.ts';
 import { snapshot } from './snapshots/snapshot.ts';
-import { addKeyCommands } from './store/commands/keys.ts';
-import { addLeaseCommands } from './store/commands/leases.ts';
 
 export const version = '1.1.0';
 const defaultEndpoint = '127.0.0.1:2379';
@@ -99,21 +93,16 @@ export function buildProgram(io: Io): Program {
       exitCode = code;
     },
   };
-  addVerbs(program, { 'Run members:': serveVerbs }, shell);
-  program.commandsGroup('Read, write and watch keys:');
-  addKeyCommands(cli);
-  addDifferenceCommands(cli);
-  addSchemaCommands(cli);
-  addFilesCommand(cli);
-  program.commandsGroup('Manage leases:');
-  addLeaseCommands(cli);
-  program.commandsGroup('Locks and elections:');
-  addLockCommand(cli);
-  addUnlockCommand(cli);
-  addSemaphoreCommands(cli);
-  addElectCommand(cli);
-  addInspectCommands(cli);
-  addJobsCommand(cli);
+  addVerbs(
+    program,
+    {
+      'Run members:': serveVerbs,
+      'Read, write and watch keys:': [...keyVerbs, ...configurationVerbs, files],
+      'Manage leases:': [lease],
+      'Locks and elections:': lockVerbs,
+    },
+    shell,
+  );
   program.commandsGroup('Reboot a fleet:');
   addRebootCommands(cli);
   addVerbs(

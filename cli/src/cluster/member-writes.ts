@@ -1,9 +1,9 @@
+import { watchLines } from '../keys/watch-lines.ts';
 import { show } from '../output/answer.ts';
 import { wholeNumber } from '../shell/arguments.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { warn } from '../shell/io.ts';
 import { verb } from '../shell/verb.ts';
-import { watchLines } from '../store/watch-lines.ts';
 
 export const writes = verb({
   usage: 'writes',

@@ -1,333 +1,80 @@
-import { readFile, realpath, stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
-import { type Client, type LiveCache, LockstepError } from '@lockstep/client';
-import {
-  doubtOfTypes,
-  type FollowedFolders,
-  folderPrefix,
-  foldersAbove,
-  followFolders,
-  outerIn,
-  reservedStart,
-} from '@lockstep/client/internal';
-import { type Layout, type NamedValue, namedValue } from '@lockstep/editing';
-import type { DocumentFormat } from '@lockstep/editing/formats';
-import type { Shape } from '@lockstep/editing/write';
-import { HookCommand } from '../hook/hook-command.ts';
-import { type HookOptions, type HookPolicy, hookPolicy } from '../hook/hook-options.ts';
-import { type Run, RunQueue } from '../hook/run-queue.ts';
-import { json, refuseTable } from '../output/format.ts';
-import { printableText, textOf } from '../output/printable.ts';
-import { signalCode } from '../shell/child-process.ts';
-import type { Context } from '../shell/context.ts';
-import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';
-import { print, type StopSignal, warn } from '../shell/io.ts';
-import type { Operands } from '../shell/operands.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
-import { filePerKey } from './file-names.ts';
-import { FileRecord } from './file-record.ts';
-import { WrittenFiles } from './written-files.ts';
+import { documentFormats } from '@lockstep/editing/formats';
+import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
+import { UsageError } from '../shell/failure.ts';
+import { operandsOf } from '../shell/operands.ts';
+import { verb } from '../shell/verb.ts';
 
-export interface FilesOptions extends HookOptions {
-  readonly format?: DocumentFormat;
-  readonly upcase?: boolean;
-  readonly nested?: boolean;
-  readonly defaults?: string;
-  readonly mode?: string;
-  readonly once?: boolean;
-}
+export const files = verb({
+  usage: 'files <prefix> <path> [command...]',
+  shownUsage: '[options] <prefix> <path> [-- command...]',
+  summary: 'keep files equal to the keys with a prefix',
+  description:
+    'Writes the value of each key with a prefix to a file in the directory PATH, and follows ' +
+    'changes until Ctrl-C. With --format, writes all keys to the single file PATH. With a ' +
+    'command, runs it after changes of files.',
+  options: {
+    '--format <format>': { help: 'write one file: json, yaml or env', choices: documentFormats },
+    '--upcase': 'with --format env, write the key db/host as DB_HOST',
+    '--nested': 'with --format json or yaml, write the key db/port as {"db": {"port": ...}}',
+    '--defaults <prefix>': 'use the values of this prefix for names that PREFIX does not have',
+    '--mode <mode>': 'mode of the files, such as 0640 (the mode of the replaced file)',
+    '--once': 'exit when the files are written, and the command has succeeded',
+    ...hookOptions,
+  },
+  help: `
+A missing "/" at the end of PREFIX is added. Files are replaced atomically, and keep their owner and
+mode. A deleted key deletes its file; files that this command has not written stay. The names of its
+files are in PATH/.lockstep-files.json. While the store does not answer, or if it has lost its data,
+all files stay as they are.
 
-interface Job {
-  readonly prefix: string;
-  /** The prefix whose values are used for names that the first one does not have. */
-  readonly defaults: string | undefined;
-  readonly once: boolean;
-  readonly policy: HookPolicy;
-  readonly command: HookCommand | undefined;
-  readonly record: FileRecord;
-  readonly files: WrittenFiles;
-  /** The path of the only file, with --format. */
-  readonly file: string | undefined;
-  /** Whether the files have types. */
-  readonly withShapes: boolean;
-  layout(own: Folder, defaults: Folder | undefined): Layout;
-}
+After a restart, the command runs only if files have changed since its last success. With --once,
+the exit code is 4 if it fails, and 1 if a key cannot be written.
 
-interface Folder {
-  readonly values: readonly NamedValue[];
-  /** What the shapes of the folders above say about the keys. */
-  readonly outer: Shape | undefined;
-}
+A key cannot be written if it is no path inside the directory, for example with ".." or "//". If a
+key is both a file and a directory, as "a" and "a/b", the key that was created first is written.
 
-/** `files PREFIX PATH [-- CMD...]`: keeps files equal to the keys with a prefix. */
-export async function files(
-  context: Context,
-  { operands, command: words }: Operands,
-  options: FilesOptions,
-): Promise<number> {
-  refuseTable(context, 'files');
-  const [given = '', path, extra] = operands;
-  const prefix = folderPrefix(given);
-  if (path === undefined || path === '') throw new UsageError('missing directory or file');
-  if (path === '-')
-    throw new UsageError('to print the keys as one document: lockstep export PREFIX');
-  if (extra !== undefined) {
-    throw new UsageError(`unexpected argument "${extra}": put "--" before a command`);
-  }
-  const { format, upcase = false, nested = false, once = false } = options;
-  if (upcase && format !== 'env') throw new UsageError('--upcase requires --format env');
-  if (nested && (format === undefined || format === 'env')) {
-    throw new UsageError('--nested requires --format json or yaml');
-  }
-  const policy = hookPolicy(options, words !== undefined);
-  if (!once) context.io.dropUnwritable();
-  const mode = modeOf(options.mode);
-  const place = format === undefined ? directoryPlace(path) : await filePlace(path);
-  const { directory, recordName, file } = place;
-  const record = await FileRecord.read(directory, recordName, file === undefined ? prefix : '');
-  const command = words === undefined ? undefined : new HookCommand(words);
-  const destination = { directory, record, mode, deletesFiles: file === undefined };
-  // The formats need large libraries, which files of single keys do not.
-  const rendering = format === undefined ? undefined : await import('@lockstep/editing/write');
-  const defaults = options.defaults === undefined ? undefined : folderPrefix(options.defaults);
-  const job: Job = {
-    prefix,
-    defaults,
-    once,
-    policy,
-    command,
-    record,
-    file: file === undefined ? undefined : join(directory, file),
-    files: new WrittenFiles({ ...destination, hasCommand: command !== undefined }),
-    withShapes: format === 'json' || format === 'yaml',
-    layout: ({ values, outer }, defaults) => {
-      if (format === undefined || file === undefined || rendering === undefined) {
-        return filePerKey([...values, ...unshadowed(defaults?.values ?? [], values)]);
-      }
-      return rendering.renderedFile(file, values, { format, upcase, nested, outer, defaults });
-    },
-  };
-  let stoppedBy: StopSignal | undefined;
-  const exitCode = await untilStopped(
-    context,
-    (client, signal) => follow(context, client, job, signal),
-    (signal) => {
-      stoppedBy = signal;
-      command?.stop(signal, context.io);
-    },
-  );
-  // A start script must not go on without its files.
-  return once && stoppedBy !== undefined ? signalCode(stoppedBy) : exitCode;
-}
+If the keys come from "lockstep import FILE", --format json and yaml write the same document. Other
+keys become strings with their whole name, unless --nested turns names into objects, and values that
+are JSON into numbers, lists and so on. A key that the format cannot hold is left out and reported.
+
+In an env file, names must be variable names, or become one with --upcase. Names that a shell or the
+loader acts on, such as PATH, IFS, UID, RANDOM and LD_PRELOAD, are left out and reported. A shell,
+Node and dotenv libraries read the same value; python-dotenv needs interpolate=False for "\${", and
+reads two backslashes as one.`,
+  examples: `
+# write config/color to app/color, and exit
+lockstep files config/ app --once
+# the same as one file, for a shell or a dotenv library
+lockstep files config/ app.env --format env --upcase --once
+# the settings of all services, with those of one service on top
+lockstep files config/web/ web.json --format json --defaults config/common/ --once
+# follow changes, and run a command after them, until it succeeds
+lockstep files config/ app --settle 500ms --retry -- sh -c 'echo reload'`,
+  parse: (options, command) => ({ options, ...operandsOf(command) }),
+  async run(context, { operands, command: words, options }) {
+    const [prefix = '', path, extra] = operands;
+    if (path === undefined || path === '') throw new UsageError('missing directory or file');
+    if (path === '-')
+      throw new UsageError('to print the keys as one document: lockstep export PREFIX');
+    if (extra !== undefined) {
+      throw new UsageError(`unexpected argument "${extra}": put "--" before a command`);
+    }
+    const { format, defaults, upcase = false, nested = false, once = false } = options;
+    if (upcase && format !== 'env') throw new UsageError('--upcase requires --format env');
+    if (nested && (format === undefined || format === 'env')) {
+      throw new UsageError('--nested requires --format json or yaml');
+    }
+    const policy = hookPolicy(options, words !== undefined);
+    if (!once) context.io.dropUnwritable();
+    const mode = modeOf(options.mode);
+    const document = format && { format, upcase, nested };
+    const { keepFiles } = await import('./follow-keys.ts');
+    return keepFiles(context, { prefix, defaults, path, document, mode, once, words, policy });
+  },
+});
 
 function modeOf(given: string | undefined): number | undefined {
   if (given === undefined) return undefined;
   if (/^[0-7]{3,4}$/.test(given)) return Number.parseInt(given, 8);
   throw new UsageError(`--mode is "${given}"; it must be an octal number such as 0640`);
-}
-
-interface FilesPlace {
-  readonly directory: string;
-  readonly recordName: string;
-  /** The only file, with --format. */
-  readonly file?: string;
-}
-
-function directoryPlace(path: string): FilesPlace {
-  return { directory: resolve(path), recordName: `${reservedStart}files.json` };
-}
-
-/** Follows a symbolic link, so that the link stays. */
-async function filePlace(path: string): Promise<FilesPlace> {
-  const isDirectory = await stat(path).then(
-    (stats) => stats.isDirectory(),
-    () => path.endsWith('/'),
-  );
-  if (isDirectory)
-    throw new UsageError(`${path} is a directory; --format requires the name of a file`);
-  const real = await realpath(path).catch(() => resolve(path));
-  const file = basename(real);
-  return { directory: dirname(real), file, recordName: `${reservedStart}${file}.json` };
-}
-
-async function follow(
-  context: Context,
-  client: Client,
-  job: Job,
-  signal: AbortSignal,
-): Promise<number> {
-  const { cache, hidden } = await openCache(context, client, job, signal);
-  const queue = new RunQueue<undefined>({ ...job.policy, retries: true });
-  const stop = (): void => queue.end();
-  signal.addEventListener('abort', stop, { once: true });
-  const following = (async (): Promise<void> => {
-    for await (const _ of cache.changes({ signal })) await queue.add('', undefined);
-  })().finally(stop);
-  following.catch(() => {}); // Awaited below.
-  const progress: Progress = { problems: [], revision: undefined, hadOwnKeys: false };
-  try {
-    warnAtStart(context, { cache, hidden }, job);
-    let run: Run<undefined> | undefined = { key: '', item: undefined, bytes: 0, failures: 0 };
-    for (; run !== undefined; run = await queue.take()) {
-      const { exitCode, failures, canRetry } = await update(context, cache, job, progress);
-      if (signal.aborted) return exitCodes.ok;
-      if (job.once && !(canRetry && exitCode === exitCodes.commandFailed)) {
-        for (const failure of failures) warn(context.io, failure);
-        return exitCode;
-      }
-      const waitMs = canRetry ? queue.retry(run) : undefined;
-      const next = waitMs === undefined ? '' : `; next attempt in ${waitMs} ms`;
-      for (const failure of failures) warn(context.io, `${failure}${next}`);
-    }
-    await following;
-    return exitCodes.ok;
-  } finally {
-    cache.close();
-  }
-}
-
-/** Waits for a member, except with --once. */
-async function openCache(
-  context: Context,
-  client: Client,
-  { prefix, once, defaults, withShapes }: Job,
-  signal: AbortSignal,
-): Promise<FollowedFolders> {
-  for (let hasReported = false; ; hasReported = true) {
-    try {
-      return await followFolders(client, [prefix, defaults], { signal, withShapes });
-    } catch (error) {
-      const isAway = error instanceof LockstepError && error.code === 'unavailable';
-      if (signal.aborted || !isAway) throw error;
-      if (once) {
-        warn(context.io, 'the store does not answer, so the files stay as they are');
-        throw error;
-      }
-      const { message } = describeFailure(error, context);
-      if (!hasReported) {
-        warn(context.io, `${message}\n  the files stay as they are until a member answers`);
-      }
-    }
-  }
-}
-
-function warnAtStart(
-  { io }: Context,
-  { cache, hidden }: FollowedFolders,
-  { prefix, defaults }: Job,
-): void {
-  for (const one of defaults === undefined ? [prefix] : [prefix, defaults]) {
-    const { values, outer } = folderIn(cache, one);
-    // With defaults, the files have content although one of the two prefixes is mistyped.
-    if (values.length === 0 && defaults !== undefined)
-      warn(
-        io,
-        `no key begins with "${one}", so ${one === prefix ? 'only the defaults are' : 'no default is'} written`,
-      );
-    const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
-    const doubt = doubtOfTypes(one, { values: texts, outer }, hidden);
-    if (doubt !== undefined) warn(io, printableText(doubt));
-  }
-}
-
-function folderIn(cache: LiveCache, folder: string): Folder {
-  const start = Buffer.from(folder);
-  const own = [...cache.entries()].filter(({ keyBytes }) =>
-    start.equals(keyBytes.subarray(0, start.length)),
-  );
-  return { values: own.map((kv) => namedValue(kv, folder)), outer: outerIn(cache, folder) };
-}
-
-/** Returns the defaults whose place no own file or directory has. */
-function unshadowed(defaults: readonly NamedValue[], own: readonly NamedValue[]): NamedValue[] {
-  const asFolders = own.map(({ name }) => `${name}/`);
-  const [files, directories] = [new Set(asFolders), new Set(asFolders.flatMap(foldersAbove))];
-  return defaults.filter(
-    ({ name }) =>
-      !directories.has(`${name}/`) && !foldersAbove(`${name}/.`).some((one) => files.has(one)),
-  );
-}
-
-interface Progress {
-  /** The problems that have been printed. */
-  problems: readonly string[];
-  /** The revision of the last update; undefined before the first. */
-  revision: number | undefined;
-  /** Whether that update had other keys than defaults. */
-  hadOwnKeys: boolean;
-}
-
-/**
- * Returns true if the store has no keys for files that exist, and this is no result of deletes: the store has lost its
- * data, or the prefix is wrong.
- */
-async function hasLostKeys(
-  cache: LiveCache,
-  [own, defaults]: readonly [Folder, Folder | undefined],
-  { record, file }: Job,
-  progress: Progress,
-): Promise<boolean> {
-  const hasDefaults = Boolean(defaults?.values.length);
-  if (own.values.length > 0 || (hasDefaults && !progress.hadOwnKeys)) return false;
-  if (progress.revision !== undefined) {
-    // The keys stay lost when writes of other keys pass the old revision.
-    if (cache.revision < progress.revision) progress.revision = Infinity;
-    return progress.revision === Infinity;
-  }
-  if (file === undefined) return record.files.length > 0 && cache.revision < record.revision;
-  const content = await readFile(file, 'utf8').catch(() => '');
-  return !['', '{}'].includes(content.trim());
-}
-
-interface Outcome {
-  readonly exitCode: number;
-  readonly failures: readonly string[];
-  readonly canRetry: boolean;
-}
-
-/** Writes the files, and runs the command if files have changed since its last success. */
-async function update(
-  context: Context,
-  cache: LiveCache,
-  job: Job,
-  progress: Progress,
-): Promise<Outcome> {
-  const { io, output } = context;
-  const { prefix, record, command, policy } = job;
-  const own = folderIn(cache, prefix);
-  const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults);
-  const { revision } = cache;
-  const isLost = await hasLostKeys(cache, [own, defaults], job, progress);
-  const { files, problems } = isLost
-    ? { files: undefined, problems: [`no key begins with "${prefix}"; the files stay as they are`] }
-    : job.layout(own, defaults);
-  for (const problem of problems) if (!progress.problems.includes(problem)) warn(io, problem);
-  progress.problems = problems;
-  if (files === undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
-  if (own.values.length === 0 && defaults === undefined && progress.revision === undefined) {
-    warn(io, `no key begins with "${prefix}"`);
-  }
-  progress.revision = revision;
-  progress.hadOwnKeys = own.values.length > 0;
-  const { written: names, deleted, failures } = await job.files.update(files, revision);
-  if (output === 'json') {
-    if (names.length + deleted.length > 0) await print(io, json({ written: names, deleted }));
-  } else {
-    const rows = [
-      ...names.map((name) => `wrote ${name}`),
-      ...deleted.map((name) => `deleted ${name}`),
-    ];
-    await print(io, rows.map((row) => `${printableText(row)}\n`).join(''));
-  }
-  if (failures.length > 0) return { exitCode: exitCodes.refused, failures, canRetry: true };
-  if (command !== undefined && record.needsRun) {
-    const failure = await command.run(context.childEnv(), new Uint8Array());
-    if (failure !== undefined) {
-      const failures = [`the command failed after a change of files: ${failure}`];
-      return { exitCode: exitCodes.commandFailed, failures, canRetry: policy.retries };
-    }
-    await record.change({ needsRun: false });
-  }
-  const exitCode = problems.length > 0 ? exitCodes.refused : exitCodes.ok;
-  return { exitCode, failures: [], canRetry: false };
 }

@@ -1,25 +1,18 @@
-import type { Command } from 'commander';
 import { durationMs } from '../shell/arguments.ts';
 import { UsageError } from '../shell/failure.ts';
+import type { OptionsOf } from '../shell/options.ts';
 
-export interface HookOptions {
-  readonly settle?: string;
-  readonly retry?: boolean;
-}
+export const hookOptions = {
+  '--settle <duration>': 'run the command once after changes, when none came for this time',
+  '--retry': 'run a failed command again, after 250ms and then growing waits up to 1m',
+};
+
+type HookOptions = OptionsOf<typeof hookOptions>;
 
 export interface HookPolicy {
   /** How long there must be no change before a run. */
   readonly settleMs: number;
   readonly retries: boolean;
-}
-
-export function withHookOptions(command: Command): Command {
-  return command
-    .option(
-      '--settle <duration>',
-      'run the command once after changes, when none came for this time',
-    )
-    .option('--retry', 'run a failed command again, after 250ms and then growing waits up to 1m');
 }
 
 /** @throws UsageError for an invalid duration, and for options without a command. */

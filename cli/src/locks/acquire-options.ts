@@ -1,17 +1,26 @@
-import { checkedName } from '@lockstep/locks';
-import { refuseTable } from '../output/format.ts';
 import { type WaitTime, waitTime } from '../shell/arguments.ts';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { ourIdentity } from '../shell/identity.ts';
 import type { Operands } from '../shell/operands.ts';
-import { type LockTimeOptions, type LockTimes, lockTimes } from './lock-times.ts';
+import type { OptionsOf } from '../shell/options.ts';
+import { type LockTimes, lockTimes } from './lock-times.ts';
 
-export interface AcquireOptions extends LockTimeOptions {
-  readonly wait?: string;
-  readonly try?: boolean;
-  readonly identity?: string;
+/** @param subject for example `the lock`. */
+export function acquireOptions(subject: string, inspector: string) {
+  return {
+    '--ttl <seconds>': {
+      help: `time after which ${subject} is released if its holder has crashed`,
+      default: '10',
+    },
+    '--wait <duration>': 'maximum time to wait (no limit)',
+    '--try': `fail immediately if ${subject} is not free`,
+    '--grace <duration>': `time from SIGTERM to SIGKILL when ${subject} is lost (a quarter of the TTL, at most 5s)`,
+    '--identity <text>': `name shown by "inspect ${inspector}" (user@host pid)`,
+  };
 }
+
+type AcquireOptions = OptionsOf<ReturnType<typeof acquireOptions>>;
 
 export interface AcquireRequest {
   readonly name: string;
@@ -22,15 +31,11 @@ export interface AcquireRequest {
   readonly identity: string;
 }
 
-/** Parses `NAME [-- CMD]` and the options. @throws UsageError; InvalidError if the name is invalid. */
+/** @throws UsageError */
 export function acquireRequest(
-  context: Context,
-  subcommand: string,
-  { operands, command }: Operands,
+  { operands: [name = ''], command }: Operands,
   options: AcquireOptions,
 ): AcquireRequest {
-  const [name = '', extra] = operands;
-  checkOperands(context, subcommand, { name, extra, command });
   const { wait, try: tries = false, identity = ourIdentity() } = options;
   if (tries && wait !== undefined) {
     throw new UsageError('--wait and --try cannot be used together');
@@ -40,25 +45,25 @@ export function acquireRequest(
   return { name, command, times, waitTime: limit, tries, identity };
 }
 
-/** @throws UsageError for an extra operand or an unsupported --output; InvalidError if the name is invalid. */
-export function checkOperands(
+/**
+ * Checks `NAME [-- CMD]`.
+ * @throws UsageError for an extra operand or an unsupported --output; InvalidError if the name is invalid.
+ */
+export async function checkedOperands(
   context: Context,
-  subcommand: string,
-  given: {
-    readonly name: string;
-    readonly extra: string | undefined;
-    readonly command: readonly string[] | undefined;
-  },
-): void {
-  const { name, extra, command } = given;
+  words: Operands,
+  operandsMax = 1,
+): Promise<Operands> {
+  const extra = words.operands[operandsMax];
   if (extra !== undefined) {
     throw new UsageError(`unexpected argument "${extra}"; put "--" before a command`);
   }
-  checkedName(name);
-  if (command === undefined) refuseTable(context, subcommand);
-  else if (context.output !== 'simple') {
+  const { checkedName } = await import('@lockstep/locks');
+  checkedName(words.operands[0] ?? '');
+  if (words.command !== undefined && context.output !== 'simple') {
     throw new UsageError(
       `--output ${context.output} cannot be used with a command, which writes its own output`,
     );
   }
+  return words;
 }

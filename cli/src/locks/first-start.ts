@@ -1,8 +1,6 @@
 import { type Client, compare, type KeyValue, op } from '@lockstep/client';
 import type { Lock } from '@lockstep/locks';
 import { printable } from '../output/printable.ts';
-import { durationMs } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 
 /** A host has started the command within --once-within. */
@@ -13,17 +11,6 @@ export interface StartLimit {
   readonly onceWithin: string;
   /** The same in seconds. */
   readonly ttl: number;
-}
-
-/** Parses `--once-within`. @throws UsageError if it is invalid or there is no command. */
-export function startLimit(
-  onceWithin: string | undefined,
-  { command }: Pick<AcquireRequest, 'command'>,
-): StartLimit | undefined {
-  if (onceWithin === undefined) return undefined;
-  const ttl = Math.ceil(durationMs(onceWithin, '--once-within') / 1_000);
-  if (command === undefined) throw new UsageError('--once-within requires a command after "--"');
-  return { onceWithin, ttl };
 }
 
 /**

@@ -1,11 +1,11 @@
 import type { Client } from '@lockstep/client';
 import type { Lock } from '@lockstep/locks';
-import { json } from '../output/format.ts';
+import { show } from '../output/answer.ts';
 import { signalCode } from '../shell/child-process.ts';
 import { withClient } from '../shell/client.ts';
 import type { Context } from '../shell/context.ts';
 import { describeFailure, exitCodes } from '../shell/failure.ts';
-import { print, type StopSignal, stopSignals, warn } from '../shell/io.ts';
+import { type StopSignal, stopSignals, warn } from '../shell/io.ts';
 import { AlreadyStarted } from './first-start.ts';
 import { HeldCommand } from './held-command.ts';
 import { GraceWindow } from './lock-times.ts';
@@ -104,19 +104,15 @@ export async function hold(
   }
 }
 
-async function holdUntilStopped(
-  { io, output }: Context,
-  held: Held,
-  signals: Signals,
-): Promise<number> {
+async function holdUntilStopped(context: Context, held: Held, signals: Signals): Promise<number> {
   const { name, lock } = held;
   const stopped = new Promise<void>((resolve) => {
     signals.handle = () => resolve();
   });
   const { key, token } = lock;
-  await print(io, output === 'json' ? json({ name, key, token }) : `${key}\n`);
+  await show(context, { json: { name, key, token }, text: [key] });
   await Promise.race([stopped, aborted(lock.lost)]);
-  return release(io, held, exitCodes.ok);
+  return release(context.io, held, exitCodes.ok);
 }
 
 async function runUnder(

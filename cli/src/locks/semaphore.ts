@@ -1,53 +1,107 @@
-import {
-  checkedName,
-  inspectSemaphore,
-  resizeSemaphore,
-  Semaphore,
-  type SemaphoreState,
-} from '@lockstep/locks';
-import { json, refuseTable } from '../output/format.ts';
+import type { SemaphoreState } from '@lockstep/locks';
 import { printable } from '../output/printable.ts';
 import { wholeNumber } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
-import type { Operands } from '../shell/operands.ts';
-import { acquireAndHold } from './acquire.ts';
-import { type AcquireOptions, acquireRequest } from './acquire-options.ts';
+import { operandsOf } from '../shell/operands.ts';
+import { group, verb } from '../shell/verb.ts';
+import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
 import { holderName } from './holder-name.ts';
 
-export interface PermitOptions extends AcquireOptions {
-  readonly limit?: string;
-  readonly weight?: string;
-}
+export const semaphore = group({
+  name: 'semaphore',
+  summary: 'run a limited number of commands at the same time',
+  description:
+    'A semaphore grants permits up to a limit, which is stored in the cluster and can be ' +
+    'changed while permits are held. "lockstep inspect semaphore NAME" shows the holders.',
+  verbs: [
+    verb({
+      usage: 'acquire <name> [command...]',
+      shownUsage: '[options] <name> [-- command...]',
+      summary: 'run a command with a permit, or hold a permit until Ctrl-C',
+      description:
+        'Acquires a permit and runs a command with it. The queue is the same for all hosts: ' +
+        'first come, first served. Without a command, prints the key of the permit and holds it ' +
+        'until Ctrl-C.',
+      options: {
+        '--limit <number>':
+          'total weight of all permits; the first caller stores it, others must give the same',
+        '--weight <number>': 'weight of this permit (1)',
+        ...acquireOptions('the permit', 'semaphore'),
+      },
+      help: `
+The limit is stored in the cluster. Without --limit, the stored limit applies. If --limit is
+neither the declared nor the current limit, it is refused. Permits are granted in the order of the
+queue: a light permit does not overtake a heavy one. A permit with a weight above the limit is
+refused immediately.
 
-/** `semaphore acquire NAME [-- CMD]`: holds a permit while the command runs, or until Ctrl-C. */
-export async function semaphoreAcquire(
-  context: Context,
-  words: Operands,
-  options: PermitOptions,
-): Promise<number> {
-  const weight = wholeNumber(options.weight ?? '1', '--weight', 1);
-  const limit = options.limit === undefined ? undefined : wholeNumber(options.limit, '--limit');
-  const request = acquireRequest(context, 'semaphore acquire', words, options);
-  const { name, identity } = request;
-  return acquireAndHold(context, request, {
-    kind: 'SEMAPHORE',
-    title: `a permit of ${weight === 1 ? '' : `weight ${weight} of `}"${name}"`,
-    deadlock:
-      'would hold one permit while it waits for another; acquire both at once with --weight',
-    lockable: (session) => new Semaphore(session, name, { limit, weight, identity }),
-    async inspect(client) {
-      const state = await inspectSemaphore(client, name);
-      const keys = [...state.holders, ...state.waiting].map(({ key }) => key);
-      // Without --try, the waiters may include this process.
-      const others = request.tries ? state.waiting.length : 0;
-      return { holders: describeHolders(state, others), keys };
-    },
-    describePosition: (position) => `position ${position} in the queue`,
-  });
-}
+The command has in its environment:
+  LOCKSTEP_SEMAPHORE      name of the semaphore
+  LOCKSTEP_SEMAPHORE_KEY  key of this permit
+  LOCKSTEP_TOKEN          larger than the token of every earlier holder; not usable for fencing,
+                          because several holders are active at the same time
+"lockstep lock --help" describes streams, signals, exit codes, and what happens when the permit is
+lost or lockstep is killed. In "lockstep txn", this condition is true while the permit is held:
+  create("<LOCKSTEP_SEMAPHORE_KEY>") = "<LOCKSTEP_TOKEN>"`,
+      examples: `
+# three at a time, across all hosts
+lockstep semaphore acquire gpu --limit 3 -- sleep 1
+# with the stored limit: wait for a permit of weight 2, or fail immediately
+lockstep semaphore acquire gpu --weight 2 --wait 30s -- sleep 1
+lockstep semaphore acquire gpu --try -- sleep 1
+# hold a permit until Ctrl-C
+lockstep semaphore acquire gpu`,
+      async parse(options, command, context) {
+        const words = operandsOf(command);
+        const weight = wholeNumber(options.weight ?? '1', '--weight', 1);
+        const limit =
+          options.limit === undefined ? undefined : wholeNumber(options.limit, '--limit');
+        return { options, weight, limit, words: await checkedOperands(context, words) };
+      },
+      async run(context, { options, weight, limit, words }) {
+        const request = acquireRequest(words, options);
+        const { name, identity } = request;
+        const { inspectSemaphore, Semaphore } = await import('@lockstep/locks');
+        const { acquireAndHold } = await import('./acquire.ts');
+        return acquireAndHold(context, request, {
+          kind: 'SEMAPHORE',
+          title: `a permit of ${weight === 1 ? '' : `weight ${weight} of `}"${name}"`,
+          deadlock:
+            'would hold one permit while it waits for another; acquire both at once with --weight',
+          lockable: (session) => new Semaphore(session, name, { limit, weight, identity }),
+          async inspect(client) {
+            const state = await inspectSemaphore(client, name);
+            const keys = [...state.holders, ...state.waiting].map(({ key }) => key);
+            // Without --try, the waiters may include this process.
+            const others = request.tries ? state.waiting.length : 0;
+            return { holders: describeHolders(state, others), keys };
+          },
+          describePosition: (position) => `position ${position} in the queue`,
+        });
+      },
+    }),
+    verb({
+      usage: 'resize <name> <limit>',
+      summary: 'change the limit while permits are held',
+      description:
+        'Sets the limit, and creates the semaphore if it does not exist. If the new limit is ' +
+        'higher, waiters are admitted immediately. If it is lower, no permits are revoked. 0 ' +
+        'pauses the semaphore.',
+      help: `
+Afterwards, "semaphore acquire" accepts both the old and the new limit as --limit.`,
+      examples: `
+# pause and resume
+lockstep semaphore resize gpu 0
+lockstep semaphore resize gpu 5`,
+      async run(context, { name, limit: given }) {
+        const { checkedName, resizeSemaphore } = await import('@lockstep/locks');
+        checkedName(name);
+        const limit = wholeNumber(given, 'the limit');
+        await withClient(context, (client) => resizeSemaphore(client, name, limit));
+        return { json: { name, limit }, text: `${printable(Buffer.from(name))}: limit ${limit}\n` };
+      },
+    }),
+  ],
+});
 
 const namedMax = 3;
 
@@ -59,19 +113,4 @@ function describeHolders({ limit, inUse, holders }: SemaphoreState, waiting: num
     ...(names.length === 0 ? [] : [`held by ${names.join(', ')}`]),
     ...(waiting === 0 ? [] : [`${waiting} waiting`]),
   ].join('; ');
-}
-
-export async function semaphoreResize(
-  context: Context,
-  name: string,
-  given: string,
-): Promise<number> {
-  refuseTable(context, 'semaphore resize');
-  checkedName(name);
-  const limit = wholeNumber(given, 'the limit');
-  const { io, output } = context;
-  await withClient(context, (client) => resizeSemaphore(client, name, limit));
-  const line = `${printable(Buffer.from(name))}: limit ${limit}\n`;
-  await print(io, output === 'json' ? json({ name, limit }) : line);
-  return exitCodes.ok;
 }

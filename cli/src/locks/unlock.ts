@@ -1,74 +1,65 @@
-import { type Client, InvalidError } from '@lockstep/client';
-import {
-  checkedName,
-  type FreeOutcome,
-  freeLock,
-  inspectMutex,
-  inspectRwLock,
-  inspectSemaphore,
-  type LockHolder,
-  NoLimitError,
-} from '@lockstep/locks';
-import { json, refuseTable } from '../output/format.ts';
+import type { Client } from '@lockstep/client';
+import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import { printableText } from '../output/printable.ts';
 import { wholeNumber } from '../shell/arguments.ts';
 import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
 import { ourIdentity } from '../shell/identity.ts';
-import { type Io, print, warn } from '../shell/io.ts';
+import { type Io, warn } from '../shell/io.ts';
 import { isAffirmed } from '../shell/question.ts';
+import { verb } from '../shell/verb.ts';
 import { holderName } from './holder-name.ts';
 
-export interface UnlockOptions {
-  readonly holder?: string;
-  readonly yes?: boolean;
-}
-
-/** `unlock NAME`: shows the holder of a lock, and takes the lock from this holder. */
-export async function unlock(
-  context: Context,
-  name: string,
-  options: UnlockOptions,
-): Promise<number> {
-  refuseTable(context, 'unlock');
-  checkedName(name);
-  const token =
-    options.holder === undefined ? undefined : wholeNumber(options.holder, '--holder', 1);
-  const { io, output } = context;
-  const title = `the lock "${printableText(name)}"`;
-  const say = (
-    line: string,
-    holder: LockHolder | undefined,
-    outcome: FreeOutcome | 'free',
-  ): Promise<void> =>
-    print(io, output === 'json' ? json({ name, holder: holder ?? null, outcome }) : `${line}\n`);
-  return withClient(context, async (client) => {
-    const holders = await holdersOf(client, name);
-    if (holders.length === 0) {
-      await say(`${title} is free`, undefined, 'free');
-      return exitCodes.ok;
-    }
-    const [holder, another] = holders.filter((one) => token === undefined || one.token === token);
-    if (holder === undefined || (another !== undefined && token === undefined)) {
-      const why =
-        holder === undefined
-          ? `has no holder with the token ${token}`
-          : 'has several holders; choose one with --holder';
-      warn(io, [`${title} ${why}:`, ...holders.map((one) => `  ${describe(one)}`)].join('\n'));
-      return exitCodes.refused;
-    }
-    if (!(await isConfirmed(io, title, holder, options.yes === true))) return exitCodes.refused;
-    const onTold = (waitMs: number): void =>
-      warn(
-        io,
-        `the holder was told to stop, and has ${waitMs / 1_000} s; if this command ends before, it may keep the lock`,
-      );
-    const outcome = await freeLock(client, holder, { by: ourIdentity(), onTold });
-    await say(`${holderName(holder)} ${outcomes[outcome]}`, holder, outcome);
-    return exitCodes.ok;
-  });
-}
+export const unlock = verb({
+  usage: 'unlock <name>',
+  summary: 'take a lock from a holder that is stuck',
+  description:
+    'Shows the holder of a lock or a permit, asks, and takes the lock from this holder and ' +
+    'from no later one. The holder is told first. The next one starts when the holder has ' +
+    'stopped, or after its TTL. A holder that has not stopped by then may still work: only ' +
+    'fencing tokens protect against it.',
+  options: {
+    '--holder <token>': 'free only the holder with this fencing token; needed if there are several',
+    '--yes': 'do not ask',
+  },
+  examples: `
+lockstep unlock nightly
+# in a script, with the token from "lockstep inspect lock nightly"
+lockstep unlock nightly --holder 42 --yes`,
+  async run(context, { name, ...options }) {
+    const { checkedName, freeLock } = await import('@lockstep/locks');
+    checkedName(name);
+    const token =
+      options.holder === undefined ? undefined : wholeNumber(options.holder, '--holder', 1);
+    const { io } = context;
+    const title = `the lock "${printableText(name)}"`;
+    return withClient(context, async (client) => {
+      const holders = await holdersOf(client, name);
+      if (holders.length === 0)
+        return { json: { name, holder: null, outcome: 'free' }, text: `${title} is free\n` };
+      const [holder, another] = holders.filter((one) => token === undefined || one.token === token);
+      if (holder === undefined || (another !== undefined && token === undefined)) {
+        const why =
+          holder === undefined
+            ? `has no holder with the token ${token}`
+            : 'has several holders; choose one with --holder';
+        warn(io, [`${title} ${why}:`, ...holders.map((one) => `  ${describe(one)}`)].join('\n'));
+        return exitCodes.refused;
+      }
+      if (!(await isConfirmed(io, title, holder, options.yes === true))) return exitCodes.refused;
+      const onTold = (waitMs: number): void =>
+        warn(
+          io,
+          `the holder was told to stop, and has ${waitMs / 1_000} s; if this command ends before, it may keep the lock`,
+        );
+      const outcome = await freeLock(client, holder, { by: ourIdentity(), onTold });
+      return {
+        json: { name, holder, outcome },
+        text: `${holderName(holder)} ${outcomes[outcome]}\n`,
+      };
+    });
+  },
+});
 
 const outcomes: Readonly<Record<FreeOutcome, string>> = {
   gone: 'had left already; nothing was changed',
@@ -78,6 +69,10 @@ const outcomes: Readonly<Record<FreeOutcome, string>> = {
 
 /** A mutex, a readers-writer lock and a semaphore can have the same name. */
 async function holdersOf(client: Client, name: string): Promise<readonly LockHolder[]> {
+  const { InvalidError } = await import('@lockstep/client');
+  const { inspectMutex, inspectRwLock, inspectSemaphore, NoLimitError } = await import(
+    '@lockstep/locks'
+  );
   const [{ holder }, { holders }, permits] = await Promise.all([
     inspectMutex(client, name),
     inspectRwLock(client, name),

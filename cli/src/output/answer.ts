@@ -6,7 +6,7 @@ import { print, warn } from '../shell/io.ts';
 /** What a verb prints, in each format of `--output`. A function is called only for its own format. */
 export interface Answer {
   /** Without it and without `jsonLines`, `--output json` prints the text. */
-  readonly json?: unknown;
+  readonly json?: object | undefined | (() => object);
   /** Any number of values, each on a line. */
   readonly jsonLines?: readonly unknown[];
   readonly text: Text | (() => Text);
@@ -43,8 +43,9 @@ export async function show(context: Context, answer: Answer): Promise<number> {
 
 /** Returns the JSON or the text of an answer, for a log that must not wait for its reader. */
 export function formatted({ output }: Context, answer: Answer): string | Uint8Array {
-  const values = answer.json === undefined ? answer.jsonLines : [answer.json];
-  if (output === 'json' && values !== undefined) {
+  const { json, jsonLines } = answer;
+  if (output === 'json' && (json ?? jsonLines) !== undefined) {
+    const values = jsonLines ?? [typeof json === 'function' ? json() : json];
     return values.map((value) => `${JSON.stringify(value)}\n`).join('');
   }
   const text = typeof answer.text === 'function' ? answer.text() : answer.text;

@@ -1,9 +1,16 @@
+import type { Command } from 'commander';
+import { typedLine } from './commands.ts';
 import { UsageError } from './failure.ts';
 
 export interface Operands {
   readonly operands: readonly string[];
   /** The command after "--"; never empty. */
   readonly command: readonly string[] | undefined;
+}
+
+/** Returns the operands of a verb, and the command after "--". @throws UsageError */
+export function operandsOf(command: Command): Operands {
+  return splitCommand(command.args, typedLine(command));
 }
 
 /**

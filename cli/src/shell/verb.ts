@@ -25,14 +25,14 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   readonly help?: string;
   /** A test runs all examples. */
   readonly examples: string;
-  /** Without it, `--output table` is refused before `run`. */
-  readonly table?: TableUse<NoInfer<Request>>;
   /** Turns the operands and options into what `run` gets. Its errors come before the refusal of `--output table`. */
   parse?(
     given: Given<Usage, OperandRows, Options>,
     command: Command,
     context: Context,
   ): Request | Promise<Request>;
+  /** Without it, `--output table` is refused before `run`. Write it after `parse`, which gives it its type. */
+  readonly table?: TableUse<NoInfer<Request>>;
   /** Returns what to print. A verb that prints as it goes calls `show`, and returns its exit code. */
   run(context: Context, request: NoInfer<Request>, command: Command): Promise<Answer | number>;
 }

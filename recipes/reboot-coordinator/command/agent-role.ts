@@ -1,7 +1,6 @@
 import { type AgentRole, setAgentRole } from '@lockstep/reboot-coordinator';
-import { shellWord } from '../../../cli/src/differences/apply.ts';
 import { json, refuseTable } from '../../../cli/src/output/format.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
+import { printableText, shellWord } from '../../../cli/src/output/printable.ts';
 import { withClient } from '../../../cli/src/shell/client.ts';
 import type { Context } from '../../../cli/src/shell/context.ts';
 import { exitCodes } from '../../../cli/src/shell/failure.ts';

@@ -1,0 +1,33 @@
+/** What the verbs have in common that show differences and then write them. */
+
+import type { Range } from '@lockstep/editing';
+import { shellWord } from '../output/printable.ts';
+import { UsageError } from '../shell/failure.ts';
+import type { OptionsOf } from '../shell/options.ts';
+
+export const applyOptions = {
+  '--yes': 'write without a confirmation; required in scripts',
+  '--dry-run': 'only show the differences',
+  '--check': 'like --dry-run, but exit with code 5 if there are differences',
+  '--keys-only': 'do not print values',
+};
+
+export type ApplyOptions = OptionsOf<typeof applyOptions>;
+
+export const guardHelp = `
+Up to 10,000 keys are written in one transaction; behind a gateway 120. A transaction fails if a key
+that was compared, or that would be deleted, was modified after the differences were shown.`;
+
+/** Called before anything is read. @throws UsageError */
+export function checkApplyOptions(options: ApplyOptions): void {
+  const modes = [
+    ...(options.yes === true ? ['--yes'] : []),
+    ...(options.dryRun === true ? ['--dry-run'] : []),
+    ...(options.check === true ? ['--check'] : []),
+  ];
+  if (modes.length > 1) throw new UsageError(`${modes.join(' and ')} cannot be used together`);
+}
+
+export function revertOperands(range: Range): string {
+  return 'key' in range ? `${shellWord(range.key)} --exact` : shellWord(range.prefix);
+}

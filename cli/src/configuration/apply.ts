@@ -1,0 +1,170 @@
+import type { Client } from '@lockstep/client';
+import { describedFolder } from '@lockstep/client/internal';
+import {
+  type Change,
+  type Comparison,
+  type Difference,
+  GuardedWrite,
+  keyIn,
+  mayWrite,
+  type Plan,
+  planOf,
+  summary,
+} from '@lockstep/editing';
+import type { Answer } from '../output/answer.ts';
+import { show } from '../output/answer.ts';
+import { coloursOf } from '../output/colours.ts';
+import { counted } from '../output/format.ts';
+import { printable, textOf } from '../output/printable.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes } from '../shell/failure.ts';
+import { type Io, warn } from '../shell/io.ts';
+import { isAffirmed } from '../shell/question.ts';
+import type { ApplyOptions } from './apply-options.ts';
+import { revertOperands } from './apply-options.ts';
+import { checkSchemas } from './schema-check.ts';
+import { valueRows } from './shown-values.ts';
+
+/**
+ * Shows how a range of keys differs from its target, and writes the differences after a confirmation.
+ * @returns the exit code.
+ */
+export function apply(
+  context: Context,
+  options: ApplyOptions,
+  compare: (client: Client, note: (sentence: string) => void) => Comparison | Promise<Comparison>,
+): Promise<number> {
+  context.io.outlastReader?.();
+  const noted = new Set<string>();
+  // A range may be read more than once.
+  const note = (sentence: string): void => {
+    if (!noted.has(sentence)) warn(context.io, sentence);
+    noted.add(sentence);
+  };
+  return withClient(
+    context,
+    async (client) => {
+      const plan = await showPlan(context, client, await compare(client, note), options);
+      if (plan.changes.length === 0) return exitCodes.ok;
+      await checkSchemas(client, plan, {
+        isWritten: options.check !== true && options.dryRun !== true,
+        note,
+      });
+      if (options.check === true) return exitCodes.different;
+      if (options.dryRun === true) {
+        // A pipeline may show the differences with a user who only reads.
+        if (
+          !(await mayWrite(
+            client,
+            plan.changes.map(({ key }) => key),
+          ))
+        )
+          note('this user may not write these changes');
+        return exitCodes.ok;
+      }
+      if (!(await confirm(context.io, options.yes ?? false))) return exitCodes.refused;
+      return show(context, await write(context, client, plan));
+    },
+    { exactlyOnce: true },
+  );
+}
+
+async function showPlan(
+  context: Context,
+  client: Client,
+  comparison: Comparison,
+  { keysOnly = false }: ApplyOptions,
+): Promise<Plan> {
+  const { io } = context;
+  const plan = await planOf(client, comparison, async (difference) => {
+    await show(context, { jsonLines: [], text: () => differenceLines(io, difference, keysOnly) });
+  });
+  const { changes, retyped } = plan;
+  await show(context, {
+    json: { changes: changes.map(shownChange) },
+    text: [
+      ...retyped.map(({ key, how }) => `${coloursOf(io).yellow(`~ ${key}`)}: ${how}`),
+      changes.length === 0 ? 'no differences' : description(plan),
+    ],
+  });
+  return plan;
+}
+
+function shownChange({ type, key, modRevision, bytes }: Change): object {
+  const shownKey = textOf(key) ?? { base64: Buffer.from(key).toString('base64') };
+  return { type, key: shownKey, modRevision, ...(type === 'delete' ? {} : { bytes }) };
+}
+
+function description(plan: Plan): string {
+  const { length } = plan.transactions;
+  const several = `, in ${length} transactions: the change is not atomic, and watchers will see it in parts`;
+  return summary(plan) + (length === 1 ? '' : several);
+}
+
+async function write({ io }: Context, client: Client, plan: Plan): Promise<Answer> {
+  const writing = new GuardedWrite(client, plan);
+  const stopping = new AbortController();
+  // Stops between two transactions, so that the message below is true.
+  const release =
+    plan.transactions.length > 1
+      ? io.onStop((signal) => stopping.abort(new Error(`stopped by ${signal}`)))
+      : undefined;
+  try {
+    await writing.run(stopping.signal);
+  } catch (error) {
+    const rest = 'run the command again to see what is left';
+    warn(io, `${writing.written} of ${counted(plan.changes.length, 'key')} were written; ${rest}`);
+    throw error;
+  } finally {
+    release?.();
+  }
+  const { written, revisions } = writing;
+  const [first = 1, revision = first] = [revisions[0], revisions.at(-1)];
+  const change = revisionList(revisions);
+  const undo = plan.comparison.selectors
+    .filter((one) => 'prefix' in one || describedFolder(one.key) === undefined)
+    .map((one) => `lockstep revert ${revertOperands(one)} --change ${change}`)
+    .join(' && ');
+  return {
+    json: { written, revision, previousRevision: first - 1 },
+    text: `written at revision ${revision}; to undo: ${undo}\n`,
+  };
+}
+
+/** Returns for example "5-7,9". */
+function revisionList(revisions: readonly number[]): string {
+  const runs: number[][] = [];
+  for (const revision of revisions) {
+    const run = runs.at(-1);
+    if (run?.at(-1) === revision - 1) run[1] = revision;
+    else runs.push([revision]);
+  }
+  return runs.map((run) => run.join('-')).join(',');
+}
+
+const signs = { add: '+', change: '~', delete: '-' } as const;
+
+/** Returns the key, and the old and the new value or their changed lines. */
+function differenceLines(io: Io, difference: Difference, keysOnly: boolean): string {
+  const { green, red, yellow } = coloursOf(io);
+  const { type, current, target } = difference;
+  const colour = { add: green, change: yellow, delete: red }[type];
+  const lease = current === undefined || current.lease === '0' ? '' : ` (lease ${current.lease})`;
+  const key = printable(keyIn(difference));
+  const rows = [colour(`${signs[type]} ${key}`) + lease];
+  if (!keysOnly) rows.push(...valueRows(io, current?.valueBytes, target?.value));
+  return `${rows.join('\n')}\n`;
+}
+
+/** Asks on a terminal whether to write. Returns false elsewhere, unless `--yes` was given. */
+async function confirm(io: Io, yes: boolean): Promise<boolean> {
+  if (yes) return true;
+  if (io.stdin.isTTY !== true) {
+    warn(io, 'nothing was written: to write the changes, add --yes');
+    return false;
+  }
+  const isConfirmed = await isAffirmed(io, 'Write these changes?');
+  if (!isConfirmed) warn(io, 'nothing was written');
+  return isConfirmed;
+}

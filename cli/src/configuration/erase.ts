@@ -1,0 +1,91 @@
+import type { Client } from '@lockstep/client';
+import { counted } from '../output/format.ts';
+import { printableText } from '../output/printable.ts';
+import { withClient } from '../shell/client.ts';
+import { exitCodes, UsageError } from '../shell/failure.ts';
+import { warn } from '../shell/io.ts';
+import { isAffirmed } from '../shell/question.ts';
+import { verb } from '../shell/verb.ts';
+
+/** The members archive an hour of history, and then write a whole snapshot. */
+const workMsMax = 300_000;
+
+export const erase = verb({
+  usage: 'erase <key>',
+  summary: 'remove earlier values for good',
+  description:
+    'Removes the earlier values of a key, such as a leaked secret, from the history, from ' +
+    'later backups and from the disks of the members. The current value stays.',
+  options: {
+    '--prefix': 'erase the earlier values of all keys with this prefix',
+    '--yes': 'do not ask',
+  },
+  help: `
+The exit code is 3 if a member has not confirmed that its disk is clean.`,
+  examples: `
+lockstep put app/password new
+lockstep erase app/password --yes`,
+  async run(context, { key, ...options }) {
+    const { io } = context;
+    if (key === '') throw new UsageError('the key is empty; name a key, or a prefix with --prefix');
+    const selector = options.prefix === true ? { prefix: key } : { key };
+    const what = `${options.prefix === true ? 'all keys that begin with ' : ''}${printableText(key)}`;
+    if (options.yes !== true) {
+      if (io.stdin.isTTY !== true)
+        throw new UsageError('nothing was erased; this cannot be undone, so add --yes');
+      if (!(await isAffirmed(io, `Erase the earlier values of ${what} for good?`)))
+        return exitCodes.refused;
+    }
+    const { KeyHistory } = await import('@lockstep/client');
+    return withClient(context, async (client) => {
+      const history = new KeyHistory(client);
+      const { events } = await history.changes(selector, { limit: 1, keysOnly: true });
+      if (events.length === 0)
+        warn(io, `the store knows no value of ${what}; its files are cleared all the same`);
+      const { header, index } = await history
+        .erase(selector, { timeoutMs: workMsMax })
+        .catch(explain);
+      const { count } = await client.range(selector, { countOnly: true });
+      const pending = await uncleanMembers(client, index);
+      const stays = count === 0 ? '' : `; the current value of ${counted(count, 'key')} stays`;
+      const answer = {
+        json: { header, pending },
+        text: `erased the earlier values of ${what}${stays}\n`,
+      };
+      if (pending.length === 0) return answer;
+      const warning = `the disk of ${pending.map(printableText).join(', ')} may still have them: each member clears its disk as soon as it runs and has caught up`;
+      return { ...answer, warnings: [warning], exitCode: exitCodes.unknownOutcome };
+    });
+  },
+});
+
+async function explain(error: unknown): Promise<never> {
+  const { LockstepError } = await import('@lockstep/client');
+  const code = error instanceof LockstepError ? error.code : undefined;
+  if (code !== 'unknown_method' && code !== 'cluster_too_old') throw error;
+  throw new Error(
+    'nothing was erased: this needs version 1.1 on all members and gateways, and cluster version 6',
+  );
+}
+
+/** Waits for the members that answer. Returns the names of those that have not confirmed a clean disk. */
+async function uncleanMembers(client: Client, index: number): Promise<string[]> {
+  const { Maintenance, Members } = await import('@lockstep/client');
+  const { setTimeout } = await import('node:timers/promises');
+  const maintenance = new Maintenance(client);
+  const members = await new Members(client).list();
+  const isClean = async (address: string): Promise<boolean> => {
+    // A gateway hides the addresses.
+    if (address === '') return false;
+    for (const until = Date.now() + workMsMax; Date.now() < until; await setTimeout(200)) {
+      const status = await maintenance.status(members.length === 1 ? undefined : address);
+      if (status.appliedIndex >= index && status.isErasing !== true) return true;
+      if (status.leaderId === null) return false;
+    }
+    return false;
+  };
+  const names = members.map(async ({ name, peerAddress, clientAddress }) =>
+    (await isClean(clientAddress).catch(() => false)) ? [] : [name || peerAddress],
+  );
+  return (await Promise.all(names)).flat();
+}

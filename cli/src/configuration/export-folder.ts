@@ -1,0 +1,44 @@
+import { realpathSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { folderPrefix } from '@lockstep/client/internal';
+import { isValue } from '@lockstep/editing';
+import type { DocumentFormat } from '@lockstep/editing/formats';
+import { readFolder, renderedFile } from '@lockstep/editing/write';
+import { replaceFile } from '../files/atomic-file.ts';
+import { printableText } from '../output/printable.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes, UsageError } from '../shell/failure.ts';
+import { print, warn } from '../shell/io.ts';
+
+/** Writes the document that the keys of a folder make up. */
+export async function exportFolder(
+  context: Context,
+  given: string,
+  file: string | undefined,
+  { format, upcase }: { readonly format: DocumentFormat; readonly upcase: boolean },
+): Promise<number> {
+  const { io } = context;
+  const before = file === undefined ? undefined : statSync(file, { throwIfNoEntry: false });
+  if (before?.isFile() === false)
+    throw new UsageError(`${file} is not a regular file; without a file, the document is printed`);
+  const prefix = folderPrefix(given);
+  const { values, outer, doubt } = await withClient(context, (client) =>
+    readFolder(client, { prefix }),
+  );
+  if (!values.some(isValue))
+    throw new UsageError(`no key without a lease begins with "${printableText(prefix)}"`);
+  const { files, problems } = renderedFile('', values, { format, upcase, nested: true, outer });
+  const content = files.get('') ?? new Uint8Array();
+  if (file === undefined) await print(io, content);
+  else if (before !== undefined && problems.length > 0) warn(io, `${file} stays as it is`);
+  // A new file may hold secrets.
+  else
+    await replaceFile(before === undefined ? resolve(file) : realpathSync(file), content, {
+      before,
+      mode: before?.mode ?? 0o600,
+    });
+  if (doubt !== undefined && format !== 'env') warn(io, doubt);
+  for (const problem of problems) warn(io, problem);
+  return problems.length === 0 ? exitCodes.ok : exitCodes.refused;
+}

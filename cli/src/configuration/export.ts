@@ -1,0 +1,38 @@
+import { documentFormats, formatOf } from '@lockstep/editing/formats';
+import { UsageError } from '../shell/failure.ts';
+import { verb } from '../shell/verb.ts';
+
+export const exportVerb = verb({
+  usage: 'export <prefix> [file]',
+  summary: 'write keys as a JSON, YAML or .env file',
+  description:
+    'Writes the keys of the folder PREFIX as one document, to FILE or to standard output. An ' +
+    'import of this document changes nothing. Keys with a lease are left out. Only its owner ' +
+    'may read a new file.',
+  options: {
+    '--format <format>': {
+      help: 'json, yaml or env (by the name of the file, or json)',
+      choices: documentFormats,
+    },
+    '--upcase': 'with --format env, write the key db/host as DB_HOST',
+  },
+  examples: `
+lockstep put app/db/port 5432
+lockstep export app/
+lockstep export app/ app.yaml`,
+  parse(given, command, { output }) {
+    if (output === 'simple') return given;
+    throw new UsageError(`"${command.name()}" does not support --output ${output}; use --format`);
+  },
+  async run(context, { prefix, file: path, ...options }) {
+    const file = path === '-' ? undefined : path;
+    const { format = file === undefined ? 'json' : formatOf(file), upcase = false } = options;
+    if (format === undefined)
+      throw new UsageError(
+        `the name of ${file} does not tell its format: set --format to json, yaml or env`,
+      );
+    if (upcase && format !== 'env') throw new UsageError('--upcase requires --format env');
+    const { exportFolder } = await import('./export-folder.ts');
+    return exportFolder(context, prefix, file, { format, upcase });
+  },
+});

@@ -1,0 +1,74 @@
+import { statSync } from 'node:fs';
+import { shapeName } from '@lockstep/client/internal';
+import { documentFormats, formatOf } from '@lockstep/editing/formats';
+import { printableText } from '../output/printable.ts';
+import { UsageError } from '../shell/failure.ts';
+import { verb } from '../shell/verb.ts';
+import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
+
+export const importVerb = verb({
+  usage: 'import <path> <prefix>',
+  summary: 'write a file or directory to keys',
+  description:
+    'Shows how the keys with a prefix differ from the content of a file, or from the files ' +
+    'below a directory, and writes the differences after a confirmation. With the prefix ' +
+    'config/, {"db": {"port": 5432}} and the file db/port both become the key config/db/port.',
+  options: {
+    '--format <format>': {
+      help: 'format of the file: json, yaml or env (by its name)',
+      choices: documentFormats,
+    },
+    '--delete': 'delete keys that are not in the file or directory',
+    '--all-keys': 'permit --delete with an empty prefix',
+    '--hidden': 'include hidden files and backups of editors',
+    '--trim-newline': 'remove one line break at the end of each value',
+    ...applyOptions,
+  },
+  help: `
+A missing "/" at the end of PREFIX is added. Unchanged keys are not written, and keys with a lease
+are not deleted. The PATH "-" stands for standard input.
+
+Of a JSON or YAML file, each value becomes a key, and a list is one value. A text is stored as it
+is, anything else as JSON. The key PREFIX${shapeName} holds the order of the names, and which
+values are text, so that "lockstep export" writes the same document. Comments are not stored.
+
+Of a directory, each file becomes a key with exactly its bytes, with the line break at the end.
+Names that begin with "." or end with "~" are skipped, as are links to directories. --delete keeps
+keys whose files would be skipped, or that cannot have a file, such as "a/b" beside the file "a".
+${guardHelp}`,
+  examples: `
+mkdir -p settings/db && echo blue > settings/color && echo 5 > settings/db/connections
+# only show the differences
+lockstep import settings config/ --dry-run
+# make the keys equal to the files
+lockstep import settings config/ --delete --yes
+# write the values of a file to keys, and the keys to a file
+echo '{"db": {"port": 5432, "replicas": ["a", "b"]}}' > app.json
+lockstep import app.json app/ --yes
+lockstep export app/ copy.json
+# from a pipe
+cat app.json | lockstep import - app/ --format json --yes`,
+  async run(context, { path, prefix, ...options }) {
+    checkApplyOptions(options);
+    const { format, delete: deletes = false, hidden = false, trimNewline = false } = options;
+    if (prefix === '' && deletes && options.allKeys !== true) {
+      throw new UsageError(
+        'the prefix is empty, so --delete would delete all other keys of the store; if you mean that, add --all-keys',
+      );
+    }
+    const stats = path === '-' ? undefined : statSync(path, { throwIfNoEntry: false });
+    if (path !== '-' && stats === undefined)
+      throw new UsageError(`cannot read ${printableText(path)}: no such file or directory`);
+    const { importDirectory, importDocument } = await import('./import-files.ts');
+    const source = { path, prefix, deletes };
+    if (stats?.isDirectory()) {
+      if (format !== undefined) throw new UsageError(`--format is for a file, and not for ${path}`);
+      return importDirectory(context, source, { hidden, trimNewline }, options);
+    }
+    if (hidden || trimNewline) {
+      const flag = hidden ? '--hidden' : '--trim-newline';
+      throw new UsageError(`${flag} is only for directories, and ${path} is a file`);
+    }
+    return importDocument(context, source, format ?? formatOf(path), options);
+  },
+});

@@ -1,0 +1,90 @@
+import { type Client, DeniedError, KeyHistory } from '@lockstep/client';
+import { folderPrefix } from '@lockstep/client/internal';
+import { listed, type Range } from '@lockstep/editing';
+import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
+import { printable, printableText } from '../output/printable.ts';
+import type { Context } from '../shell/context.ts';
+import { apply } from './apply.ts';
+import type { ApplyOptions } from './apply-options.ts';
+
+export interface Past {
+  /** The revision or the time to return to. */
+  readonly moment: number | Date;
+  /** With --change, the last revision to undo. */
+  readonly until?: number;
+  /** Returns whether a revision is undone, if --change leaves gaps. */
+  readonly isOwn?: ((revision: number) => boolean) | undefined;
+}
+
+type Note = (sentence: string) => void;
+
+export async function revertKeys(
+  context: Context,
+  given: string,
+  request: Past & { readonly exact: boolean; readonly isPartial: boolean },
+  options: ApplyOptions,
+): Promise<number> {
+  const { moment, until, isOwn, exact, isPartial } = request;
+  try {
+    return await apply(context, options, async (client, note) => {
+      const selector = exact ? { key: given } : await rangeOf(client, given, moment, note);
+      const comparison = await revertComparison(client, {
+        selector,
+        moment,
+        until,
+        isOwn,
+        isPartial,
+        note,
+      });
+      if (moment instanceof Date && !(await hadKeys(client, selector, moment))) {
+        note('no such key existed at that time, so all present ones would be deleted');
+      }
+      return comparison;
+    });
+  } catch (error) {
+    if (!(error instanceof ForgottenError)) throw error;
+    throw new Error(`${error.message}\nTo reset the keys that it still knows, add --partial.`);
+  }
+}
+
+/** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the start of keys. */
+async function rangeOf(
+  client: Client,
+  given: string,
+  moment: number | Date,
+  note: Note,
+): Promise<Range> {
+  const prefix = folderPrefix(given);
+  if (prefix === given) return { prefix };
+  const { count } = await client.range({ prefix }, { countOnly: true });
+  if (count === 0 && !(await hadKeys(client, { prefix }, moment))) return { prefix: given };
+  const beside = [
+    { key: given, rangeEnd: prefix },
+    { key: `${given}0`, rangeEnd: `${given}\u{10ffff}` },
+  ];
+  const names: string[] = [];
+  for (const range of beside) {
+    const { kvs } = await client
+      .range(range, { keysOnly: true, limit: 1_000 })
+      .catch((error: unknown) => {
+        if (!(error instanceof DeniedError)) throw error;
+        return { kvs: [] };
+      });
+    names.push(...kvs.map(({ keyBytes }) => printable(keyBytes)));
+  }
+  if (names.length > 0)
+    note(
+      `left out, because they are not in the folder ${printableText(prefix)}: ${listed(names, ', ')}`,
+    );
+  return { prefix };
+}
+
+async function hadKeys(client: Client, range: Range, moment: number | Date): Promise<boolean> {
+  try {
+    for await (const { kvs, unknown } of new KeyHistory(client).at(range, moment))
+      if (kvs.length + unknown.length > 0) return true;
+  } catch {
+    // The comparison reads the same, and explains the error.
+  }
+  return false;
+}

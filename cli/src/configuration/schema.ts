@@ -1,0 +1,119 @@
+import type { Client, PutReply } from '@lockstep/client';
+import { printable, printableText } from '../output/printable.ts';
+import { withClient } from '../shell/client.ts';
+import { UsageError } from '../shell/failure.ts';
+import { readGivenFile } from '../shell/given-file.ts';
+import { group, verb } from '../shell/verb.ts';
+
+/** The cluster version from which members enforce schemas. A gateway to an etcd reports 0. */
+const enforcedSince = 5;
+
+const flagsSchema = `
+echo '{"additionalProperties": {"type": "boolean"}}' > flags.schema.json
+lockstep schema set flags/ flags.schema.json`;
+
+export const schema = group({
+  name: 'schema',
+  summary: 'refuse values that do not match a JSON Schema',
+  description:
+    'Manages JSON Schemas. The members refuse each write that would leave keys that do not ' +
+    'match the schema of their prefix.',
+  verbs: [
+    verb({
+      usage: 'set <prefix> <file>',
+      summary: 'set the schema of a prefix',
+      description: 'Sets the JSON Schema of a prefix. The keys that have the prefix must match it.',
+      help: `
+The keys with the prefix make up the document that the schema describes: with the prefix app/, the
+key app/db/port is the property port of the property db. A prefix without keys matches every schema.
+A missing "/" at the end of PREFIX is added.`,
+      examples: `${flagsSchema}
+lockstep put flags/search true`,
+      async run(context, { prefix: given, file }) {
+        const { prefix, key } = await placeOf(given);
+        const { Maintenance } = await import('@lockstep/client');
+        const { schemaText } = await import('@lockstep/editing/schema');
+        const text = schemaText(await readGivenFile(file), prefix);
+        const set = async (client: Client): Promise<PutReply> => {
+          const { clusterVersion = 0 } = await new Maintenance(client).status();
+          if (clusterVersion >= enforcedSince) return client.put(key, text);
+          throw new Error(
+            'this store would not enforce the schema: it is an etcd, or has members before version 1.0',
+          );
+        };
+        const { header } = await withClient(context, set, { exactlyOnce: true });
+        return {
+          json: { header },
+          text: `the keys with the prefix ${printableText(prefix)} must now match ${file}\n`,
+        };
+      },
+    }),
+    verb({
+      usage: 'get <prefix>',
+      summary: 'print the schema of a prefix',
+      description: 'Prints the JSON Schema of a prefix. Exits with 1 if it has none.',
+      examples: `${flagsSchema}
+lockstep schema get flags/`,
+      async run(context, { prefix: given }) {
+        const { prefix, key } = await placeOf(given);
+        const kv = await withClient(context, (client) => client.get(key));
+        if (kv === undefined) throw noSchema(prefix);
+        return { text: [withEscapes(kv.value.trimEnd())] };
+      },
+    }),
+    verb({
+      usage: 'list',
+      summary: 'print the prefixes that have a schema',
+      description: 'Prints the prefixes that have a JSON Schema.',
+      examples: 'lockstep schema list',
+      async run(context) {
+        const { schemaKeyStart } = await import('@lockstep/client/protocol');
+        const { kvs } = await withClient(context, (client) =>
+          client.range({ prefix: schemaKeyStart }, { keysOnly: true }),
+        );
+        return {
+          json: () => ({ prefixes: kvs.map(({ key }) => key.slice(schemaKeyStart.length)) }),
+          text: kvs.map(({ keyBytes }) => printable(keyBytes.subarray(schemaKeyStart.length))),
+        };
+      },
+    }),
+    verb({
+      usage: 'delete <prefix>',
+      summary: 'delete the schema of a prefix',
+      description: 'Deletes the JSON Schema of a prefix. The keys stay.',
+      examples: `${flagsSchema}
+lockstep schema delete flags/`,
+      async run(context, { prefix: given }) {
+        const { prefix, key } = await placeOf(given);
+        const { header, deleted } = await withClient(context, (client) => client.delete(key), {
+          exactlyOnce: true,
+        });
+        if (deleted === 0) throw noSchema(prefix);
+        return { json: { header }, text: `the schema of ${printableText(prefix)} is deleted\n` };
+      },
+    }),
+  ],
+});
+
+/** Returns the folder, and the key of its schema. */
+async function placeOf(given: string): Promise<{ prefix: string; key: string }> {
+  if (given === '') throw new UsageError('a schema needs a prefix, such as config/');
+  const { folderPrefix } = await import('@lockstep/client/internal');
+  const { schemaKeyStart } = await import('@lockstep/client/protocol');
+  const prefix = folderPrefix(given);
+  return { prefix, key: schemaKeyStart + prefix };
+}
+
+/** Terminals act on control characters. In a string of JSON, their escapes mean the same. */
+function withEscapes(json: string): string {
+  return json.replace(
+    /(?![\t\r\n])[\p{Cc}\p{Bidi_Control}]/gu,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+function noSchema(prefix: string): Error {
+  return new Error(
+    `${printableText(prefix)} has no schema; "lockstep schema list" prints the prefixes that have one`,
+  );
+}

@@ -1,0 +1,91 @@
+import { type Client, LeaseLostError, Maintenance } from '@lockstep/client';
+import { Election, type Leader, type Term } from '@lockstep/election';
+import { heldEnvironment } from '../locks/held-command.ts';
+import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold.ts';
+import type { LockTimes } from '../locks/lock-times.ts';
+import type { Answer } from '../output/answer.ts';
+import { show } from '../output/answer.ts';
+import type { WaitTime } from '../shell/arguments.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes } from '../shell/failure.ts';
+import { warn } from '../shell/io.ts';
+import { untilStopped } from '../shell/until-stopped.ts';
+
+interface Candidate {
+  readonly name: string;
+  readonly value: string;
+  readonly times: LockTimes;
+  readonly waitTime: WaitTime;
+  readonly identity: string;
+  readonly priority: number;
+}
+
+/** Leads while the command runs, or until Ctrl-C. */
+export function campaign(
+  context: Context,
+  request: Candidate,
+  command: readonly string[] | undefined,
+): Promise<number> {
+  const { name, times } = request;
+  return waitAndHold(context, command, async (client, waiting, signals) => {
+    const lock = await elected(context, client, request, waiting);
+    const leaseEnd = (): string | undefined =>
+      lock.endedBy === 'loss' ? reasonOf(lock.lost) : undefined;
+    const env = heldEnvironment('ELECTION', name, lock, context.childEnv());
+    const { graceMs } = times;
+    return hold(context, client, { name, lock, leaseEnd }, { signals, command, graceMs, env });
+  });
+}
+
+/** If the lease expires during the wait, campaigns again. */
+async function elected(
+  { io }: Context,
+  client: Client,
+  request: Candidate,
+  waiting: AbortController,
+): Promise<Term> {
+  const { name, value, times, identity, priority } = request;
+  const { wait, waitMs } = request.waitTime;
+  const { ttl, marginMs } = times;
+  const election = new Election(client, name, { value, identity, priority, ttl, marginMs });
+  const late = (): void =>
+    waiting.abort(new NotFree(`not elected as leader of "${name}" within ${wait}`));
+  const timer = waitMs === undefined ? undefined : setTimeout(late, waitMs);
+  const { signal } = waiting;
+  try {
+    for (;;) {
+      try {
+        const term = await election.campaign({ signal });
+        signal.throwIfAborted();
+        return term;
+      } catch (error) {
+        if (!(error instanceof LeaseLostError)) throw error;
+        warn(io, `lost the position in the queue, and entered it again: ${error.message}`);
+      }
+    }
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** Prints each leader until Ctrl-C. */
+export async function listen(context: Context, name: string): Promise<number> {
+  return untilStopped(context, async (client, signal) => {
+    // Fails if no member answers within --timeout; `observe` would wait for ever.
+    await new Maintenance(client).status(undefined, { signal });
+    for await (const leader of new Election(client, name).observe({ signal })) {
+      await show(context, leaderAnswer(name, leader));
+    }
+    return exitCodes.ok;
+  });
+}
+
+function leaderAnswer(name: string, leader: Leader | undefined): Answer {
+  if (leader === undefined)
+    return { json: { name, leader: null }, text: '', notes: [`"${name}" has no leader`] };
+  const { key, token, lease, identity, value } = leader;
+  return {
+    json: { name, leader: { key, token, lease, identity, value } },
+    text: `${key}\n${value}\n`,
+  };
+}

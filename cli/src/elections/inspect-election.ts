@@ -1,0 +1,74 @@
+import type { ElectionCandidate, ElectionState } from '@lockstep/election';
+import { holderCell, holderName } from '../locks/holder-name.ts';
+import { printable } from '../output/printable.ts';
+import { withClient } from '../shell/client.ts';
+import { verb } from '../shell/verb.ts';
+
+export const inspectElection = verb({
+  usage: 'election <name>',
+  summary: 'print the leader and the candidates of an election',
+  description:
+    'Prints the leader with its value, fencing token and priority, and the waiting ' +
+    'candidates in order.',
+  examples: `
+lockstep inspect election billing
+lockstep inspect election billing --output table`,
+  table: true,
+  async run(context, { name }) {
+    const { checkedName } = await import('@lockstep/locks');
+    const { inspectElection } = await import('@lockstep/election');
+    checkedName(name);
+    const state = await withClient(context, (client) => inspectElection(client, name));
+    return {
+      json: { name, leader: state.leader ?? null, waiting: state.waiting },
+      text: () => sentences(name, state),
+      table: () => ({ head, rows: rows(state) }),
+    };
+  },
+});
+
+const head = ['place', 'identity', 'value', 'priority', 'token', 'lease', 'since'];
+
+function rows({ leader, waiting }: ElectionState): string[][] {
+  const row = (place: string, one: ElectionCandidate): string[] => [
+    ...[place, holderCell(one), proposalOf(one), String(one.priority)],
+    ...[String(one.token), one.lease, sinceOf(one)],
+  ];
+  return [
+    leader === undefined ? ['no leader', '', '', '', '', '', ''] : row('leader', leader),
+    ...waiting.map((one, at) => row(String(at + 1), one)),
+  ];
+}
+
+function sentences(name: string, { leader, waiting }: ElectionState): string {
+  const shown = `"${printable(Buffer.from(name))}"`;
+  const rows =
+    leader === undefined
+      ? [`nobody leads ${shown}`]
+      : [
+          `${shown} is led by ${holderName(leader)}`,
+          `  ${factsOf(leader)}`,
+          `  it proposes: ${proposalOf(leader)}`,
+        ];
+  if (waiting.length > 0) rows.push(`${waiting.length} waiting, in line:`);
+  for (const one of waiting) rows.push(`  ${holderName(one)}, ${factsOf(one)}`);
+  return `${rows.join('\n')}\n`;
+}
+
+function factsOf(one: ElectionCandidate): string {
+  const since = sinceOf(one);
+  return [
+    `token ${one.token}`,
+    `lease ${one.lease}`,
+    `priority ${one.priority}`,
+    ...(since === '' ? [] : [`since ${since}`]),
+  ].join(', ');
+}
+
+function proposalOf({ value }: ElectionCandidate): string {
+  return value === undefined ? '(no text)' : printable(Buffer.from(value));
+}
+
+function sinceOf({ since }: ElectionCandidate): string {
+  return since === undefined ? '' : since.toISOString();
+}

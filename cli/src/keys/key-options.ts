@@ -1,0 +1,122 @@
+/** The options of put, get and del, on the command line and in the input of `txn`. */
+
+import type {
+  PutOptions as ClientPut,
+  RangeOptions,
+  SortOrder,
+  SortTarget,
+} from '@lockstep/client';
+import { leaseId } from '../leases/lease-id.ts';
+import { wholeNumber } from '../shell/arguments.ts';
+import { UsageError } from '../shell/failure.ts';
+import type { OptionsOf } from '../shell/options.ts';
+import { selectionOptions } from './selection.ts';
+
+export const putOptions = {
+  '--prev-kv': 'print the previous key-value pair',
+  '--lease <id>': 'attach the key to this lease',
+  '--ignore-value': 'keep the current value of the key',
+  '--ignore-lease': 'keep the current lease of the key',
+};
+
+export const getOptions = {
+  ...selectionOptions,
+  '--keys-only': 'print only keys, one per line',
+  '--print-value-only': 'print only values',
+  '--count-only': 'print only the number of keys',
+  '--limit <count>': 'maximum number of keys',
+  '--order <order>': 'sort order: ASCEND or DESCEND',
+  '--sort-by <target>': 'sort by CREATE, KEY, MODIFY, VALUE or VERSION',
+  '--rev <revision>': 'read at this revision',
+  '--consistency <level>': {
+    help: 'l: linearizable; s: serializable, without a quorum',
+    choices: ['l', 's'],
+    default: 'l',
+  },
+} as const;
+
+export const delOptions = {
+  ...selectionOptions,
+  '--prev-kv': 'print the deleted key-value pairs',
+};
+
+export type PutOptions = OptionsOf<typeof putOptions>;
+export type GetOptions = OptionsOf<typeof getOptions>;
+export type DelOptions = OptionsOf<typeof delOptions>;
+
+const orders: Readonly<Record<string, SortOrder>> = { ASCEND: 'ascend', DESCEND: 'descend' };
+const targets: Readonly<Record<string, SortTarget>> = {
+  CREATE: 'create',
+  KEY: 'key',
+  MODIFY: 'mod',
+  VALUE: 'value',
+  VERSION: 'version',
+};
+
+/** @throws UsageError */
+export function checkedPutOptions(
+  options: PutOptions,
+  hasValue: boolean,
+): ClientPut & { ignoreValue: boolean } {
+  const { lease, ignoreValue = false } = options;
+  if (ignoreValue && hasValue) {
+    throw new UsageError('a value and --ignore-value cannot be used together');
+  }
+  if (options.ignoreLease === true && lease !== undefined) {
+    throw new UsageError('--lease and --ignore-lease cannot be used together');
+  }
+  return {
+    ...options,
+    ignoreValue,
+    lease: lease === undefined ? undefined : leaseId(lease, '--lease'),
+  };
+}
+
+type ReadRange = {
+  readonly [Name in
+    | 'limit'
+    | 'revision'
+    | 'serializable'
+    | 'keysOnly'
+    | 'countOnly'
+    | 'sortOrder'
+    | 'sortTarget']: NonNullable<RangeOptions[Name]>;
+};
+
+/** @throws UsageError */
+export function rangeOptions(options: GetOptions): ReadRange {
+  const { keysOnly = false, printValueOnly = false, countOnly = false } = options;
+  const shapes = [
+    ...(keysOnly ? ['--keys-only'] : []),
+    ...(printValueOnly ? ['--print-value-only'] : []),
+    ...(countOnly ? ['--count-only'] : []),
+  ];
+  if (shapes.length > 1) {
+    throw new UsageError(`${shapes.join(' and ')} cannot be used together`);
+  }
+  return {
+    limit: wholeNumber(options.limit, '--limit'),
+    revision: wholeNumber(options.rev, '--rev'),
+    serializable: options.consistency === 's',
+    keysOnly,
+    countOnly,
+    sortOrder: named(orders, options.order, '--order') ?? 'none',
+    sortTarget: named(targets, options.sortBy, '--sort-by') ?? 'key',
+  };
+}
+
+function named<Value>(
+  values: Readonly<Record<string, Value>>,
+  given: string | undefined,
+  flag: string,
+): Value | undefined {
+  if (given === undefined) return undefined;
+  const name = given.toUpperCase();
+  const value = Object.hasOwn(values, name) ? values[name] : undefined;
+  if (value !== undefined) return value;
+  throw new UsageError(
+    `${flag} is "${given}"; it must be ${Object.keys(values)
+      .join(', ')
+      .replace(/, (?=\w+$)/, ' or ')}`,
+  );
+}

@@ -1,0 +1,101 @@
+import type { PutReply } from '@lockstep/client';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { UsageError } from '../shell/failure.ts';
+import { warn } from '../shell/io.ts';
+import { verb } from '../shell/verb.ts';
+import { get } from './get.ts';
+import { checkedPutOptions, delOptions, putOptions } from './key-options.ts';
+import { deleted, written } from './reply-lines.ts';
+import { selection } from './selection.ts';
+import { watch } from './watch.ts';
+
+export const keyVerbs = [
+  verb({
+    usage: 'put <key> [value]',
+    summary: 'write a key',
+    description: 'Writes a key. Without VALUE, reads the value from standard input.',
+    options: putOptions,
+    examples: `
+# write a key, and read it
+lockstep put hello world
+lockstep get hello
+# write the output of another program
+date | lockstep put config/date
+# attach a key to a lease, which deletes the key when it expires
+lockstep lease grant 600 --id 1
+lockstep put workers/a busy --lease 1`,
+    async run(context, { key, value, ...options }) {
+      const { ignoreValue, ...rest } = checkedPutOptions(options, value !== undefined);
+      const bytes = ignoreValue ? undefined : (value ?? (await readAll(context)));
+      const reply: PutReply = await withClient(context, (client) =>
+        bytes === undefined
+          ? client.put(key, undefined, { ...rest, ignoreValue: true })
+          : client.put(key, bytes, rest),
+      );
+      return { json: reply, text: written(reply) };
+    },
+  }),
+  get,
+  verb({
+    usage: 'del <key> [range_end]',
+    summary: 'delete keys',
+    description:
+      'Deletes a key, or the range [key, range_end), and prints the number of deleted keys.',
+    options: delOptions,
+    examples: `
+lockstep del hello
+# all keys with a prefix; prints the deleted key-value pairs
+lockstep del config/ --prefix --prev-kv`,
+    async run(context, { key, range_end: rangeEnd, ...options }) {
+      const selector = selection(key, rangeEnd, options);
+      const reply = await withClient(context, (client) => client.delete(selector, options));
+      return { json: reply, text: () => deleted(reply) };
+    },
+  }),
+  verb({
+    usage: 'txn',
+    summary: 'run several operations in one transaction',
+    description: 'Runs put, get and del operations in one transaction, depending on conditions.',
+    options: { '-i, --interactive': 'prompt for each section of the input' },
+    help: `
+Standard input has three sections, each terminated by an empty line: conditions, requests to run if
+all conditions are true, and requests to run otherwise. For example:
+
+  mod("key1") > "0"
+
+  put key1 "overwrote key1"
+  get key1
+
+  put key1 "created key1"
+
+Conditions compare version, create, mod, value or lease with = != < or >. Words can be in double
+quotes with Go escapes (\\n, \\x00), or in single quotes without escapes.`,
+    examples: `
+# create a key, or read it if it exists
+printf '%s\\n' 'create("owner") = "0"' '' 'put owner me' '' 'get owner' '' | lockstep txn`,
+    async run(context, { interactive = false }) {
+      const { runTransaction } = await import('./txn.ts');
+      return runTransaction(context, interactive);
+    },
+  }),
+  watch,
+];
+
+const inputBytesMax = 4 * 1024 * 1024;
+
+async function readAll({ io }: Context): Promise<Uint8Array> {
+  if (io.stdin.isTTY === true)
+    warn(io, 'reading the value from the terminal; press Ctrl-D after it');
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of io.stdin) {
+    const bytes = Buffer.from(chunk);
+    chunks.push(bytes);
+    size += bytes.length;
+    if (size > inputBytesMax) {
+      throw new UsageError('the value is too large: the limit for a key and its value is 1.5 MiB');
+    }
+  }
+  return Buffer.concat(chunks);
+}

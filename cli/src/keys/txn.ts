@@ -1,0 +1,118 @@
+import type {
+  Compare,
+  DeleteOutcome,
+  Operations,
+  PutOutcome,
+  RangeOutcome,
+  TxnOutcome,
+} from '@lockstep/client';
+import type { Answer } from '../output/answer.ts';
+import { lines } from '../output/format.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { UsageError } from '../shell/failure.ts';
+import { print } from '../shell/io.ts';
+import { deleted, found, written } from './reply-lines.ts';
+import { parseCompare, parseStep, type Step } from './txn-lines.ts';
+
+/** Reads a transaction from standard input, and sends it. */
+export async function runTransaction(context: Context, prompts: boolean): Promise<Answer> {
+  const input = new Sections(context, prompts);
+  const compare: Compare[] = await input.section('compares', parseCompare);
+  const success: Step[] = await input.section('success requests (get, put, del)', parseStep);
+  const failure: Step[] = await input.section('failure requests (get, put, del)', parseStep);
+  return withClient(context, async (client) => {
+    const reply = await client.txn({
+      compare,
+      success: operationsOf(success),
+      failure: operationsOf(failure),
+    });
+    const steps = reply.succeeded ? success : failure;
+    const results = steps.map(({ name }, at) => ({ [name]: reply.results[at] }));
+    return {
+      json: { ...reply, results },
+      text: () =>
+        Buffer.concat([
+          lines([reply.succeeded ? 'SUCCESS' : 'FAILURE']),
+          ...steps.flatMap((step, at) => [lines(['']), resultOf(step, reply, at)]),
+        ]),
+    };
+  });
+}
+
+function operationsOf(steps: readonly Step[]): Operations {
+  return steps.map(({ operation }) => operation);
+}
+
+function resultOf(
+  step: Step,
+  { results }: TxnOutcome<Operations, Operations>,
+  at: number,
+): Uint8Array {
+  // Results are in the order of the operations.
+  const result: unknown = results[at];
+  if (step.name === 'put') return written(result as PutOutcome);
+  if (step.name === 'deleteRange') return deleted(result as DeleteOutcome);
+  return found(result as RangeOutcome, step.options);
+}
+
+/** Reads the sections of a transaction, each terminated by an empty line. */
+class Sections {
+  readonly #context: Context;
+  readonly #prompts: boolean;
+  readonly #lines: AsyncGenerator<string, void, undefined>;
+  #count = 0;
+
+  constructor(context: Context, prompts: boolean) {
+    this.#context = context;
+    this.#prompts = prompts;
+    this.#lines = textLines(context.io.stdin);
+  }
+
+  async section<Row>(name: string, parse: (line: string) => Row): Promise<Row[]> {
+    if (this.#prompts) await print(this.#context.io, `${name}:\n`);
+    const rows: Row[] = [];
+    for (;;) {
+      this.#count++;
+      const next = await this.#lines.next();
+      if (next.done === true) {
+        throw new UsageError(
+          `the input ended in the ${name}: end each of the three sections (compares, success requests, failure requests) with an empty line`,
+        );
+      }
+      const line = next.value.trim();
+      if (line === '') return rows;
+      try {
+        rows.push(parse(line));
+      } catch (error) {
+        if (!(error instanceof UsageError)) throw error;
+        throw new UsageError(`line ${this.#count}: ${error.message}`);
+      }
+    }
+  }
+}
+
+async function* textLines(
+  stdin: AsyncIterable<Uint8Array | string>,
+): AsyncGenerator<string, void, undefined> {
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  let rest = '';
+  for await (const chunk of stdin) {
+    rest += decoded(() => decoder.decode(Buffer.from(chunk), { stream: true }));
+    const whole = rest.split('\n');
+    rest = whole.pop() ?? '';
+    yield* whole;
+  }
+  rest += decoded(() => decoder.decode());
+  if (rest !== '') yield rest;
+}
+
+function decoded(decode: () => string): string {
+  try {
+    return decode();
+  } catch {
+    throw new UsageError(
+      'the input is not valid UTF-8; write other bytes as escapes in double quotes, for example "\\xff"',
+    );
+  }
+}

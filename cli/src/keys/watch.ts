@@ -1,0 +1,156 @@
+import type { Client, WatchRequest } from '@lockstep/client';
+import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
+import { show } from '../output/answer.ts';
+import { repeated, wholeNumber } from '../shell/arguments.ts';
+import { typedLine } from '../shell/commands.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes, UsageError } from '../shell/failure.ts';
+import { warn } from '../shell/io.ts';
+import type { OptionsOf } from '../shell/options.ts';
+import { untilStopped } from '../shell/until-stopped.ts';
+import { verb } from '../shell/verb.ts';
+import { selection, selectionOptions } from './selection.ts';
+import { watchLines } from './watch-lines.ts';
+import type { WatchOperands } from './watch-operands.ts';
+import { watchOperands } from './watch-operands.ts';
+
+const watchOptions = {
+  ...selectionOptions,
+  ...hookOptions,
+  '--also <key>': { help: 'additional key to watch; can be repeated', collect: repeated },
+  '--rev <revision>': 'start at this revision',
+  '--prev-kv': 'also print the previous key-value pair',
+  '--keys-only': 'print only keys',
+  '--filter <events>': { help: 'event type to omit', choices: ['noput', 'nodelete'] },
+  '--progress-notify': 'periodically print the current revision of the watch',
+  '--initial': 'start with the existing keys, as puts',
+  '--exit-on-error': 'exit with code 4 when the command fails',
+} as const;
+
+type WatchOptions = OptionsOf<typeof watchOptions>;
+
+export const watch = verb({
+  usage: 'watch <key> [range_end] [command...]',
+  shownUsage: '[options] <key> [range_end] [-- command...]',
+  summary: 'print changes of keys, or run a command for each change',
+  description:
+    'Prints changes of a key, or of the range [key, range_end), until Ctrl-C. With a ' +
+    'command, runs it for each event, one at a time.',
+  options: watchOptions,
+  help: `
+The command gets the value on standard input, and these environment variables:
+  LOCKSTEP_EVENT_TYPE       put or delete
+  LOCKSTEP_KEY              the key; if it is not valid UTF-8, LOCKSTEP_KEY_BASE64 is set instead
+  LOCKSTEP_VALUE            the value of a put, if it is text of at most 64 KiB
+  LOCKSTEP_VALUE_BYTES      length of the value in bytes
+  LOCKSTEP_PREV_VALUE       with --prev-kv, the previous value, if it is text of at most 64 KiB
+  LOCKSTEP_REVISION         revision of the event
+  LOCKSTEP_CREATE_REVISION  revision that created the key (puts only)
+  LOCKSTEP_VERSION          version of the key: 1 for a new key, 0 for a deleted one
+  LOCKSTEP_LEASE            id of the lease, or 0
+"lockstep" in the command uses the same endpoints, TLS files and user name. A password or token that
+was given as an option is not passed on: set LOCKSTEP_PASSWORD.
+For scripts written for etcdctl, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and
+ETCD_WATCH_REVISION are also set, in the format of etcdctl.
+
+If the command fails, the watch prints an error and continues. With --retry, it runs the command
+again with the latest event of that key. With --settle, one run follows the changes of all keys, at
+the latest after ten times the duration, and gets the last event. To apply changes from before the
+start, use --initial; it does not report keys that were deleted before.
+
+Ctrl-C is forwarded to a running command, and the watch stops when the command exits. A second
+Ctrl-C kills the command.`,
+  examples: `
+lockstep watch config/ --prefix
+# all changes of a key since revision 2
+lockstep watch hello --rev 2
+# run a command for each event
+lockstep watch config/ --prefix -- sh -c 'echo "$LOCKSTEP_EVENT_TYPE $LOCKSTEP_KEY: $(cat)"'
+# at the start and after changes, run a command once, until it succeeds
+lockstep watch config/ --prefix --initial --settle 500ms --retry -- lockstep get config/ --prefix`,
+  parse: (options, command) => ({ options, ...watchOperands(command.args, typedLine(command)) }),
+  run: (context, { options, ...operands }) => runWatch(context, operands, options),
+});
+
+async function runWatch(
+  context: Context,
+  { key, rangeEnd, command }: WatchOperands,
+  options: WatchOptions,
+): Promise<number> {
+  if (command === undefined) refuseWithoutCommand(options);
+  else refuseWithCommand(context, options);
+  const policy = hookPolicy(options, command !== undefined);
+  const { initial = false, exitOnError = false } = options;
+  if (policy.retries && exitOnError) {
+    throw new UsageError('--retry and --exit-on-error cannot be used together');
+  }
+  if (initial && options.rev !== undefined) {
+    throw new UsageError('--initial and --rev cannot be used together');
+  }
+  const { prevKv = false, keysOnly = false, progressNotify = false } = options;
+  const { filter, also = [] } = options;
+  const request: WatchRequest = {
+    ranges: [
+      selection(key, rangeEnd, options),
+      ...also.map((other) => selection(other, undefined, options)),
+    ],
+    startRevision: wholeNumber(options.rev, '--rev'),
+    initial,
+    onCompaction: initial ? 'relist' : undefined,
+    prevKv,
+    keysOnly,
+    noPut: filter === 'noput',
+    noDelete: filter === 'nodelete',
+    progressNotify,
+  };
+  if (command !== undefined) {
+    context.io.dropUnwritable();
+    const { runHook } = await import('./event-hook.ts');
+    return runHook(context, request, { words: command, policy, exitOnError });
+  }
+  const { Maintenance } = await import('@lockstep/client');
+  return untilStopped(context, async (client, signal) => {
+    // Fails if no member answers within --timeout; `watch` would wait for ever.
+    await new Maintenance(client).status(undefined, { signal });
+    await printEvents(context, client, { ...request, signal }, progressNotify);
+    return exitCodes.ok;
+  });
+}
+
+function refuseWithoutCommand({ exitOnError = false, settle }: WatchOptions): void {
+  const flag = exitOnError ? '--exit-on-error' : settle === undefined ? undefined : '--settle';
+  if (flag !== undefined) throw new UsageError(`${flag} requires a command after "--"`);
+}
+
+function refuseWithCommand({ output }: Context, options: WatchOptions): void {
+  const printing = [
+    ...(output === 'json' ? ['--output json'] : []),
+    ...(options.progressNotify === true ? ['--progress-notify'] : []),
+  ];
+  if (printing.length === 0) return;
+  throw new UsageError(`${printing[0]} cannot be used with a command, which writes its own output`);
+}
+
+export async function printEvents(
+  context: Context,
+  client: Client,
+  request: WatchRequest,
+  withProgress = false,
+): Promise<void> {
+  const { keysOnly = false } = request;
+  for await (const item of client.watch(request).items()) {
+    const { type, revision } = item;
+    if (type === 'events') {
+      const { events } = item;
+      await show(context, {
+        json: { revision, events },
+        text: () => watchLines(context.io, item, keysOnly),
+      });
+    } else if (type === 'progress' && withProgress) {
+      await show(context, { json: { progress: revision }, text: `progress notify: ${revision}\n` });
+    } else if (type === 'relisted' && item.reset !== undefined) {
+      const why = 'it was restored from a backup or had lost its data';
+      warn(context.io, `the store was replaced: ${why}; its keys are printed above`);
+    }
+  }
+}

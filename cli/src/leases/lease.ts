@@ -1,0 +1,157 @@
+import type { Client } from '@lockstep/client';
+import type { Answer } from '../output/answer.ts';
+import { show } from '../output/answer.ts';
+import { wholeNumber } from '../shell/arguments.ts';
+import { withClient } from '../shell/client.ts';
+import type { Context } from '../shell/context.ts';
+import { exitCodes, UsageError } from '../shell/failure.ts';
+import { group, verb } from '../shell/verb.ts';
+import { leaseId } from './lease-id.ts';
+
+export const lease = group({
+  name: 'lease',
+  summary: 'manage leases, which delete their keys when they expire',
+  description:
+    'Manages leases. A lease that is not renewed within its TTL expires, and its keys are ' +
+    'deleted. Lease ids are printed in decimal, and accepted in decimal, or in hexadecimal ' +
+    'with 0x.',
+  verbs: [
+    verb({
+      usage: 'grant <ttl>',
+      summary: 'create a lease with a TTL in seconds',
+      description: 'Creates a lease with a TTL in seconds (at least 2) and prints its id.',
+      options: { '--id <id>': 'id of the lease (chosen by the cluster)' },
+      examples: `
+lockstep lease grant 60
+# choose the id, and attach a key to the lease
+lockstep lease grant 60 --id 1234
+lockstep put workers/b busy --lease 1234`,
+      parse({ ttl, id }) {
+        if (!/^\d+$/.test(ttl)) {
+          throw new UsageError(`the TTL is "${ttl}"; it must be a whole number of seconds`);
+        }
+        const request = {
+          ttl: wholeNumber(ttl, 'the TTL'),
+          id: id === undefined ? undefined : leaseId(id, '--id'),
+        };
+        if (request.ttl === 0) throw new UsageError('the TTL is 0; it must be 1 second or more');
+        return request;
+      },
+      async run(context, request) {
+        const reply = await withClient(context, (client) => client.leases.grant(request));
+        return { json: reply, text: `lease ${reply.id} granted with TTL(${reply.ttl}s)\n` };
+      },
+    }),
+    verb({
+      usage: 'keep-alive <id>',
+      summary: 'renew a lease until Ctrl-C',
+      description:
+        'Renews a lease three times per TTL until Ctrl-C. Exits with 1 if the lease has expired.',
+      options: { '--once': 'renew the lease once and exit' },
+      examples: `
+lockstep lease keep-alive 1234
+lockstep lease keep-alive 1234 --once`,
+      run: (context, { id, once = false }) => keepAlive(context, leaseId(id, 'the lease'), once),
+    }),
+    verb({
+      usage: 'timetolive <id>',
+      summary: 'print the remaining time of a lease',
+      description: 'Prints the TTL and the remaining time of a lease, in seconds.',
+      options: { '--keys': 'also print the attached keys' },
+      examples: 'lockstep lease timetolive 1234 --keys',
+      table: true,
+      async run(context, { id: given, keys = false }) {
+        const id = leaseId(given, 'the lease');
+        const info = await withClient(context, (client) => client.leases.timeToLive(id, { keys }));
+        const head = ['lease', 'granted', 'remaining', ...(keys ? ['keys'] : [])];
+        if (info === undefined) {
+          return {
+            json: { id, ttl: -1 },
+            text: `lease ${id} already expired\n`,
+            table: () => ({ head, rows: [[id, '', 'expired', ...(keys ? [''] : [])]] }),
+          };
+        }
+        const names = info.keys.map((key) => (typeof key === 'string' ? key : JSON.stringify(key)));
+        const times = [`${info.grantedTtl} s`, `${info.ttl} s`];
+        const attached = keys ? `, attached keys([${names.join(' ')}])` : '';
+        return {
+          json: info,
+          text: `lease ${id} granted with TTL(${info.grantedTtl}s), remaining(${info.ttl}s)${attached}\n`,
+          table: () => ({ head, rows: [[id, ...times, ...(keys ? [names.join(' ')] : [])]] }),
+        };
+      },
+    }),
+    verb({
+      usage: 'list',
+      summary: 'print the ids of all leases',
+      description: 'Prints the ids of all leases.',
+      examples: 'lockstep lease list',
+      table: true,
+      async run(context) {
+        const ids = await withClient(context, (client) => client.leases.list());
+        return {
+          json: ids,
+          text: [`found ${ids.length} leases`, ...ids],
+          table: () => ({ head: ['lease'], rows: ids.map((id) => [id]) }),
+        };
+      },
+    }),
+    verb({
+      usage: 'revoke <id>',
+      summary: 'revoke a lease and delete its keys',
+      description: 'Revokes a lease and deletes its keys.',
+      examples: 'lockstep lease revoke 1234',
+      parse: ({ id }) => leaseId(id, 'the lease'),
+      async run(context, id) {
+        const reply = await withClient(context, (client) => client.leases.revoke(id));
+        return { json: reply, text: `lease ${id} revoked\n` };
+      },
+    }),
+  ],
+});
+
+async function keepAlive(context: Context, id: string, once: boolean): Promise<Answer | number> {
+  const { LockstepError } = await import('@lockstep/client');
+  const { io } = context;
+  if (!once) io.dropUnwritable();
+  const stop = new AbortController();
+  const { signal } = stop;
+  const release = once ? () => {} : io.onStop(() => stop.abort());
+  const use = async (client: Client): Promise<number> => {
+    for (;;) {
+      const ttl = await client.leases.keepAlive(id, { signal });
+      await show(context, { json: { id, ttl }, text: `lease ${id} keepalived with TTL(${ttl})\n` });
+      if (once) return exitCodes.ok;
+      await pause((ttl * 1_000) / 3, signal);
+    }
+  };
+  try {
+    return await withClient(context, use, { learnEndpoints: !once });
+  } catch (error) {
+    if (signal.aborted) return exitCodes.ok;
+    if (once || !(error instanceof LockstepError) || error.code !== 'lease_not_found') throw error;
+    return {
+      json: { id, ttl: 0 },
+      text: `lease ${id} expired or revoked.\n`,
+      exitCode: exitCodes.refused,
+    };
+  } finally {
+    release();
+  }
+}
+
+function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(done, ms);
+    const abort = (): void => {
+      clearTimeout(timer);
+      reject(signal.reason);
+    };
+    function done(): void {
+      signal.removeEventListener('abort', abort);
+      resolve();
+    }
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort, { once: true });
+  });
+}

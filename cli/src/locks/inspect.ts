@@ -1,0 +1,191 @@
+import type { LeaseInfo } from '@lockstep/client';
+import type {
+  LockHolder,
+  LockQueue,
+  PermitHolder,
+  RwLockHolder,
+  SemaphoreState,
+} from '@lockstep/locks';
+import { inspectElection } from '../elections/inspect-election.ts';
+import type { Table } from '../output/answer.ts';
+import { printable } from '../output/printable.ts';
+import { withClient } from '../shell/client.ts';
+import { group, verb } from '../shell/verb.ts';
+import { holderCell, holderName } from './holder-name.ts';
+
+export const inspect = group({
+  name: 'inspect',
+  summary: 'print who holds a lock, a permit or leadership, and who waits',
+  description: 'Prints who holds a lock, a permit or leadership, and who waits for it.',
+  verbs: [
+    verb({
+      usage: 'lock <name>',
+      summary: 'print the holder and waiters of a lock',
+      description:
+        'Prints the holder of a lock with its fencing token and lease, and the waiters in order.',
+      examples: `
+lockstep inspect lock nightly
+lockstep inspect lock nightly --output table`,
+      table: true,
+      async run(context, { name }) {
+        const { checkedName, inspectMutex } = await import('@lockstep/locks');
+        checkedName(name);
+        return withClient(context, async (client) => {
+          const queue = await inspectMutex(client, name);
+          const { holder, waiting } = queue;
+          const times = holder && (await client.leases.timeToLive(holder.lease));
+          const { ttl, grantedTtl } = times ?? {};
+          return {
+            json: {
+              name,
+              holder: holder === undefined ? null : { ...holder, ttl, grantedTtl },
+              waiting,
+            },
+            text: () => lockLines(name, queue, times),
+            table: () => lockTable(queue, times),
+          };
+        });
+      },
+    }),
+    verb({
+      usage: 'rwlock <name>',
+      summary: 'print the holders and waiters of a readers-writer lock',
+      description:
+        'Prints the readers or the writer that hold a readers-writer lock, and the waiters in ' +
+        'order.',
+      examples: 'lockstep inspect rwlock catalog',
+      table: true,
+      async run(context, { name }) {
+        const { checkedName, inspectRwLock } = await import('@lockstep/locks');
+        checkedName(name);
+        const queue = await withClient(context, (client) => inspectRwLock(client, name));
+        const isFree = queue.holders.length === 0;
+        const how = queue.holders[0]?.mode === 'write' ? 'held for writing:' : 'held for reading:';
+        return {
+          json: { name, ...queue },
+          text: () => [
+            `the lock ${quoted(name)} is ${isFree ? 'free' : how}`,
+            ...holderLines(queue, mode),
+          ],
+          table: () => (isFree ? { head: ['place'], rows: [['free']] } : holderTable(queue, mode)),
+        };
+      },
+    }),
+    verb({
+      usage: 'semaphore <name>',
+      summary: 'print the limit, holders and waiters of a semaphore',
+      description:
+        'Prints the current and the declared limit, the total weight in use, the holders with ' +
+        'their weights, and the waiters in order.',
+      examples: `
+lockstep inspect semaphore gpu
+lockstep inspect semaphore gpu --output table`,
+      table: true,
+      async run(context, { name }) {
+        const { checkedName, inspectSemaphore } = await import('@lockstep/locks');
+        checkedName(name);
+        const state = await withClient(context, (client) => inspectSemaphore(client, name));
+        return {
+          json: { name, ...state },
+          text: () => semaphoreLines(name, state),
+          table: () => semaphoreTables(state),
+        };
+      },
+    }),
+    inspectElection,
+  ],
+});
+
+/** Undefined if there is no holder, or its lease has just expired. */
+type LeaseTimes = Pick<LeaseInfo, 'ttl' | 'grantedTtl'> | undefined;
+
+function lockLines(name: string, { holder, waiting }: LockQueue, times: LeaseTimes): string[] {
+  if (holder === undefined) return [`the lock ${quoted(name)} is free`];
+  return [
+    `the lock ${quoted(name)} is held by ${holderName(holder)}`,
+    `  token ${holder.token}, ${leaseOf(holder, times)}`,
+    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, next first:`]),
+    ...waiting.map((one) => `  ${holderName(one)}, token ${one.token}, lease ${one.lease}`),
+  ];
+}
+
+function leaseOf({ lease }: LockHolder, leaseTimes: LeaseTimes): string {
+  if (leaseTimes === undefined) return `lease ${lease}, which has just ended`;
+  return `lease ${lease}, which lives for ${leaseTimes.ttl} s of ${leaseTimes.grantedTtl} s if it is not renewed`;
+}
+
+function lockTable({ holder, waiting }: LockQueue, times: LeaseTimes): Table {
+  const head = ['place', 'identity', 'token', 'lease', 'remaining'];
+  if (holder === undefined) return { head, rows: [['free', '', '', '', '']] };
+  const row = (place: string, one: LockHolder, remaining: string): string[] => [
+    ...[place, holderCell(one), String(one.token)],
+    ...[one.lease, remaining],
+  ];
+  const first = row('holder', holder, times === undefined ? '' : `${times.ttl} s`);
+  return { head, rows: [first, ...waiting.map((one, at) => row(String(at + 1), one, ''))] };
+}
+
+function semaphoreLines(name: string, state: SemaphoreState): string[] {
+  const { limit, declared, inUse, holders } = state;
+  const rows = [`the semaphore ${quoted(name)}: ${inUse} of ${limit} in use`];
+  if (limit === 0) rows.push('  a pause: nobody is let in until the limit is raised');
+  if (declared !== limit) rows.push(`  programs declare ${declared}; it was resized since`);
+  if (holders.length > 0) rows.push(`${holders.length} holding:`);
+  return [...rows, ...holderLines(state, weight)];
+}
+
+function semaphoreTables(state: SemaphoreState): Table[] {
+  const { limit, declared, inUse, holders, waiting } = state;
+  const head = ['limit', 'declared', 'in use', 'holders', 'waiting'];
+  const counts = [limit, declared, inUse, holders.length, waiting.length].map(String);
+  const isUnused = holders.length === 0 && waiting.length === 0;
+  return [{ head, rows: [counts] }, ...(isUnused ? [] : [holderTable(state, weight)])];
+}
+
+interface HolderList<One extends LockHolder> {
+  readonly holders: readonly One[];
+  readonly waiting: readonly One[];
+}
+
+/** The column that differs between kinds of locks: the mode or the weight. */
+interface Column<One extends LockHolder> {
+  readonly name: string;
+  of(one: One): string;
+}
+
+const mode: Column<RwLockHolder> = { name: 'mode', of: (one) => one.mode };
+const weight: Column<PermitHolder> = { name: 'weight', of: (one) => String(one.weight) };
+
+function holderLines<One extends LockHolder>(
+  { holders, waiting }: HolderList<One>,
+  { name, of }: Column<One>,
+): string[] {
+  const line = (one: One): string =>
+    `  ${holderName(one)}, ${name} ${of(one)}, token ${one.token}, lease ${one.lease}`;
+  return [
+    ...holders.map(line),
+    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, next first:`]),
+    ...waiting.map(line),
+  ];
+}
+
+function holderTable<One extends LockHolder>(
+  { holders, waiting }: HolderList<One>,
+  { name, of }: Column<One>,
+): Table {
+  const row = (place: string, one: One): string[] => [
+    ...[place, holderCell(one), of(one)],
+    ...[String(one.token), one.lease],
+  ];
+  return {
+    head: ['place', 'identity', name, 'token', 'lease'],
+    rows: [
+      ...holders.map((one) => row('holder', one)),
+      ...waiting.map((one, at) => row(String(at + 1), one)),
+    ],
+  };
+}
+
+function quoted(name: string): string {
+  return `"${printable(Buffer.from(name))}"`;
+}
