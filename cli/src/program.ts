@@ -1,7 +1,7 @@
-/** Defines the commands and global options. The module that implements a command is loaded when the command runs. */
+/** Defines the global options, and lists the verbs. */
 
 import { type Argument, Command, Option } from 'commander';
-import { addRebootCommands } from '../../recipes/reboot-coordinator/command/commands/reboot.ts';
+import { reboot } from '../../recipes/reboot-coordinator/command/reboot.ts';
 import { auth } from './auth/auth.ts';
 import { role } from './auth/role.ts';
 import { user } from './auth/user.ts';
@@ -17,18 +17,27 @@ import { lockVerbs } from './locks/locks.ts';
 import { serveVerbs } from './serve/serve.ts';
 import { durationMs } from './shell/arguments.ts';
 import { childEnvironment } from './shell/child-environment.ts';
-import { withExamples } from './shell/commands.ts';
 import type { Context, OutputFormat } from './shell/context.ts';
 import { UsageError } from './shell/failure.ts';
 import type { Io } from './shell/io.ts';
 import { authOf } from './shell/password.ts';
 import { readTlsFiles, type TlsFiles } from './shell/tls-files.ts';
-import type { Shell } from './shell/verb.ts';
-import { addVerbs } from './shell/verb.ts';
+import { addVerbs, withExamples } from './shell/verb.ts';
 import { snapshot } from './snapshots/snapshot.ts';
 
 export const version = '1.1.0';
 const defaultEndpoint = '127.0.0.1:2379';
+
+const verbs = {
+  'Run members:': serveVerbs,
+  'Read, write and watch keys:': [...keyVerbs, ...configurationVerbs, files],
+  'Manage leases:': [lease],
+  'Locks and elections:': lockVerbs,
+  'Reboot a fleet:': [reboot],
+  'Manage the cluster:': [...clusterVerbs, snapshot, migrate, certs],
+  'Manage users and roles:': [role, user, auth],
+  'Help and completion:': helpVerbs,
+};
 
 interface GlobalOptions extends TlsFiles {
   readonly endpoints?: string;
@@ -51,9 +60,6 @@ export function buildProgram(io: Io): Program {
   let exitCode = 0;
   const program = new Command('lockstep');
   const context = (): Context => contextOf(program, io);
-  const run = async (command: Promise<number>): Promise<void> => {
-    exitCode = await command;
-  };
   program
     .description('Coordination for fleets and Node services: a replicated store with watches.')
     .usage('<command> [options]')
@@ -86,34 +92,10 @@ export function buildProgram(io: Io): Program {
         .choices(['simple', 'json', 'table'])
         .default('simple'),
     );
-  const cli = { program, context, run };
-  const shell: Shell = {
-    context,
-    setExitCode(code) {
-      exitCode = code;
-    },
+  const setExitCode = (code: number): void => {
+    exitCode = code;
   };
-  addVerbs(
-    program,
-    {
-      'Run members:': serveVerbs,
-      'Read, write and watch keys:': [...keyVerbs, ...configurationVerbs, files],
-      'Manage leases:': [lease],
-      'Locks and elections:': lockVerbs,
-    },
-    shell,
-  );
-  program.commandsGroup('Reboot a fleet:');
-  addRebootCommands(cli);
-  addVerbs(
-    program,
-    {
-      'Manage the cluster:': [...clusterVerbs, snapshot, migrate, certs],
-      'Manage users and roles:': [role, user, auth],
-      'Help and completion:': helpVerbs,
-    },
-    shell,
-  );
+  addVerbs(program, verbs, { context, setExitCode });
   withExamples(program, firstSteps).addHelpText('after', furtherHelp);
   return { command: program, context, exitCode: () => exitCode };
 }

@@ -6,10 +6,10 @@ import { print, warn } from '../shell/io.ts';
 /** What a verb prints, in each format of `--output`. A function is called only for its own format. */
 export interface Answer {
   /** Without it and without `jsonLines`, `--output json` prints the text. */
-  readonly json?: object | undefined | (() => object);
+  readonly json?: Lazy<object>;
   /** Any number of values, each on a line. */
-  readonly jsonLines?: readonly unknown[];
-  readonly text: Text | (() => Text);
+  readonly jsonLines?: Lazy<readonly object[]>;
+  readonly text: Lazy<Text>;
   /** Returns a table, or tables and lines. Without it, `--output table` prints the text. */
   readonly table?: () => Table | (Table | string)[];
   /** Follow the text on standard error. JSON and tables do without them. */
@@ -18,6 +18,8 @@ export interface Answer {
   readonly warnings?: readonly string[];
   readonly exitCode?: number;
 }
+
+type Lazy<Value> = Value | (() => Value);
 
 /** A string or bytes are printed as they are. Each item of a list is a line. */
 type Text = string | Uint8Array | readonly string[];
@@ -45,12 +47,16 @@ export async function show(context: Context, answer: Answer): Promise<number> {
 export function formatted({ output }: Context, answer: Answer): string | Uint8Array {
   const { json, jsonLines } = answer;
   if (output === 'json' && (json ?? jsonLines) !== undefined) {
-    const values = jsonLines ?? [typeof json === 'function' ? json() : json];
+    const values = jsonLines === undefined ? [evaluated(json)] : evaluated(jsonLines);
     return values.map((value) => `${JSON.stringify(value)}\n`).join('');
   }
-  const text = typeof answer.text === 'function' ? answer.text() : answer.text;
+  const text = evaluated(answer.text);
   if (typeof text === 'string' || text instanceof Uint8Array) return text;
   return text.map((line) => `${line}\n`).join('');
+}
+
+function evaluated<Value>(value: Lazy<Value>): Value {
+  return value instanceof Function ? value() : value;
 }
 
 async function drawn(io: Io, parts: readonly (Table | string)[]): Promise<string> {

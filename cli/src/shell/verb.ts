@@ -5,7 +5,7 @@
 
 import type { Command } from 'commander';
 import { type Answer, show } from '../output/answer.ts';
-import { pathOf, withExamples } from './commands.ts';
+import { pathOf } from './commands.ts';
 import type { Context } from './context.ts';
 import { UsageError } from './failure.ts';
 import type { OptionRow } from './options.ts';
@@ -121,6 +121,14 @@ function checkTable<Request>(
   const use = table === undefined ? `"${name}"` : table.except(request, name);
   if (use === undefined) return;
   throw new UsageError(`${use} does not support --output table; use simple or json`);
+}
+
+export function withExamples(command: Command, examples: string): Command {
+  const lines = examples.trim().split('\n');
+  return command.addHelpText(
+    'after',
+    `\nExamples:\n${lines.map((line) => `  ${line}`).join('\n')}`,
+  );
 }
 
 interface Group {

@@ -1,64 +1,62 @@
-import type { Client } from '@lockstep/client';
-import { type HistoryEntry, Operator } from '@lockstep/reboot-coordinator';
-import { entryReason, historyLine, utcTime } from '@lockstep/reboot-coordinator/description';
-import { json } from '../../../cli/src/output/format.ts';
+import type { HistoryEntry } from '@lockstep/reboot-coordinator';
+import type { Answer } from '../../../cli/src/output/answer.ts';
+import { show } from '../../../cli/src/output/answer.ts';
 import { printableText } from '../../../cli/src/output/printable.ts';
-import { table } from '../../../cli/src/output/table.ts';
 import { wholeNumber } from '../../../cli/src/shell/arguments.ts';
-import { withClient } from '../../../cli/src/shell/client.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
-import { ourName } from '../../../cli/src/shell/identity.ts';
-import { print, warn } from '../../../cli/src/shell/io.ts';
+import { exitCodes } from '../../../cli/src/shell/failure.ts';
 import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
+import { verb } from '../../../cli/src/shell/verb.ts';
+import { operatorOf, withOperator } from './operator.ts';
 
-export interface HistoryOptions {
-  readonly host?: string | undefined;
-  readonly group?: string | undefined;
-  readonly limit: string;
-  readonly follow?: boolean | undefined;
-}
-
-interface Filter {
-  readonly limit: number;
-  readonly host?: string | undefined;
-  readonly group?: string | undefined;
-}
-
-export async function history(context: Context, options: HistoryOptions): Promise<number> {
-  const { host, group, follow = false } = options;
-  const filter: Filter = { limit: wholeNumber(options.limit, '--limit', 1), host, group };
-  if (!follow) {
-    const entries = await withClient(context, (client) => operatorOf(client).history(filter));
-    await show(context, entries);
-    if (entries.length === 0) warn(context.io, 'the history has no matching entry');
-    return exitCodes.ok;
-  }
-  if (context.output === 'table') {
-    throw new UsageError('--follow does not support --output table; use simple or json');
-  }
-  return untilStopped(context, async (client, signal) => {
-    for await (const entry of operatorOf(client).followHistory({ ...filter, signal })) {
-      await show(context, [entry]);
+export const history = verb({
+  usage: 'history',
+  summary: 'print grants, results and orders',
+  description:
+    'Prints grants, steps of reboots, orders and policy changes. The newest entries are last.',
+  options: {
+    '--host <host>': 'print only this host, given by id or name',
+    '--group <name>': 'print only this group',
+    '--limit <count>': { help: 'maximum number of entries', default: '100' },
+    '--follow': 'also print new entries until Ctrl-C',
+  },
+  examples: `
+lockstep reboot history --group web --limit 20
+lockstep reboot history --follow --output json`,
+  parse: ({ host, group, limit, follow }) => ({
+    filter: { limit: wholeNumber(limit, '--limit', 1), host, group },
+    follow,
+  }),
+  table: { except: ({ follow }) => (follow ? '--follow' : undefined) },
+  async run(context, { filter, follow }) {
+    if (!follow) {
+      const entries = await withOperator(context, (operator) => operator.history(filter));
+      const warnings = entries.length === 0 ? ['the history has no matching entry'] : [];
+      return { ...(await answerOf(entries)), warnings };
     }
-    return exitCodes.ok;
-  });
-}
-
-function operatorOf(client: Client): Operator {
-  return new Operator(client, { by: ourName() });
-}
-
-async function show({ io, output }: Context, entries: readonly HistoryEntry[]): Promise<void> {
-  if (output === 'json') await print(io, entries.map(json).join(''));
-  else if (output === 'table') await print(io, await table(io, head, entries.map(cells)));
-  else await print(io, entries.map((entry) => `${printableText(historyLine(entry))}\n`).join(''));
-}
+    return untilStopped(context, async (client, signal) => {
+      const operator = await operatorOf(client);
+      for await (const entry of operator.followHistory({ ...filter, signal })) {
+        await show(context, await answerOf([entry]));
+      }
+      return exitCodes.ok;
+    });
+  },
+});
 
 const head = ['time', 'what', 'group', 'host', 'slot', 'version', 'by', 'reason'];
 
-function cells(entry: HistoryEntry): string[] {
-  const { at, kind, group = '', host = '', name = host, grant = '', version = '', by } = entry;
-  const rest = [kind, group, name, grant, version, by, entryReason(entry)];
-  return [utcTime(at), ...rest.map(printableText)];
+async function answerOf(entries: readonly HistoryEntry[]): Promise<Answer> {
+  const { entryReason, historyLine, utcTime } = await import(
+    '@lockstep/reboot-coordinator/description'
+  );
+  const cells = (entry: HistoryEntry): string[] => {
+    const { at, kind, group = '', host = '', name = host, grant = '', version = '', by } = entry;
+    const rest = [kind, group, name, grant, version, by, entryReason(entry)];
+    return [utcTime(at), ...rest.map(printableText)];
+  };
+  return {
+    jsonLines: entries,
+    text: () => entries.map((entry) => printableText(historyLine(entry))),
+    table: () => ({ head, rows: entries.map(cells) }),
+  };
 }

@@ -1,59 +1,65 @@
-import { type ImportOutcome, Operator } from '@lockstep/reboot-coordinator';
+import type { ImportOutcome } from '@lockstep/reboot-coordinator';
 import type { ImportedHolder } from '@lockstep/reboot-coordinator/node';
-import {
-  type GroupElsewhere,
-  type OtherCoordinator,
-  readSlotsElsewhere,
-} from '@lockstep/reboot-coordinator/policy';
-import { json, refuseTable } from '../../../cli/src/output/format.ts';
+import type { GroupElsewhere } from '@lockstep/reboot-coordinator/policy';
 import { printableText } from '../../../cli/src/output/printable.ts';
-import { withClient } from '../../../cli/src/shell/client.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
+import { repeated } from '../../../cli/src/shell/arguments.ts';
+import { UsageError } from '../../../cli/src/shell/failure.ts';
 import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
-import { ourName } from '../../../cli/src/shell/identity.ts';
-import { print } from '../../../cli/src/shell/io.ts';
-import { orUsageError } from './policy-options.ts';
-
-export interface ImportOptions {
-  readonly apply?: boolean;
-  readonly group?: string;
-  /** Entries of the form `THERE=HERE`. */
-  readonly groupMap?: readonly string[];
-}
+import { verb } from '../../../cli/src/shell/verb.ts';
+import { withOperator } from './operator.ts';
+import { orUsageError } from './option-values.ts';
 
 interface Plan {
   readonly group: GroupElsewhere;
   readonly holders: readonly ImportedHolder[];
 }
 
-export async function importSlots(
-  context: Context,
-  from: OtherCoordinator,
-  file: string,
-  options: ImportOptions,
-): Promise<number> {
-  refuseTable(context, 'reboot import');
-  const text = `${await readGivenFile(file)}`;
-  const names = namesOf(options.groupMap ?? []);
-  const { group, apply = false } = options;
-  const given = group === undefined ? { names } : { names, group };
-  const groups = orUsageError(() => readSlotsElsewhere(from, text, given));
-  const { importedHolder } = await import('@lockstep/reboot-coordinator/node');
-  const results = await withClient(context, async (client) => {
-    const operator = new Operator(client, { by: ourName() });
-    const results: { readonly plan: Plan; readonly outcome: ImportOutcome }[] = [];
-    for (const group of groups) {
-      const holders = group.holders.map((id) => importedHolder(from, id));
-      const ids = holders.map(({ id }) => ({ id }));
-      const what = { group: group.group, max: group.max, holders: ids, from };
-      const outcome = await (apply ? operator.importHolders(what) : operator.previewImport(what));
-      results.push({ plan: { group, holders }, outcome });
-    }
-    return results;
-  });
-  const { io, output } = context;
-  if (output === 'json') {
+export const importVerb = verb({
+  usage: 'import <from> <file>',
+  summary: 'import the groups and slots of locksmith or airlock',
+  description:
+    'Prints the groups and slot holders that another coordinator has stored in etcd. With ' +
+    '--apply, declares the groups, and lets holders keep their slots until they report ' +
+    'steady state. Existing groups and hosts are not changed.',
+  operands: {
+    from: { help: 'other coordinator', choices: ['locksmith', 'airlock'] },
+    file: { help: 'JSON exported from etcd' },
+  },
+  options: {
+    '--apply': 'import the groups and holders',
+    '--group <name>': 'group name for a file with a single semaphore',
+    '--group-map <map>': {
+      help: 'THERE=HERE: renames a group; can be repeated',
+      collect: repeated,
+    },
+  },
+  help: `
+FILE is the JSON of one semaphore, or an export of several: an object of keys and values, nodes of
+etcd v2, or the output of "etcdctl get --prefix ... -w json". To name the unnamed group, use =NAME.
+locksmith identifies hosts by machine id, which is converted to the id that FleetLock clients and
+agents use. A group with a limit of 0 or less is imported as paused.`,
+  examples: `
+echo '{"semaphore":1,"max":2,"holders":["1c09ca98649c4c7abc779cd04c96812e"]}' > web.json
+lockstep reboot import locksmith web.json --group web
+lockstep reboot import locksmith web.json --group web --apply`,
+  async run(context, { from, file, group, groupMap = [], apply = false }) {
+    const { readSlotsElsewhere } = await import('@lockstep/reboot-coordinator/policy');
+    const text = `${await readGivenFile(file)}`;
+    const names = namesOf(groupMap);
+    const given = group === undefined ? { names } : { names, group };
+    const groups = orUsageError(() => readSlotsElsewhere(from, text, given));
+    const { importedHolder } = await import('@lockstep/reboot-coordinator/node');
+    const results = await withOperator(context, async (operator) => {
+      const results: { readonly plan: Plan; readonly outcome: ImportOutcome }[] = [];
+      for (const group of groups) {
+        const holders = group.holders.map((id) => importedHolder(from, id));
+        const ids = holders.map(({ id }) => ({ id }));
+        const what = { group: group.group, max: group.max, holders: ids, from };
+        const outcome = await (apply ? operator.importHolders(what) : operator.previewImport(what));
+        results.push({ plan: { group, holders }, outcome });
+      }
+      return results;
+    });
     const values = results.map(({ plan, outcome }) => ({
       group: plan.group.group,
       source: plan.group.source,
@@ -61,14 +67,11 @@ export async function importSlots(
       holders: plan.holders,
       ...outcome,
     }));
-    await print(io, json({ from, applied: apply, groups: values }));
-    return exitCodes.ok;
-  }
-  const lines = results.flatMap(({ plan, outcome }) => linesOf(plan, outcome));
-  const end = apply ? 'done' : 'nothing was written: --apply does it';
-  await print(io, `${[...lines, end].join('\n')}\n`);
-  return exitCodes.ok;
-}
+    const lines = results.flatMap(({ plan, outcome }) => linesOf(plan, outcome));
+    const end = apply ? 'done' : 'nothing was written: --apply does it';
+    return { json: { from, applied: apply, groups: values }, text: [...lines, end] };
+  },
+});
 
 function namesOf(given: readonly string[]): ReadonlyMap<string, string> {
   return new Map(

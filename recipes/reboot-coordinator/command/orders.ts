@@ -1,82 +1,193 @@
-import { Operator, type Scope } from '@lockstep/reboot-coordinator';
+import type { Operator, Scope } from '@lockstep/reboot-coordinator';
 import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
 import { policyDefaults, showLabels } from '@lockstep/reboot-coordinator/policy';
-import { counted, json, refuseTable } from '../../../cli/src/output/format.ts';
+import type { Answer } from '../../../cli/src/output/answer.ts';
+import { counted } from '../../../cli/src/output/format.ts';
 import { printableText } from '../../../cli/src/output/printable.ts';
-import { durationMs } from '../../../cli/src/shell/arguments.ts';
-import { withClient } from '../../../cli/src/shell/client.ts';
+import { repeated } from '../../../cli/src/shell/arguments.ts';
 import type { Context } from '../../../cli/src/shell/context.ts';
-import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
-import { ourName } from '../../../cli/src/shell/identity.ts';
-import { print, warn } from '../../../cli/src/shell/io.ts';
+import { UsageError } from '../../../cli/src/shell/failure.ts';
+import { warn } from '../../../cli/src/shell/io.ts';
+import type { OptionsOf } from '../../../cli/src/shell/options.ts';
 import { isAffirmed } from '../../../cli/src/shell/question.ts';
-import { hostsWith, labelsOf } from './labelled-hosts.ts';
+import { verb } from '../../../cli/src/shell/verb.ts';
+import { withOperator } from './operator.ts';
+import { hostsWith, labelsOf, lengthOf, once } from './option-values.ts';
 
-export interface TargetOptions {
-  readonly all?: boolean;
-  readonly group?: string;
-  readonly host?: string;
-  readonly osVersion?: string;
-  readonly label?: readonly string[];
-  readonly reason?: string;
-}
+const targetOptions = {
+  '--host <host>': { help: 'a host, given by id or name', collect: once },
+  '--label <label>': {
+    help: 'all present hosts with this label; can be repeated',
+    collect: repeated,
+  },
+  '--group <name>': { help: 'a group', collect: once },
+  '--os-version <version>': { help: 'reboots into this version, in all groups', collect: once },
+  '--all': 'the whole fleet',
+  '--reason <text>': 'reason, shown by "status" and "history"',
+};
 
-export interface PauseOptions extends TargetOptions {
-  readonly for?: string;
-}
+/** Makes the examples work without a fleet. */
+const hostForATry = `
+# add a host for this example
+echo '{"total_slots":1,"holders":["web-1"]}' > web-1.json
+lockstep reboot import airlock web-1.json --group web --apply`;
 
-export interface ReasonOption {
-  readonly reason?: string;
-}
-
-export interface ConfirmOptions extends ReasonOption {
-  readonly bootId?: string;
-}
-
-export interface NowOptions extends ReasonOption {
-  readonly for?: string;
-  readonly group?: string;
-  readonly ignoreWindows?: boolean;
-}
-
-export async function pause(context: Context, options: PauseOptions): Promise<number> {
-  const { for: length } = options;
-  const time = lengthOf(length);
-  const paused = length === undefined ? 'is paused' : `is paused for ${length}`;
-  return toTarget(context, 'pause', options, {
-    send: (operator, scope, reason) => operator.pause(scope, reason, time),
-    done: `${paused}; hosts that have not gone down yet release their slots`,
-  });
-}
-
-export function lengthOf(length: string | undefined): { readonly forMs?: number } {
-  if (length === undefined) return {};
-  // An order for 14 s would be a mistake for 14 days.
-  if (/^[\d.]+$/.test(length)) {
-    throw new UsageError(`--for is ${length}; give the unit, such as ${length}h or ${length}d`);
-  }
-  return { forMs: durationMs(length, '--for') };
-}
-
-export async function resume(context: Context, options: TargetOptions): Promise<number> {
-  return toTarget(context, 'resume', options, {
-    send: (operator, scope, reason) => operator.resume(scope, reason),
-    done: 'continues',
-  });
-}
+export const orderVerbs = [
+  verb({
+    usage: 'pause',
+    summary: 'stop reboots of a host, a group, a version or the fleet',
+    description:
+      'Stops grants of slots to a host, a group, all hosts that would reboot into an OS ' +
+      'version, or the whole fleet, until "resume". Hosts that hold a slot and have not gone ' +
+      'down yet release it. Reboots that have begun continue.',
+    options: {
+      '--for <duration>': 'end the pause after this time: 8h, 14d',
+      ...targetOptions,
+    },
+    examples: `
+lockstep reboot pause --group web --reason 'the sale is on' --for 14d
+lockstep reboot pause --os-version 6.1.0-32-amd64 --reason 'breaks the RAID driver'
+lockstep reboot pause --all`,
+    parse: (options) => ({ ...options, time: lengthOf(options.for) }),
+    run(context, { for: length, time, ...target }) {
+      const paused = length === undefined ? 'is paused' : `is paused for ${length}`;
+      return toTarget(context, target, {
+        order: 'pause',
+        send: (operator, scope, reason) => operator.pause(scope, reason, time),
+        done: `${paused}; hosts that have not gone down yet release their slots`,
+      });
+    },
+  }),
+  verb({
+    usage: 'resume',
+    summary: 'end a pause, a breaker or the quarantine of a host',
+    description:
+      'Ends a pause. For a group or the fleet, also closes breakers and resets their failure ' +
+      'counts. For an OS version, earlier failures no longer block it. For a host, also ends a ' +
+      'quarantine after repeated reboots, and cancels an order to reboot "now".',
+    options: targetOptions,
+    examples: `
+lockstep reboot resume --group web
+lockstep reboot resume --all --reason 'the image is fixed'`,
+    run: (context, target) =>
+      toTarget(context, target, {
+        order: 'resume',
+        send: (operator, scope, reason) => operator.resume(scope, reason),
+        done: 'continues',
+      }),
+  }),
+  verb({
+    usage: 'now [host]',
+    summary: 'reboot a host before all others, or each host of a group once',
+    description:
+      'Reboots a host before all others of its group, even if no reboot is needed. Limits, ' +
+      'windows, pauses and checks still apply. Only a host whose checks are red when you give ' +
+      'the order goes although other hosts are down, too: make sure that it serves nothing.',
+    options: {
+      '--group <name>': {
+        help: 'instead of a host: reboot each host of this group once, as for an update',
+        collect: once,
+      },
+      '--reason <text>': 'reason, for the history',
+      '--ignore-windows':
+        'also reboot outside of the windows and during blackouts; requires --reason',
+      '--for <duration>':
+        'end the order after this time if the host got no slot (1h with --ignore-windows, otherwise never)',
+    },
+    examples: `${hostForATry}
+lockstep reboot now web-1 --reason 'a new kernel'
+lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
+    parse({ host, group, reason = '', for: length, ignoreWindows = false }) {
+      const order = { reason, length, ignoresWindows: ignoreWindows };
+      if (host === undefined) {
+        if (group === undefined) throw new UsageError('missing host; give a host or --group');
+        return { group, order };
+      }
+      if (group !== undefined) throw new UsageError('a host and --group cannot be used together');
+      if (ignoreWindows && reason.trim() === '') {
+        throw new UsageError('--ignore-windows requires --reason, which the history records');
+      }
+      return { host, order, time: lengthOf(length) };
+    },
+    run: (context, { host, group, order, time }) =>
+      host === undefined ? groupNow(context, group, order) : hostNow(context, host, order, time),
+  }),
+  verb({
+    usage: 'release <host>',
+    summary: 'release the slot of a host that cannot release it',
+    description:
+      'Releases the slot of a host, so that other hosts can reboot. Use it only if the host ' +
+      'cannot release the slot itself. If the host comes back, it cannot use the old slot.',
+    options: { '--reason <text>': 'reason, for the history (required)' },
+    examples: `${hostForATry}
+lockstep reboot release web-1 --reason 'its board is broken'`,
+    parse({ host, reason = '' }) {
+      if (reason.trim() !== '') return { host, reason };
+      throw new UsageError('missing --reason; the history records why a slot was released');
+    },
+    run(context, { host, reason }) {
+      const done = 'holds no slot any more';
+      return toHost(context, host, { order: 'release', reason, done }, (operator, id) =>
+        operator.release(id, reason),
+      );
+    },
+  }),
+  verb({
+    usage: 'confirm <host>',
+    summary: 'accept a refused machine as the host',
+    description:
+      'Accepts the machine whose agent was refused: the host itself, with another mainboard or ' +
+      'without its state directory, or its replacement. "status" describes the machine. The ' +
+      'host keeps its slot, its place in the queue and its pause. The earlier machine then ' +
+      'counts as the clone.',
+    options: {
+      '--reason <text>': 'reason, for the history',
+      '--boot-id <id>': 'boot id of the machine, if several were refused',
+    },
+    examples: `
+# what "status" says about web-1: another machine asks to be this host
+lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
+    run: (context, { host, reason = '', bootId }) =>
+      withOperator(context, async (operator) => {
+        const id = await operator.idOf(host);
+        const machine = await operator.confirm(id, reason, { bootId });
+        const line = `${host} is now the machine in the boot ${machine.bootId} (${machine.why}); its agent is accepted when it tries again`;
+        return {
+          json: { order: 'confirm', host: id, bootId: machine.bootId, why: machine.why, reason },
+          text: [printableText(line)],
+        };
+      }),
+  }),
+  verb({
+    usage: 'decommission <host>',
+    summary: 'remove a host permanently, and release its slot',
+    description:
+      'Removes the record and the slot of a host. Its failures still count for breakers. If ' +
+      'its agent is running, it exits; when started again, it registers as a new host. A pause ' +
+      'of the host lasts until "lockstep reboot resume --host".',
+    options: { '--reason <text>': 'reason, for the history' },
+    examples: `${hostForATry}
+lockstep reboot decommission web-1 --reason 'scaled down'`,
+    run(context, { host, reason = '' }) {
+      const done = 'is gone: its record and its slot are removed';
+      return toHost(context, host, { order: 'decommission', reason, done }, (operator, id) =>
+        operator.decommission(id, reason),
+      );
+    },
+  }),
+];
 
 interface TargetOrder {
+  readonly order: string;
   readonly send: (operator: Operator, scope: Scope, reason: string) => Promise<void>;
   readonly done: string;
 }
 
 async function toTarget(
   context: Context,
-  order: string,
-  options: TargetOptions,
-  { send, done }: TargetOrder,
-): Promise<number> {
-  refuseTable(context, `reboot ${order}`);
+  options: OptionsOf<typeof targetOptions>,
+  { order, send, done }: TargetOrder,
+): Promise<Answer> {
   const { all = false, group, host, osVersion: version, label, reason = '' } = options;
   const labels = labelsOf(label);
   const targets = [all ? true : undefined, group, host, version, labels];
@@ -93,8 +204,10 @@ async function toTarget(
       return found;
     });
     const title = hosts.length === 1 ? '1 host' : `each of ${hosts.length} hosts`;
-    await say(context, `${title} with ${showLabels(labels)} ${done}`, { order, hosts, reason });
-    return exitCodes.ok;
+    return {
+      json: { order, hosts, reason },
+      text: `${title} with ${showLabels(labels)} ${done}\n`,
+    };
   }
   const scope = await withOperator(context, async (operator) => {
     let scope: Scope = 'fleet';
@@ -106,33 +219,23 @@ async function toTarget(
   });
   const title = scope === 'fleet' ? 'the fleet' : printableText(group ?? host ?? version ?? '');
   const value = { order, ...(scope === 'fleet' ? { all: true } : scope), reason };
-  await say(context, `${title} ${done}`, value);
-  return exitCodes.ok;
+  return { json: value, text: `${title} ${done}\n` };
 }
 
-export function now(
-  context: Context,
-  host: string | undefined,
-  options: NowOptions,
-): Promise<number> {
-  const { group } = options;
-  if (group === undefined && host !== undefined) return hostNow(context, host, options);
-  if (group !== undefined && host === undefined) return groupNow(context, group, options);
-  throw new UsageError(
-    host === undefined
-      ? 'missing host; give a host or --group'
-      : 'a host and --group cannot be used together',
-  );
+interface NowOrder {
+  readonly reason: string;
+  /** `--for` as typed. */
+  readonly length: string | undefined;
+  readonly ignoresWindows: boolean;
 }
 
 async function groupNow(
   context: Context,
   group: string,
-  { reason = '', for: length, ignoreWindows = false }: NowOptions,
-): Promise<number> {
-  refuseTable(context, 'reboot now');
+  { reason, length, ignoresWindows }: NowOrder,
+): Promise<Answer> {
   const name = printableText(group);
-  if (ignoreWindows) {
+  if (ignoresWindows) {
     throw new UsageError(
       `--ignore-windows is for a single host; for a group, add: lockstep reboot groups open ${name} --reason WHY`,
     );
@@ -140,19 +243,15 @@ async function groupNow(
   const time = lengthOf(length);
   const hosts = await withOperator(context, (operator) => operator.nowInGroup(group, reason, time));
   const line = `${counted(hosts.length, 'host')} of ${name} will reboot once; limits, windows, pauses and checks still apply`;
-  await say(context, line, { order: 'now', group, hosts, reason });
-  return exitCodes.ok;
+  return { json: { order: 'now', group, hosts, reason }, text: [line] };
 }
 
 async function hostNow(
   context: Context,
   host: string,
-  { reason = '', for: length, ignoreWindows: ignoresWindows = false }: NowOptions,
-): Promise<number> {
-  if (ignoresWindows && reason.trim() === '') {
-    throw new UsageError('--ignore-windows requires --reason, which the history records');
-  }
-  const time = lengthOf(length);
+  { reason, length, ignoresWindows }: NowOrder,
+  time: ReturnType<typeof lengthOf>,
+): Promise<Answer> {
   const rules = ignoresWindows ? 'limits, pauses' : 'limits, windows, pauses';
   const end = ignoresWindows
     ? (length ?? durationOption(policyDefaults.ignoresWindowsForMs))
@@ -178,47 +277,6 @@ async function agreeToRed({ io }: Context, host: string, why: string): Promise<v
     throw new Error('nothing was ordered');
 }
 
-export async function release(
-  context: Context,
-  host: string,
-  { reason = '' }: ReasonOption,
-): Promise<number> {
-  if (reason.trim() === '') {
-    throw new UsageError('missing --reason; the history records why a slot was released');
-  }
-  const done = 'holds no slot any more';
-  return toHost(context, host, { order: 'release', reason, done }, (operator, id) =>
-    operator.release(id, reason),
-  );
-}
-
-export async function decommission(
-  context: Context,
-  host: string,
-  { reason = '' }: ReasonOption,
-): Promise<number> {
-  const done = 'is gone: its record and its slot are removed';
-  return toHost(context, host, { order: 'decommission', reason, done }, (operator, id) =>
-    operator.decommission(id, reason),
-  );
-}
-
-export async function confirm(
-  context: Context,
-  host: string,
-  { reason = '', bootId }: ConfirmOptions,
-): Promise<number> {
-  refuseTable(context, 'reboot confirm');
-  const [id, machine] = await withOperator(context, async (operator) => {
-    const id = await operator.idOf(host);
-    return [id, await operator.confirm(id, reason, { bootId })] as const;
-  });
-  const line = `${host} is now the machine in the boot ${machine.bootId} (${machine.why}); its agent is accepted when it tries again`;
-  const value = { order: 'confirm', host: id, bootId: machine.bootId, why: machine.why, reason };
-  await say(context, printableText(line), value);
-  return exitCodes.ok;
-}
-
 interface HostOrder {
   readonly order: string;
   readonly reason: string;
@@ -230,24 +288,11 @@ async function toHost(
   host: string,
   { order, reason, done }: HostOrder,
   send: (operator: Operator, id: string) => Promise<void>,
-): Promise<number> {
-  refuseTable(context, `reboot ${order}`);
+): Promise<Answer> {
   const id = await withOperator(context, async (operator) => {
     const id = await operator.idOf(host);
     await send(operator, id);
     return id;
   });
-  await say(context, `${printableText(host)} ${done}`, { order, host: id, reason });
-  return exitCodes.ok;
-}
-
-function withOperator<Result>(
-  context: Context,
-  use: (operator: Operator) => Promise<Result>,
-): Promise<Result> {
-  return withClient(context, (client) => use(new Operator(client, { by: ourName() })));
-}
-
-async function say({ io, output }: Context, line: string, value: object): Promise<void> {
-  await print(io, output === 'json' ? json(value) : `${line}\n`);
+  return { json: { order, host: id, reason }, text: `${printableText(host)} ${done}\n` };
 }

@@ -10,23 +10,24 @@ import {
   StateDirectory,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
-import { json, refuseTable } from '../../../cli/src/output/format.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import { answerAlive } from '../../../cli/src/shell/alive.ts';
-import { withClient } from '../../../cli/src/shell/client.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { exitCodes } from '../../../cli/src/shell/failure.ts';
-import { print, warn } from '../../../cli/src/shell/io.ts';
-import { onReload } from '../../../cli/src/shell/on-reload.ts';
-import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
-import { SystemdNotifications } from '../../../cli/src/systemd/notifications.ts';
-import { type AgentOptions, type AgentSettings, agentSettings } from './agent-options.ts';
+import type { Answer } from '../../../../cli/src/output/answer.ts';
+import { formatted, show } from '../../../../cli/src/output/answer.ts';
+import { printableText } from '../../../../cli/src/output/printable.ts';
+import { answerAlive } from '../../../../cli/src/shell/alive.ts';
+import { withClient } from '../../../../cli/src/shell/client.ts';
+import type { Context } from '../../../../cli/src/shell/context.ts';
+import { exitCodes } from '../../../../cli/src/shell/failure.ts';
+import { warn } from '../../../../cli/src/shell/io.ts';
+import { onReload } from '../../../../cli/src/shell/on-reload.ts';
+import { untilStopped } from '../../../../cli/src/shell/until-stopped.ts';
+import { SystemdNotifications } from '../../../../cli/src/systemd/notifications.ts';
+import { closeWithoutStore } from '../close-without-store.ts';
+import { withoutRepeats } from '../without-repeats.ts';
+import type { AgentOptions } from './agent-options.ts';
+import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
-import { closeWithoutStore } from './close-without-store.ts';
-import { withoutRepeats } from './without-repeats.ts';
 
-export async function rebootAgent(context: Context, options: AgentOptions): Promise<number> {
-  refuseTable(context, 'reboot agent');
+export async function runAgent(context: Context, options: AgentOptions): Promise<Answer | number> {
   const settings = await agentSettings(options);
   for (const warning of optionWarnings(options)) warn(context.io, warning);
   if (options.dryRun === true) return dryRun(context, settings, options);
@@ -69,8 +70,8 @@ async function dryRun(
   context: Context,
   settings: AgentSettings,
   options: AgentOptions,
-): Promise<number> {
-  const { io, output } = context;
+): Promise<Answer> {
+  const { io } = context;
   return withClient(context, async (client) => {
     const log = (line: string): void => warn(io, line);
     const host = hostOptions(context, settings, { client, log });
@@ -81,13 +82,12 @@ async function dryRun(
     for await (const finding of previewAgent(client, preview)) {
       const { name, value, lines } = finding;
       values[name === 'dry run' ? 'dryRun' : name] = value;
-      if (output === 'json') continue;
-      for (const [at, line] of lines.entries()) {
-        await print(io, `${(at === 0 ? name : '').padEnd(9)}${printableText(line)}\n`);
-      }
+      const text = lines.map(
+        (line, at) => `${(at === 0 ? name : '').padEnd(9)}${printableText(line)}`,
+      );
+      await show(context, { jsonLines: [], text });
     }
-    if (output === 'json') await print(io, json(values));
-    return exitCodes.ok;
+    return { json: values, text: '' };
   });
 }
 
@@ -181,8 +181,8 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
 const cannotCoordinate =
   'this agent cannot grant slots, because its user has too few rights: start it with --no-coordinate, and run "lockstep reboot serve"';
 
-function printEvent({ io, output }: Context, event: string): void {
+function printEvent(context: Context, event: string): void {
   const at = Date.now();
   const line = `${utcTime(at)}  ${printableText(event)}\n`;
-  io.stdout.write(output === 'json' ? json({ at, event }) : line);
+  context.io.stdout.write(formatted(context, { json: { at, event }, text: line }));
 }

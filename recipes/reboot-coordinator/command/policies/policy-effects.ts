@@ -8,9 +8,9 @@ import {
   type Limit,
   showLimit,
 } from '@lockstep/reboot-coordinator/policy';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import { type Io, warn } from '../../../cli/src/shell/io.ts';
-import { isAffirmed } from '../../../cli/src/shell/question.ts';
+import { printableText } from '../../../../cli/src/output/printable.ts';
+import { type Io, warn } from '../../../../cli/src/shell/io.ts';
+import { isAffirmed } from '../../../../cli/src/shell/question.ts';
 
 const holdBackMs = 5 * 60_000;
 const atOnce: PolicyOptions = { holdBackMs: 0 };

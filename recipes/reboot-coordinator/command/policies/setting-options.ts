@@ -1,4 +1,5 @@
 /** The options that set and remove the settings of policies. */
+
 import {
   isList,
   type Rows,
@@ -7,8 +8,8 @@ import {
   settingWords,
   unsetText,
 } from '@lockstep/reboot-coordinator/description';
-import type { Command } from 'commander';
-import { repeated } from '../../../cli/src/shell/arguments.ts';
+import { repeated } from '../../../../cli/src/shell/arguments.ts';
+import type { OptionTable } from '../../../../cli/src/shell/options.ts';
 
 /** The values of the options, by their names in camel case. */
 export type SettingOptions = Readonly<Record<string, string | readonly string[] | boolean>>;
@@ -26,18 +27,18 @@ const argumentNames: Readonly<Record<SettingKind, string>> = {
   token: 'file',
 };
 
-/** Adds the options of all settings. */
-export function withSettings(command: Command, rows: Rows): Command {
+/** Returns the options of all settings. */
+export function settingOptions(rows: Rows): OptionTable {
+  const options: Record<string, OptionTable[string]> = {};
   for (const [name, row] of Object.entries(rows)) {
     const { set, remove } = optionNames(name, row);
     const unset = unsetText(row);
     const help = `${row.help}${isList(row) ? '; can be repeated' : ''}${unset === 'none' ? '' : ` (${unset})`}`;
     const flags = `${set} <${argumentNames[row.kind]}>`;
-    if (isList(row)) command.option(flags, help, repeated);
-    else command.option(flags, help);
-    if (row.remove !== undefined) command.option(remove, row.remove);
+    options[flags] = isList(row) ? { help, collect: repeated } : help;
+    if (row.remove !== undefined) options[remove] = row.remove;
   }
-  return command;
+  return options;
 }
 
 /** Returns the options of a setting: `--start-within`, or `--window` and `--no-windows`. */

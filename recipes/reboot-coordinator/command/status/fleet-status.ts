@@ -1,9 +1,8 @@
-import type { Client } from '@lockstep/client';
 import {
   type FleetStatus,
   type GroupStatus,
   type HostStatus,
-  Operator,
+  type Operator,
   withCoordinator,
 } from '@lockstep/reboot-coordinator';
 import {
@@ -26,25 +25,17 @@ import {
   versionText,
 } from '@lockstep/reboot-coordinator/description';
 import { type Labels, showLimit } from '@lockstep/reboot-coordinator/policy';
-import { coloursOf } from '../../../cli/src/output/colours.ts';
-import { json, refuseTable } from '../../../cli/src/output/format.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import { Screen } from '../../../cli/src/output/screen.ts';
-import { table } from '../../../cli/src/output/table.ts';
-import { withClient } from '../../../cli/src/shell/client.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
-import { ourName } from '../../../cli/src/shell/identity.ts';
-import { type Io, print } from '../../../cli/src/shell/io.ts';
-import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
-import { hostsWith, labelsOf } from './labelled-hosts.ts';
+import type { Answer, Table } from '../../../../cli/src/output/answer.ts';
+import { show } from '../../../../cli/src/output/answer.ts';
+import { coloursOf } from '../../../../cli/src/output/colours.ts';
+import { printableText } from '../../../../cli/src/output/printable.ts';
+import { Screen } from '../../../../cli/src/output/screen.ts';
+import type { Context } from '../../../../cli/src/shell/context.ts';
+import { exitCodes } from '../../../../cli/src/shell/failure.ts';
+import { untilStopped } from '../../../../cli/src/shell/until-stopped.ts';
+import { operatorOf, withOperator } from '../operator.ts';
+import { hostsWith } from '../option-values.ts';
 import { statusLines } from './status-lines.ts';
-
-export interface StatusOptions {
-  readonly watch?: boolean;
-  readonly group?: string;
-  readonly label?: readonly string[];
-}
 
 interface Shown {
   readonly labels: Labels | undefined;
@@ -55,58 +46,47 @@ interface Shown {
 /** The maximum number of hosts to show for each group, unless --group selects a single one. */
 const shownMax = 10;
 
-export async function rebootStatus(
-  context: Context,
-  host: string | undefined,
-  { watch = false, group, label }: StatusOptions,
-): Promise<number> {
-  if (host !== undefined && group !== undefined) {
-    throw new UsageError('a host and --group cannot be used together');
-  }
-  if (host !== undefined && label !== undefined) {
-    throw new UsageError('a host and --label cannot be used together');
-  }
-  const labels = labelsOf(label);
-  if (watch && context.output === 'table') {
-    throw new UsageError('--watch does not support --output table; use simple or json');
-  }
-  if (watch) {
-    return untilStopped(context, async (client, signal) => {
-      const operator = operatorOf(client);
-      const only = host === undefined ? undefined : await operator.idOf(host, { signal });
-      await watchStatus(context, operator, { group, labels, host: only }, signal);
-      return exitCodes.ok;
-    });
-  }
-  const { io, output } = context;
-  const [status, only] = await withClient(context, async (client) => {
-    const operator = operatorOf(client);
-    const only = host === undefined ? undefined : await operator.idOf(host);
+export async function readStatus(context: Context, given: Shown): Promise<Answer> {
+  const [status, host] = await withOperator(context, async (operator, client) => {
+    const id = given.host === undefined ? undefined : await operator.idOf(given.host);
     const status = await operator.status();
     // Scripts read the JSON.
-    return [output === 'json' ? status : await withCoordinator(client, status), only] as const;
+    return [
+      context.output === 'json' ? status : await withCoordinator(client, status),
+      id,
+    ] as const;
   });
-  const shown = { group, labels, host: only };
-  if (output === 'json') await print(io, json(jsonOf(status, shown)));
-  else if (output === 'table') await print(io, await statusTables(io, filtered(status, shown)));
-  else await print(io, `${linesOf(context, status, shown).join('\n')}\n`);
-  return exitCodes.ok;
+  const shown = { ...given, host };
+  return {
+    json: () => jsonOf(status, shown),
+    text: () => `${linesOf(context, status, shown).join('\n')}\n`,
+    table: () => statusTables(filtered(status, shown)),
+  };
 }
 
-export async function rebootPatched(context: Context, { group }: StatusOptions): Promise<number> {
-  refuseTable(context, 'reboot patched');
-  const { io, output } = context;
-  const status = await withClient(context, async (client) =>
-    withCoordinator(client, await operatorOf(client).status()),
+export async function readPatchReport(
+  context: Context,
+  group: string | undefined,
+): Promise<Answer> {
+  const status = await withOperator(context, async (operator, client) =>
+    withCoordinator(client, await operator.status()),
   );
   const report = patchReport(filtered(status, { group, labels: undefined, host: undefined }));
   const lines = patchLines(report, group === undefined ? shownMax : Number.POSITIVE_INFINITY);
-  await print(io, output === 'json' ? json(report) : `${lines.map(printableText).join('\n')}\n`);
-  return report.isPatched ? exitCodes.ok : exitCodes.different;
+  return {
+    json: report,
+    text: lines.map(printableText),
+    exitCode: report.isPatched ? exitCodes.ok : exitCodes.different,
+  };
 }
 
-function operatorOf(client: Client): Operator {
-  return new Operator(client, { by: ourName() });
+export function followStatus(context: Context, given: Shown): Promise<number> {
+  return untilStopped(context, async (client, signal) => {
+    const operator = await operatorOf(client);
+    const host = given.host === undefined ? undefined : await operator.idOf(given.host, { signal });
+    await watchStatus(context, operator, { ...given, host }, signal);
+    return exitCodes.ok;
+  });
 }
 
 /** Redraws the status on a terminal. On other outputs, prints only changes. */
@@ -120,21 +100,25 @@ async function watchStatus(
   const isLive = output === 'simple' && io.stdout.isTTY === true;
   const screen = isLive ? new Screen(io) : undefined;
   const changes = new StatusChanges();
+  const changedLines = (status: FleetStatus): string[] =>
+    changes
+      .linesOf(filtered(status, shown))
+      .map((line) => `${utcTime(status.at)}  ${printableText(line)}`);
   let last = '';
+  const changedJson = (status: FleetStatus): object[] => {
+    const { at, ...value } = jsonOf(status, shown);
+    const before = last;
+    last = JSON.stringify(value);
+    return last === before ? [] : [{ at, ...value }];
+  };
   try {
     for await (const status of operator.observe({ signal })) {
       if (screen !== undefined) screen.draw(linesOf(context, status, shown));
-      else if (output === 'json') {
-        const { at, ...value } = jsonOf(status, shown);
-        const text = JSON.stringify(value);
-        if (text === last) continue;
-        last = text;
-        await print(io, json({ at, ...value }));
-      } else {
-        const lines = changes.linesOf(filtered(status, shown));
-        const time = utcTime(status.at);
-        await print(io, lines.map((line) => `${time}  ${printableText(line)}\n`).join(''));
-      }
+      else
+        await show(context, {
+          jsonLines: () => changedJson(status),
+          text: () => changedLines(status),
+        });
     }
   } finally {
     screen?.close();
@@ -204,7 +188,7 @@ const unknownHead = ['group', 'unknown', 'why'];
 const refusedHead = ['group', 'refused', 'why'];
 
 /** Returns a table of the groups, and tables of holders, waiting hosts, hosts that are down or cannot tell, and refused machines, if any. */
-async function statusTables(io: Io, status: FleetStatus): Promise<string> {
+function statusTables(status: FleetStatus): Table[] {
   const { at, groups, hosts, blocks } = status;
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   const waiting = hosts.filter(({ state }) => state === 'waiting');
@@ -218,13 +202,9 @@ async function statusTables(io: Io, status: FleetStatus): Promise<string> {
     [unknownHead, hosts.flatMap(unknownRows)],
     [refusedHead, hosts.flatMap((host) => refusedRows(host, at))],
   ];
-  const drawn: string[] = [];
-  for (const [head, rows] of tables) {
-    if (rows.length === 0 && head !== groupHead) continue;
-    const cells = rows.map((row) => row.map(printableText));
-    drawn.push(await table(io, head, cells));
-  }
-  return drawn.join('');
+  return tables
+    .filter(([head, rows]) => rows.length > 0 || head === groupHead)
+    .map(([head, rows]) => ({ head, rows: rows.map((row) => row.map(printableText)) }));
 }
 
 function groupCells(group: GroupStatus, fleet: readonly string[], at: number): string[] {

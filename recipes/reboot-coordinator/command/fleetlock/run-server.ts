@@ -1,50 +1,37 @@
 import { type Client, LockstepError, pause } from '@lockstep/client';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { logLine } from '@lockstep/reboot-coordinator/description';
-import { RebootServer, type RebootServerTls } from '@lockstep/reboot-coordinator/node';
-import { refuseTable } from '../../../cli/src/output/format.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import { answerAlive } from '../../../cli/src/shell/alive.ts';
-import { durationMs } from '../../../cli/src/shell/arguments.ts';
-import { withClient } from '../../../cli/src/shell/client.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { exitCodes, UsageError } from '../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
-import { ourIdentity } from '../../../cli/src/shell/identity.ts';
-import { print, warn } from '../../../cli/src/shell/io.ts';
-import { onReload } from '../../../cli/src/shell/on-reload.ts';
-import { SystemdNotifications } from '../../../cli/src/systemd/notifications.ts';
-import { closeWithoutStore } from './close-without-store.ts';
-import { withoutRepeats } from './without-repeats.ts';
+import {
+  RebootServer,
+  type RebootServerOptions,
+  type RebootServerTls,
+} from '@lockstep/reboot-coordinator/node';
+import { formatted } from '../../../../cli/src/output/answer.ts';
+import { printableText } from '../../../../cli/src/output/printable.ts';
+import { answerAlive } from '../../../../cli/src/shell/alive.ts';
+import { withClient } from '../../../../cli/src/shell/client.ts';
+import type { Context } from '../../../../cli/src/shell/context.ts';
+import { exitCodes } from '../../../../cli/src/shell/failure.ts';
+import { ourIdentity } from '../../../../cli/src/shell/identity.ts';
+import { print, warn } from '../../../../cli/src/shell/io.ts';
+import { onReload } from '../../../../cli/src/shell/on-reload.ts';
+import { SystemdNotifications } from '../../../../cli/src/systemd/notifications.ts';
+import { closeWithoutStore } from '../close-without-store.ts';
+import { withoutRepeats } from '../without-repeats.ts';
 
-export interface RebootServeOptions {
-  readonly listen: string;
-  readonly hold: string;
-  readonly basePath?: string;
-  readonly notify: readonly string[];
-  readonly coordinate: boolean;
-  readonly certFile?: string;
-  readonly keyFile?: string;
-  readonly clientCa?: string;
-  readonly clientCertGroups?: boolean;
-}
-
-/** Clients time out if a request takes longer. */
-const holdMsMax = 25 * 60_000;
 const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */
 const reloadMs = 60 * 60_000;
 
-export async function rebootServe(context: Context, options: RebootServeOptions): Promise<number> {
-  refuseTable(context, 'reboot serve');
+/** @param readTls reads the certificates; it is called again to renew them. */
+export async function runServer(
+  context: Context,
+  settings: Omit<RebootServerOptions, 'identity' | 'tls' | 'onTrouble'>,
+  readTls: () => Promise<RebootServerTls | undefined>,
+): Promise<number> {
   const { io } = context;
-  io.dropUnwritable();
-  const holdMs = durationMs(options.hold, '--hold');
-  if (holdMs < 1_000 || holdMs > holdMsMax) {
-    throw new UsageError(`--hold is "${options.hold}"; it must be 1s to 25m`);
-  }
-  const tls = await tlsOf(options);
-  const { basePath, listen, notify, coordinate: coordinates } = options;
+  const tls = await readTls();
+  const { basePath, coordinates } = settings;
   const stopping = new AbortController();
   const release = io.onStop(() => {
     if (stopping.signal.aborted) process.exit(130);
@@ -59,12 +46,8 @@ export async function rebootServe(context: Context, options: RebootServeOptions)
   let hasTrouble = false;
   const serve = async (client: Client): Promise<number> => {
     const server = await RebootServer.start(client, {
-      listen,
-      holdMs,
-      notify,
-      coordinates,
+      ...settings,
       identity: ourIdentity(),
-      basePath,
       tls,
       onTrouble: withoutRepeats((message) => {
         hasTrouble = true;
@@ -73,7 +56,7 @@ export async function rebootServe(context: Context, options: RebootServeOptions)
     });
     reload = async () => {
       try {
-        const renewed = await tlsOf(options);
+        const renewed = await readTls();
         if (renewed !== undefined) server.renewTls(renewed);
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);
@@ -111,18 +94,13 @@ export async function rebootServe(context: Context, options: RebootServeOptions)
 }
 
 /** Prints new rows of the history to standard error. Continues after errors, which the server reports. */
-async function followHistory(
-  { io, output }: Context,
-  client: Client,
-  signal: AbortSignal,
-): Promise<void> {
+async function followHistory(context: Context, client: Client, signal: AbortSignal): Promise<void> {
   const operator = new Operator(client, { by: 'serve' });
   while (!signal.aborted) {
     try {
       for await (const entry of operator.followHistory({ limit: 0, signal })) {
-        io.stderr.write(
-          output === 'json' ? `${JSON.stringify(entry)}\n` : `${printableText(logLine(entry))}\n`,
-        );
+        const text = (): string[] => [printableText(logLine(entry))];
+        context.io.stderr.write(formatted(context, { json: entry, text }));
       }
     } catch (error) {
       if (signal.aborted) return;
@@ -130,28 +108,6 @@ async function followHistory(
       await pause(client.clock, historyRetryMs, signal);
     }
   }
-}
-
-async function tlsOf(options: RebootServeOptions): Promise<RebootServerTls | undefined> {
-  const { certFile: cert, keyFile: key, clientCa, clientCertGroups = false } = options;
-  if (cert === undefined && key === undefined) {
-    if (clientCa !== undefined)
-      throw new UsageError('--client-ca requires --cert-file and --key-file');
-    if (clientCertGroups) throw new UsageError('--client-cert-groups requires --client-ca');
-    return undefined;
-  }
-  if (cert === undefined || key === undefined) {
-    throw new UsageError('--cert-file and --key-file must be used together');
-  }
-  if (clientCertGroups && clientCa === undefined) {
-    throw new UsageError('--client-cert-groups requires --client-ca');
-  }
-  return {
-    cert: await readGivenFile(cert, '--cert-file'),
-    key: await readGivenFile(key, '--key-file'),
-    clientCa: clientCa === undefined ? undefined : await readGivenFile(clientCa, '--client-ca'),
-    clientCertGroups,
-  };
 }
 
 function aborted(signal: AbortSignal): Promise<void> {

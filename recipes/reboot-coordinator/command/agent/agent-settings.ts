@@ -9,43 +9,10 @@ import {
   readMachineId,
 } from '@lockstep/reboot-coordinator/node';
 import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
-import { durationMs } from '../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
-import { labelsOf } from './labelled-hosts.ts';
-import { orUsageError } from './policy-options.ts';
-
-export interface AgentOptions {
-  readonly group: string;
-  readonly zone?: string | undefined;
-  readonly id?: string | undefined;
-  readonly name?: string | undefined;
-  readonly label?: readonly string[] | undefined;
-  /** False for --no-member. */
-  readonly member?: string | false | undefined;
-  readonly source?: readonly string[] | undefined;
-  readonly check?: readonly string[] | undefined;
-  readonly ready?: readonly string[] | undefined;
-  readonly drain?: string | undefined;
-  readonly undrain?: string | undefined;
-  readonly rebootCommand?: string | undefined;
-  readonly userGrace?: string | undefined;
-  readonly versionCommand?: string | undefined;
-  readonly targetCommand?: string | undefined;
-  readonly lastIf?: string | undefined;
-  readonly hookTimeout: string;
-  readonly poll: string;
-  readonly leaveWithin: string;
-  readonly verifyWithin: string;
-  readonly ttl: string;
-  readonly stateDir: string;
-  readonly root?: string | undefined;
-  readonly bootIdFile?: string | undefined;
-  readonly hardwareIdFile?: string | undefined;
-  readonly decommissionOnStop?: boolean | undefined;
-  readonly coordinate: boolean;
-  readonly storeCommands: boolean;
-  readonly dryRun?: boolean | undefined;
-}
+import { durationMs } from '../../../../cli/src/shell/arguments.ts';
+import { UsageError } from '../../../../cli/src/shell/failure.ts';
+import { labelsOf, orUsageError } from '../option-values.ts';
+import type { AgentOptions } from './agent-options.ts';
 
 export interface AgentSettings {
   readonly id: string;
@@ -68,7 +35,7 @@ const ttlMin = 5;
 /** @throws UsageError; InvalidError if the id or the group is invalid; HostError if the machine id is invalid. */
 export async function agentSettings(options: AgentOptions): Promise<AgentSettings> {
   const { source, check, ready, zone, name } = options;
-  const member = options.member === false ? undefined : options.member;
+  const member = typeof options.member === 'string' ? options.member : undefined;
   checkedGroup(options.group);
   const times = {
     pollMs: timeOf(options.poll, '--poll'),

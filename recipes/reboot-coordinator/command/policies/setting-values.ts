@@ -8,15 +8,11 @@ import {
   type SettingKind,
   type SettingRow,
 } from '@lockstep/reboot-coordinator/description';
-import {
-  PolicyError,
-  parseLimit,
-  Schedule,
-  storedCalendar,
-} from '@lockstep/reboot-coordinator/policy';
-import { durationMs, wholeNumber } from '../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
+import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinator/policy';
+import { durationMs, wholeNumber } from '../../../../cli/src/shell/arguments.ts';
+import { UsageError } from '../../../../cli/src/shell/failure.ts';
+import { readGivenFile } from '../../../../cli/src/shell/given-file.ts';
+import { orUsageError } from '../option-values.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 
 /** @throws UsageError */
@@ -86,14 +82,4 @@ async function tokenHashIn(file: string, flag: string): Promise<string> {
   if (secret === '') throw new UsageError(`${flag} ${file} is empty`);
   if (/\s/.test(secret)) throw new UsageError(`${flag} ${file} must contain a single word`);
   return createHash('sha256').update(secret).digest('hex');
-}
-
-/** Converts a PolicyError to a UsageError. */
-export function orUsageError<Result>(run: () => Result, flag?: string): Result {
-  try {
-    return run();
-  } catch (error) {
-    if (!(error instanceof PolicyError)) throw error;
-    throw new UsageError(flag === undefined ? error.message : `${flag}: ${error.message}`);
-  }
 }
