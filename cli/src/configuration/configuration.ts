@@ -1,3 +1,4 @@
+import { folderPrefix } from '@lockstep/client/internal';
 import type { Context } from '../shell/context.ts';
 import { UsageError } from '../shell/failure.ts';
 import { verb } from '../shell/verb.ts';
@@ -67,7 +68,6 @@ async function copy(
   how: { readonly renames: boolean; readonly deletes: boolean },
 ): Promise<number> {
   checkApplyOptions(given);
-  const { folderPrefix } = await import('@lockstep/client/internal');
   const { overlap } = await import('@lockstep/editing');
   const { copyComparison } = await import('@lockstep/editing/moves');
   const { apply } = await import('./apply.ts');

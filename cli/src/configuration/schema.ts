@@ -1,4 +1,5 @@
 import type { Client, PutReply } from '@lockstep/client';
+import { folderPrefix } from '@lockstep/client/internal';
 import { printable, printableText } from '../output/printable.ts';
 import { withClient } from '../shell/client.ts';
 import { UsageError } from '../shell/failure.ts';
@@ -98,7 +99,6 @@ lockstep schema delete flags/`,
 /** Returns the folder, and the key of its schema. */
 async function placeOf(given: string): Promise<{ prefix: string; key: string }> {
   if (given === '') throw new UsageError('a schema needs a prefix, such as config/');
-  const { folderPrefix } = await import('@lockstep/client/internal');
   const { schemaKeyStart } = await import('@lockstep/client/protocol');
   const prefix = folderPrefix(given);
   return { prefix, key: schemaKeyStart + prefix };

@@ -1,4 +1,5 @@
 import type { HistoryEntry } from '@lockstep/reboot-coordinator';
+import { entryReason, historyLine, utcTime } from '@lockstep/reboot-coordinator/description';
 import type { Answer } from '../../../cli/src/output/answer.ts';
 import { show } from '../../../cli/src/output/answer.ts';
 import { printableText } from '../../../cli/src/output/printable.ts';
@@ -31,12 +32,12 @@ lockstep reboot history --follow --output json`,
     if (!follow) {
       const entries = await withOperator(context, (operator) => operator.history(filter));
       const warnings = entries.length === 0 ? ['the history has no matching entry'] : [];
-      return { ...(await answerOf(entries)), warnings };
+      return { ...answerOf(entries), warnings };
     }
     return untilStopped(context, async (client, signal) => {
       const operator = await operatorOf(client);
       for await (const entry of operator.followHistory({ ...filter, signal })) {
-        await show(context, await answerOf([entry]));
+        await show(context, answerOf([entry]));
       }
       return exitCodes.ok;
     });
@@ -45,15 +46,13 @@ lockstep reboot history --follow --output json`,
 
 const head = ['time', 'what', 'group', 'host', 'slot', 'version', 'by', 'reason'];
 
-async function answerOf(entries: readonly HistoryEntry[]): Promise<Answer> {
-  const { entryReason, historyLine, utcTime } = await import(
-    '@lockstep/reboot-coordinator/description'
-  );
-  const cells = (entry: HistoryEntry): string[] => {
-    const { at, kind, group = '', host = '', name = host, grant = '', version = '', by } = entry;
-    const rest = [kind, group, name, grant, version, by, entryReason(entry)];
-    return [utcTime(at), ...rest.map(printableText)];
-  };
+function cells(entry: HistoryEntry): string[] {
+  const { at, kind, group = '', host = '', name = host, grant = '', version = '', by } = entry;
+  const rest = [kind, group, name, grant, version, by, entryReason(entry)];
+  return [utcTime(at), ...rest.map(printableText)];
+}
+
+function answerOf(entries: readonly HistoryEntry[]): Answer {
   return {
     jsonLines: entries,
     text: () => entries.map((entry) => printableText(historyLine(entry))),

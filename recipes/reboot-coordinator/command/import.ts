@@ -1,18 +1,5 @@
-import type { ImportOutcome } from '@lockstep/reboot-coordinator';
-import type { ImportedHolder } from '@lockstep/reboot-coordinator/node';
-import type { GroupElsewhere } from '@lockstep/reboot-coordinator/policy';
-import { printableText } from '../../../cli/src/output/printable.ts';
 import { repeated } from '../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
 import { verb } from '../../../cli/src/shell/verb.ts';
-import { withOperator } from './operator.ts';
-import { orUsageError } from './option-values.ts';
-
-interface Plan {
-  readonly group: GroupElsewhere;
-  readonly holders: readonly ImportedHolder[];
-}
 
 export const importVerb = verb({
   usage: 'import <from> <file>',
@@ -43,65 +30,7 @@ echo '{"semaphore":1,"max":2,"holders":["1c09ca98649c4c7abc779cd04c96812e"]}' > 
 lockstep reboot import locksmith web.json --group web
 lockstep reboot import locksmith web.json --group web --apply`,
   async run(context, { from, file, group, groupMap = [], apply = false }) {
-    const { readSlotsElsewhere } = await import('@lockstep/reboot-coordinator/policy');
-    const text = `${await readGivenFile(file)}`;
-    const names = namesOf(groupMap);
-    const given = group === undefined ? { names } : { names, group };
-    const groups = orUsageError(() => readSlotsElsewhere(from, text, given));
-    const { importedHolder } = await import('@lockstep/reboot-coordinator/node');
-    const results = await withOperator(context, async (operator) => {
-      const results: { readonly plan: Plan; readonly outcome: ImportOutcome }[] = [];
-      for (const group of groups) {
-        const holders = group.holders.map((id) => importedHolder(from, id));
-        const ids = holders.map(({ id }) => ({ id }));
-        const what = { group: group.group, max: group.max, holders: ids, from };
-        const outcome = await (apply ? operator.importHolders(what) : operator.previewImport(what));
-        results.push({ plan: { group, holders }, outcome });
-      }
-      return results;
-    });
-    const values = results.map(({ plan, outcome }) => ({
-      group: plan.group.group,
-      source: plan.group.source,
-      max: plan.group.max,
-      holders: plan.holders,
-      ...outcome,
-    }));
-    const lines = results.flatMap(({ plan, outcome }) => linesOf(plan, outcome));
-    const end = apply ? 'done' : 'nothing was written: --apply does it';
-    return { json: { from, applied: apply, groups: values }, text: [...lines, end] };
+    const { importSlots } = await import('./import-slots.ts');
+    return importSlots(context, from, file, { group, groupMap, apply });
   },
 });
-
-function namesOf(given: readonly string[]): ReadonlyMap<string, string> {
-  return new Map(
-    given.map((one) => {
-      const [, there = '', here] = /^(.*)=([^=]+)$/.exec(one) ?? [];
-      if (here !== undefined) return [there, here] as const;
-      throw new UsageError(
-        `--group-map is "${one}"; it must be THERE=HERE, for example old.web=web, or =web for the group without a name`,
-      );
-    }),
-  );
-}
-
-function linesOf({ group, holders }: Plan, outcome: ImportOutcome): string[] {
-  const { max, source } = group;
-  const { isDeclared, isPaused, imported } = outcome;
-  const from = source === group.group ? '' : ` (there "${printableText(source)}")`;
-  const limit = isDeclared
-    ? `declared with limit ${Math.max(1, max)}`
-    : 'declared already, and kept';
-  const frozen = isPaused ? `, and paused, since its limit there is ${max}` : '';
-  return [
-    `${printableText(group.group)}${from}: ${limit}${frozen}`,
-    ...(holders.length === 0 ? ['  nobody holds a slot'] : []),
-    ...holders.map(({ id, was }) => {
-      const as = was === undefined ? '' : ` (machine id ${printableText(was)})`;
-      const what = imported.includes(id)
-        ? 'holds a slot, rebooting'
-        : 'has a record already, which is kept';
-      return `  ${printableText(id)}${as}: ${what}`;
-    }),
-  ];
-}

@@ -1,6 +1,5 @@
 import type { Operator, Scope } from '@lockstep/reboot-coordinator';
 import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
-import { policyDefaults, showLabels } from '@lockstep/reboot-coordinator/policy';
 import type { Answer } from '../../../cli/src/output/answer.ts';
 import { counted } from '../../../cli/src/output/format.ts';
 import { printableText } from '../../../cli/src/output/printable.ts';
@@ -12,7 +11,7 @@ import type { OptionsOf } from '../../../cli/src/shell/options.ts';
 import { isAffirmed } from '../../../cli/src/shell/question.ts';
 import { verb } from '../../../cli/src/shell/verb.ts';
 import { withOperator } from './operator.ts';
-import { hostsWith, labelsOf, lengthOf, once } from './option-values.ts';
+import { lengthOf, once } from './option-values.ts';
 
 const targetOptions = {
   '--host <host>': { help: 'a host, given by id or name', collect: once },
@@ -189,6 +188,8 @@ async function toTarget(
   { order, send, done }: TargetOrder,
 ): Promise<Answer> {
   const { all = false, group, host, osVersion: version, label, reason = '' } = options;
+  const { hostsWith, labelsOf } = await import('./labels.ts');
+  const { showLabels } = await import('@lockstep/reboot-coordinator/policy');
   const labels = labelsOf(label);
   const targets = [all ? true : undefined, group, host, version, labels];
   const given = targets.filter((one) => one !== undefined);
@@ -252,6 +253,7 @@ async function hostNow(
   { reason, length, ignoresWindows }: NowOrder,
   time: ReturnType<typeof lengthOf>,
 ): Promise<Answer> {
+  const { policyDefaults } = await import('@lockstep/reboot-coordinator/policy');
   const rules = ignoresWindows ? 'limits, pauses' : 'limits, windows, pauses';
   const end = ignoresWindows
     ? (length ?? durationOption(policyDefaults.ignoresWindowsForMs))

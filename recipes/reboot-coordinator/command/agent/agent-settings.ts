@@ -11,7 +11,8 @@ import {
 import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
 import { durationMs } from '../../../../cli/src/shell/arguments.ts';
 import { UsageError } from '../../../../cli/src/shell/failure.ts';
-import { labelsOf, orUsageError } from '../option-values.ts';
+import { labelsOf } from '../labels.ts';
+import { orUsageError } from '../usage-errors.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 export interface AgentSettings {

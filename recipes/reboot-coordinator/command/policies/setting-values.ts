@@ -12,7 +12,7 @@ import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinat
 import { durationMs, wholeNumber } from '../../../../cli/src/shell/arguments.ts';
 import { UsageError } from '../../../../cli/src/shell/failure.ts';
 import { readGivenFile } from '../../../../cli/src/shell/given-file.ts';
-import { orUsageError } from '../option-values.ts';
+import { orUsageError } from '../usage-errors.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 
 /** @throws UsageError */

@@ -33,8 +33,8 @@ import { Screen } from '../../../../cli/src/output/screen.ts';
 import type { Context } from '../../../../cli/src/shell/context.ts';
 import { exitCodes } from '../../../../cli/src/shell/failure.ts';
 import { untilStopped } from '../../../../cli/src/shell/until-stopped.ts';
+import { hostsWith } from '../labels.ts';
 import { operatorOf, withOperator } from '../operator.ts';
-import { hostsWith } from '../option-values.ts';
 import { statusLines } from './status-lines.ts';
 
 interface Shown {

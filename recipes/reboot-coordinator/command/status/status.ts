@@ -1,7 +1,7 @@
 import { repeated } from '../../../../cli/src/shell/arguments.ts';
 import { UsageError } from '../../../../cli/src/shell/failure.ts';
 import { verb } from '../../../../cli/src/shell/verb.ts';
-import { labelsOf, once } from '../option-values.ts';
+import { once } from '../option-values.ts';
 
 export const statusVerbs = [
   verb({
@@ -24,13 +24,14 @@ lockstep reboot status
 lockstep reboot status --group web --output table
 # until Ctrl-C
 lockstep reboot status --watch`,
-    parse({ host, group, label, watch }) {
+    async parse({ host, group, label, watch }) {
       if (host !== undefined && group !== undefined) {
         throw new UsageError('a host and --group cannot be used together');
       }
       if (host !== undefined && label !== undefined) {
         throw new UsageError('a host and --label cannot be used together');
       }
+      const { labelsOf } = await import('../labels.ts');
       return { shown: { host, group, labels: labelsOf(label) }, watch };
     },
     table: { except: ({ watch }) => (watch ? '--watch' : undefined) },

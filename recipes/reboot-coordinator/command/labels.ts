@@ -1,0 +1,16 @@
+import type { HostStatus } from '@lockstep/reboot-coordinator';
+import type { Labels } from '@lockstep/reboot-coordinator/policy';
+import { hasLabels, parseLabels, showLabels } from '@lockstep/reboot-coordinator/policy';
+import { orUsageError } from './usage-errors.ts';
+
+/** Parses the values of --label. */
+export function labelsOf(label: readonly string[] | undefined): Labels | undefined {
+  return label && orUsageError(() => parseLabels(label), '--label');
+}
+
+/** @throws Error when no host has the labels, because a label is probably misspelt. */
+export function hostsWith(hosts: readonly HostStatus[], labels: Labels): HostStatus[] {
+  const found = hosts.filter((host) => hasLabels(host, labels));
+  if (found.length > 0) return found;
+  throw new Error(`no host has the label ${showLabels(labels)}`);
+}
