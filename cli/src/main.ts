@@ -8,7 +8,7 @@ import { goesOnWithoutReader, type Io, processIo, warn } from './shell/io.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
-  const program = buildProgram(io);
+  const program = buildProgram(io, args);
   configure(program.command, io);
   let active = program.command;
   program.command.hook('preAction', (_, action) => {

@@ -56,7 +56,8 @@ export interface Program {
   exitCode(): number;
 }
 
-export function buildProgram(io: Io): Program {
+/** @param args the command line. Verbs that it does not name get no options, which shortens the start. */
+export function buildProgram(io: Io, args?: readonly string[]): Program {
   let exitCode = 0;
   const program = new Command('lockstep');
   const context = (): Context => contextOf(program, io);
@@ -95,7 +96,10 @@ export function buildProgram(io: Io): Program {
   const setExitCode = (code: number): void => {
     exitCode = code;
   };
-  addVerbs(program, verbs, { context, setExitCode });
+  const needsAll = args === undefined || args.includes('help') || args.includes('completion');
+  const needs = (command: Command): boolean =>
+    needsAll || args.includes(command.name()) || args.includes(command.alias());
+  addVerbs(program, verbs, { context, setExitCode, needs });
   withExamples(program, firstSteps).addHelpText('after', furtherHelp);
   return { command: program, context, exitCode: () => exitCode };
 }

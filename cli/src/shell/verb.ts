@@ -63,6 +63,8 @@ type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
 export interface Shell {
   context(): Context;
   setExitCode(code: number): void;
+  /** Returns false if the command line needs no more of a command than its line in the help. */
+  needs(command: Command): boolean;
 }
 
 /** Adds a verb, or a group of verbs, to a command. */
@@ -80,6 +82,7 @@ export function verb<
     const command = parent.command(usage).summary(summary).description(description);
     if (shownUsage !== undefined) command.usage(shownUsage);
     if (alias !== undefined) command.alias(alias);
+    if (!shell.needs(command)) return;
     describeOperands(command, declaration.operands ?? {});
     addOptions(command, declaration.options ?? {});
     if (help !== undefined) command.addHelpText('after', help);
@@ -147,7 +150,7 @@ export function group({ name, summary, description, hasHelpVerb, verbs }: Group)
   return (parent, shell) => {
     const command = parent.command(name).summary(summary).description(description);
     if (!hasHelpVerb) command.helpCommand(false);
-    addVerbs(command, verbs, shell);
+    if (shell.needs(command)) addVerbs(command, verbs, shell);
   };
 }
 
