@@ -2,9 +2,17 @@ import { basename } from 'node:path';
 import { type Command, CommanderError } from 'commander';
 import { buildProgram } from './program.ts';
 import { withTwoDashes } from './serve/go-flags.ts';
-import { helpCommandOf, pathOf } from './shell/commands.ts';
-import { describeFailure, exitCodes, UsageError } from './shell/failure.ts';
-import { goesOnWithoutReader, type Io, processIo, warn } from './shell/io.ts';
+import {
+  describeFailure,
+  exitCodes,
+  goesOnWithoutReader,
+  helpCommandOf,
+  type Io,
+  pathOf,
+  processIo,
+  UsageError,
+  warn,
+} from './shell/index.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {

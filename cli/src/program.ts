@@ -15,14 +15,19 @@ import { keyVerbs } from './keys/keys.ts';
 import { lease } from './leases/lease.ts';
 import { lockVerbs } from './locks/locks.ts';
 import { serveVerbs } from './serve/serve.ts';
-import { durationMs } from './shell/arguments.ts';
 import { childEnvironment } from './shell/child-environment.ts';
-import type { Context, OutputFormat } from './shell/context.ts';
-import { UsageError } from './shell/failure.ts';
-import type { Io } from './shell/io.ts';
-import { authOf } from './shell/password.ts';
-import { readTlsFiles, type TlsFiles } from './shell/tls-files.ts';
-import { addVerbs, withExamples } from './shell/verb.ts';
+import {
+  addVerbs,
+  authOf,
+  type Context,
+  durationMs,
+  type Io,
+  type OutputFormat,
+  readTlsFiles,
+  type TlsFiles,
+  UsageError,
+  withExamples,
+} from './shell/index.ts';
 import { snapshot } from './snapshots/snapshot.ts';
 
 export const version = '1.1.0';

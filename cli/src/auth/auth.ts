@@ -1,8 +1,5 @@
 import type { Auth, Client } from '@lockstep/client';
-import { show } from '../output/answer.ts';
-import { warnOfDisabledAuth, withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { group, verb } from '../shell/verb.ts';
+import { type Context, group, show, verb, warnOfDisabledAuth, withClient } from '../shell/index.ts';
 
 export const auth = group({
   name: 'auth',

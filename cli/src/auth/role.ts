@@ -1,8 +1,6 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { selection, selectionOptions } from '../keys/selection.ts';
-import { printableText } from '../output/printable.ts';
-import { UsageError } from '../shell/failure.ts';
-import { group, verb } from '../shell/verb.ts';
+import { group, printableText, UsageError, verb } from '../shell/index.ts';
 import { changeRights, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];

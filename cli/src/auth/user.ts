@@ -1,7 +1,4 @@
-import { printableText } from '../output/printable.ts';
-import { UsageError } from '../shell/failure.ts';
-import { newPassword } from '../shell/password.ts';
-import { group, verb } from '../shell/verb.ts';
+import { group, newPassword, printableText, UsageError, verb } from '../shell/index.ts';
 import { changeRights, withAuth } from './auth.ts';
 
 const passwordOption = {

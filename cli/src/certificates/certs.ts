@@ -1,4 +1,4 @@
-import { group, verb } from '../shell/verb.ts';
+import { group, verb } from '../shell/index.ts';
 
 export const certs = group({
   name: 'certs',

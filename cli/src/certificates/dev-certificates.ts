@@ -1,7 +1,7 @@
 import { access, mkdir, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { UsageError } from '../shell/failure.ts';
+import { UsageError } from '../shell/index.ts';
 import { shellQuoted } from '../shell/own-command.ts';
 import { createAuthority, type Issued, isHostName, issue } from './certificate.ts';
 

@@ -1,9 +1,5 @@
 import type { AlarmsReply, Maintenance } from '@lockstep/client';
-import type { Answer } from '../output/answer.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { group, verb } from '../shell/verb.ts';
+import { type Answer, type Context, group, verb, wholeNumber, withClient } from '../shell/index.ts';
 import { healthVerb } from './health.ts';
 import { findMember, member, memberTitle } from './member.ts';
 import { statusVerb } from './status.ts';

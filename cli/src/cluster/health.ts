@@ -1,12 +1,16 @@
 import type { Client } from '@lockstep/client';
-import type { Answer } from '../output/answer.ts';
-import { coloursOf } from '../output/colours.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';
-import type { Io } from '../shell/io.ts';
-import type { Verb } from '../shell/verb.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  type Answer,
+  type Context,
+  coloursOf,
+  describeFailure,
+  exitCodes,
+  type Io,
+  UsageError,
+  type Verb,
+  verb,
+  withClient,
+} from '../shell/index.ts';
 import { endpointsToCheck } from './status.ts';
 
 interface Finding {

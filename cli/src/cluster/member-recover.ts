@@ -1,7 +1,4 @@
-import { counted } from '../output/format.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { verb } from '../shell/verb.ts';
+import { counted, exitCodes, verb, warn } from '../shell/index.ts';
 import { bumpOf, bumpOption } from '../snapshots/restore.ts';
 
 export const recover = verb({

@@ -1,9 +1,5 @@
 import { watchLines } from '../keys/watch-lines.ts';
-import { show } from '../output/answer.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { verb } from '../shell/verb.ts';
+import { exitCodes, show, verb, warn, wholeNumber } from '../shell/index.ts';
 
 export const writes = verb({
   usage: 'writes',

@@ -1,9 +1,6 @@
 import type { Members } from '@lockstep/client';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { group, verb } from '../shell/verb.ts';
+import { type Context, group, UsageError, verb, withClient } from '../shell/index.ts';
 import { recover } from './member-recover.ts';
 import { writes } from './member-writes.ts';
 

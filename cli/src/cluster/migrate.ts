@@ -1,10 +1,12 @@
 import type { EtcdClientOptions, EtcdUser } from '@lockstep/server/migration';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import type { Io } from '../shell/io.ts';
-import type { OptionsOf } from '../shell/options.ts';
-import { readTlsFiles } from '../shell/tls-files.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  type Context,
+  type Io,
+  type OptionsOf,
+  readTlsFiles,
+  UsageError,
+  verb,
+} from '../shell/index.ts';
 
 const migrateOptions = {
   '--from <list>': 'endpoints of the etcd cluster to copy from, comma-separated host:port',

@@ -9,14 +9,17 @@ import {
   type SideName,
   SilentError,
 } from '@lockstep/server/migration';
-import type { Answer } from '../output/answer.ts';
-import { show } from '../output/answer.ts';
-import { counted } from '../output/format.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { withPassword } from '../shell/password.ts';
+import {
+  type Answer,
+  type Context,
+  counted,
+  exitCodes,
+  show,
+  UsageError,
+  warn,
+  withClient,
+  withPassword,
+} from '../shell/index.ts';
 import { endpointsToCheck } from './status.ts';
 
 interface MigrationPlan {

@@ -1,12 +1,14 @@
 import type { StatusResult } from '@lockstep/client';
-import type { Answer } from '../output/answer.ts';
-import { counted } from '../output/format.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { describeFailure } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import type { Verb } from '../shell/verb.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  type Answer,
+  type Context,
+  counted,
+  describeFailure,
+  type Verb,
+  verb,
+  warn,
+  withClient,
+} from '../shell/index.ts';
 
 interface Row {
   readonly endpoint: string;

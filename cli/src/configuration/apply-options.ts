@@ -1,9 +1,7 @@
 /** What the verbs have in common that show differences and then write them. */
 
 import type { Range } from '@lockstep/editing';
-import { shellWord } from '../output/printable.ts';
-import { UsageError } from '../shell/failure.ts';
-import type { OptionsOf } from '../shell/options.ts';
+import { type OptionsOf, shellWord, UsageError } from '../shell/index.ts';
 
 export const applyOptions = {
   '--yes': 'write without a confirmation; required in scripts',

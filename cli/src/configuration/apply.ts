@@ -11,18 +11,21 @@ import {
   planOf,
   summary,
 } from '@lockstep/editing';
-import type { Answer } from '../output/answer.ts';
-import { show } from '../output/answer.ts';
-import { coloursOf } from '../output/colours.ts';
-import { counted } from '../output/format.ts';
-import { printable, textOf } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { type Io, warn } from '../shell/io.ts';
-import { isAffirmed } from '../shell/question.ts';
-import type { ApplyOptions } from './apply-options.ts';
-import { revertOperands } from './apply-options.ts';
+import {
+  type Answer,
+  type Context,
+  coloursOf,
+  counted,
+  exitCodes,
+  type Io,
+  isAffirmed,
+  printable,
+  show,
+  textOf,
+  warn,
+  withClient,
+} from '../shell/index.ts';
+import { type ApplyOptions, revertOperands } from './apply-options.ts';
 import { checkSchemas } from './schema-check.ts';
 import { valueRows } from './shown-values.ts';
 

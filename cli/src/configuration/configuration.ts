@@ -1,9 +1,5 @@
-import { folderPrefix } from '@lockstep/client/internal';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { verb } from '../shell/verb.ts';
-import type { ApplyOptions } from './apply-options.ts';
-import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
+import { type Context, UsageError, verb } from '../shell/index.ts';
+import { type ApplyOptions, applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { erase } from './erase.ts';
 import { exportVerb } from './export.ts';
 import { history } from './history.ts';
@@ -68,6 +64,7 @@ async function copy(
   how: { readonly renames: boolean; readonly deletes: boolean },
 ): Promise<number> {
   checkApplyOptions(given);
+  const { folderPrefix } = await import('@lockstep/client/internal');
   const { overlap } = await import('@lockstep/editing');
   const { copyComparison } = await import('@lockstep/editing/moves');
   const { apply } = await import('./apply.ts');

@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
 import { listed, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
 import { directoriesOf, nameFault } from '../files/file-names.ts';
-import { printable, printableText, textOf } from '../output/printable.ts';
-import { UsageError } from '../shell/failure.ts';
+import { printable, printableText, textOf, UsageError } from '../shell/index.ts';
 
 export interface DirectoryOptions {
   /** Include hidden files and backups of editors. */

@@ -1,11 +1,14 @@
 import type { Client } from '@lockstep/client';
-import { counted } from '../output/format.ts';
-import { printableText } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { isAffirmed } from '../shell/question.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  counted,
+  exitCodes,
+  isAffirmed,
+  printableText,
+  UsageError,
+  verb,
+  warn,
+  withClient,
+} from '../shell/index.ts';
 
 /** The members archive an hour of history, and then write a whole snapshot. */
 const workMsMax = 300_000;

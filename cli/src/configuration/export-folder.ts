@@ -5,11 +5,15 @@ import { isValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readFolder, renderedFile } from '@lockstep/editing/write';
 import { replaceFile } from '../files/atomic-file.ts';
-import { printableText } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
+import {
+  type Context,
+  exitCodes,
+  print,
+  printableText,
+  UsageError,
+  warn,
+  withClient,
+} from '../shell/index.ts';
 
 /** Writes the document that the keys of a folder make up. */
 export async function exportFolder(

@@ -1,6 +1,5 @@
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
-import { UsageError } from '../shell/failure.ts';
-import { verb } from '../shell/verb.ts';
+import { UsageError, verb } from '../shell/index.ts';
 
 export const exportVerb = verb({
   usage: 'export <prefix> [file]',

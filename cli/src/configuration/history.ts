@@ -1,10 +1,5 @@
 import type { ChangesReply } from '@lockstep/client';
-import { show } from '../output/answer.ts';
-import { shellWord } from '../output/printable.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { verb } from '../shell/verb.ts';
+import { exitCodes, shellWord, show, verb, wholeNumber, withClient } from '../shell/index.ts';
 import { revertOperands } from './apply-options.ts';
 
 export const history = verb({

@@ -4,10 +4,14 @@ import { noLease } from '@lockstep/client/protocol';
 import { listed } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
-import { printable, printableText, textOf } from '../output/printable.ts';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
+import {
+  type Context,
+  printable,
+  printableText,
+  textOf,
+  UsageError,
+  warn,
+} from '../shell/index.ts';
 import { apply } from './apply.ts';
 import type { ApplyOptions } from './apply-options.ts';
 import { Directory } from './directory.ts';

@@ -1,10 +1,11 @@
 import { statSync } from 'node:fs';
-import { shapeName } from '@lockstep/client/internal';
+import type { shapeName as storedName } from '@lockstep/client/internal';
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
-import { printableText } from '../output/printable.ts';
-import { UsageError } from '../shell/failure.ts';
-import { verb } from '../shell/verb.ts';
+import { printableText, UsageError, verb } from '../shell/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
+
+/** A copy that the compiler checks, because the start does not load the client. */
+const shapeName: typeof storedName = '.lockstep-document';
 
 export const importVerb = verb({
   usage: 'import <path> <prefix>',

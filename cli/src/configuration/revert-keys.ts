@@ -2,8 +2,7 @@ import { type Client, DeniedError, KeyHistory } from '@lockstep/client';
 import { folderPrefix } from '@lockstep/client/internal';
 import { listed, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
-import { printable, printableText } from '../output/printable.ts';
-import type { Context } from '../shell/context.ts';
+import { type Context, printable, printableText } from '../shell/index.ts';
 import { apply } from './apply.ts';
 import type { ApplyOptions } from './apply-options.ts';
 

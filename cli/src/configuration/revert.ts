@@ -1,6 +1,4 @@
-import { wholeNumber } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
-import { verb } from '../shell/verb.ts';
+import { UsageError, verb, wholeNumber } from '../shell/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { pastTime } from './moment.ts';
 import type { Past } from './revert-keys.ts';

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/client/protocol';
 import { type Change, newValues, type Plan, startOf } from '@lockstep/editing';
 import type { SchemaJob } from '@lockstep/server/internal';
-import { printableText, textOf } from '../output/printable.ts';
+import { printableText, textOf } from '../shell/index.ts';
 
 interface CheckOptions {
   /** Whether the plan is about to be written, so that the members check it, too. */

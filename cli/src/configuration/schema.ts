@@ -1,10 +1,13 @@
 import type { Client, PutReply } from '@lockstep/client';
-import { folderPrefix } from '@lockstep/client/internal';
-import { printable, printableText } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import { UsageError } from '../shell/failure.ts';
-import { readGivenFile } from '../shell/given-file.ts';
-import { group, verb } from '../shell/verb.ts';
+import {
+  group,
+  printable,
+  printableText,
+  readGivenFile,
+  UsageError,
+  verb,
+  withClient,
+} from '../shell/index.ts';
 
 /** The cluster version from which members enforce schemas. A gateway to an etcd reports 0. */
 const enforcedSince = 5;
@@ -100,6 +103,7 @@ lockstep schema delete flags/`,
 async function placeOf(given: string): Promise<{ prefix: string; key: string }> {
   if (given === '') throw new UsageError('a schema needs a prefix, such as config/');
   const { schemaKeyStart } = await import('@lockstep/client/protocol');
+  const { folderPrefix } = await import('@lockstep/client/internal');
   const prefix = folderPrefix(given);
   return { prefix, key: schemaKeyStart + prefix };
 }

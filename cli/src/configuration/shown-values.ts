@@ -1,8 +1,6 @@
 import type { WatchEvent } from '@lockstep/client';
 import { describedFolder } from '@lockstep/client/internal';
-import { coloursOf } from '../output/colours.ts';
-import { printable, printableText, textOf } from '../output/printable.ts';
-import type { Io } from '../shell/io.ts';
+import { coloursOf, type Io, printable, printableText, textOf } from '../shell/index.ts';
 
 const charactersMax = 100;
 const changedLinesMax = 10;

@@ -3,13 +3,15 @@ import { Election, type Leader, type Term } from '@lockstep/election';
 import { heldEnvironment } from '../locks/held-command.ts';
 import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold.ts';
 import type { LockTimes } from '../locks/lock-times.ts';
-import type { Answer } from '../output/answer.ts';
-import { show } from '../output/answer.ts';
-import type { WaitTime } from '../shell/arguments.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
+import {
+  type Answer,
+  type Context,
+  exitCodes,
+  show,
+  untilStopped,
+  type WaitTime,
+  warn,
+} from '../shell/index.ts';
 
 interface Candidate {
   readonly name: string;

@@ -1,10 +1,6 @@
 import { checkedOperands } from '../locks/acquire-options.ts';
 import { lockTimes } from '../locks/lock-times.ts';
-import { waitTime } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
-import { ourIdentity } from '../shell/identity.ts';
-import { operandsOf } from '../shell/operands.ts';
-import { verb } from '../shell/verb.ts';
+import { operandsOf, ourIdentity, UsageError, verb, waitTime } from '../shell/index.ts';
 
 export const elect = verb({
   usage: 'elect <name> [value] [command...]',

@@ -1,8 +1,6 @@
 import type { ElectionCandidate, ElectionState } from '@lockstep/election';
 import { holderCell, holderName } from '../locks/holder-name.ts';
-import { printable } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import { verb } from '../shell/verb.ts';
+import { printable, verb, withClient } from '../shell/index.ts';
 
 export const inspectElection = verb({
   usage: 'election <name>',

@@ -1,6 +1,6 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { UsageError } from '../shell/failure.ts';
+import { UsageError } from '../shell/index.ts';
 import { replaceFile } from './atomic-file.ts';
 import { nameFault } from './file-names.ts';
 

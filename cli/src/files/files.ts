@@ -1,8 +1,6 @@
 import { documentFormats } from '@lockstep/editing/formats';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { UsageError } from '../shell/failure.ts';
-import { operandsOf } from '../shell/operands.ts';
-import { verb } from '../shell/verb.ts';
+import { operandsOf, UsageError, verb } from '../shell/index.ts';
 
 export const files = verb({
   usage: 'files <prefix> <path> [command...]',

@@ -16,13 +16,19 @@ import type { Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
 import type { HookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
-import { show } from '../output/answer.ts';
-import { printableText, textOf } from '../output/printable.ts';
 import { signalCode } from '../shell/child-process.ts';
-import type { Context } from '../shell/context.ts';
-import { describeFailure, exitCodes, UsageError } from '../shell/failure.ts';
-import { type StopSignal, warn } from '../shell/io.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
+import {
+  type Context,
+  describeFailure,
+  exitCodes,
+  printableText,
+  type StopSignal,
+  show,
+  textOf,
+  UsageError,
+  untilStopped,
+  warn,
+} from '../shell/index.ts';
 import { filePerKey } from './file-names.ts';
 import { FileRecord } from './file-record.ts';
 import { WrittenFiles } from './written-files.ts';

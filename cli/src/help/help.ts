@@ -1,7 +1,5 @@
 import type { Command } from 'commander';
-import { programOf } from '../shell/commands.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { verb } from '../shell/verb.ts';
+import { exitCodes, programOf, UsageError, verb } from '../shell/index.ts';
 
 export const helpVerbs = [
   verb({

@@ -1,6 +1,4 @@
-import { durationMs } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
-import type { OptionsOf } from '../shell/options.ts';
+import { durationMs, type OptionsOf, UsageError } from '../shell/index.ts';
 
 export const hookOptions = {
   '--settle <duration>': 'run the command once after changes, when none came for this time',

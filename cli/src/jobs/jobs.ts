@@ -1,13 +1,15 @@
 import type { Client } from '@lockstep/client';
 import type { JobPause, JobRunStatus, JobStatus } from '@lockstep/election';
 import { holderName } from '../locks/holder-name.ts';
-import type { Answer } from '../output/answer.ts';
-import { printableText } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  type Answer,
+  type Context,
+  printableText,
+  UsageError,
+  verb,
+  warn,
+  withClient,
+} from '../shell/index.ts';
 
 /** A run that is due for longer than this is shown as late. */
 const lateAfterMs = 10_000;

@@ -2,11 +2,7 @@ import { type Client, Maintenance, type WatchEvent, type WatchRequest } from '@l
 import { HookCommand } from '../hook/hook-command.ts';
 import type { HookPolicy } from '../hook/hook-options.ts';
 import { RunQueue } from '../hook/run-queue.ts';
-import { printable } from '../output/printable.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
+import { type Context, exitCodes, printable, untilStopped, warn } from '../shell/index.ts';
 import { eventEnvironment } from './event-environment.ts';
 
 export interface EventHook {

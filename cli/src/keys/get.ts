@@ -1,13 +1,17 @@
 import type { Client, KeyValue, RangeReply, WatchSelector } from '@lockstep/client';
-import type { Table } from '../output/answer.ts';
-import { show } from '../output/answer.ts';
-import { printable } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  type Context,
+  exitCodes,
+  print,
+  printable,
+  show,
+  type Table,
+  UsageError,
+  untilStopped,
+  verb,
+  warn,
+  withClient,
+} from '../shell/index.ts';
 import { type GetOptions, getOptions, rangeOptions } from './key-options.ts';
 import { found } from './reply-lines.ts';
 import { selection } from './selection.ts';

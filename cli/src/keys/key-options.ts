@@ -7,9 +7,7 @@ import type {
   SortTarget,
 } from '@lockstep/client';
 import { leaseId } from '../leases/lease-id.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
-import type { OptionsOf } from '../shell/options.ts';
+import { type OptionsOf, UsageError, wholeNumber } from '../shell/index.ts';
 import { selectionOptions } from './selection.ts';
 
 export const putOptions = {

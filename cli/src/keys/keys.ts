@@ -1,9 +1,5 @@
 import type { PutReply } from '@lockstep/client';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { verb } from '../shell/verb.ts';
+import { type Context, UsageError, verb, warn, withClient } from '../shell/index.ts';
 import { get } from './get.ts';
 import { checkedPutOptions, delOptions, putOptions } from './key-options.ts';
 import { deleted, written } from './reply-lines.ts';

@@ -1,5 +1,5 @@
 import type { DeleteReply, KeyValue, PutReply, RangeReply } from '@lockstep/client';
-import { lines } from '../output/format.ts';
+import { lines } from '../shell/index.ts';
 import type { GetOptions } from './key-options.ts';
 
 /** Returns the raw key and the raw value, each on a line. */

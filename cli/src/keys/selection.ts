@@ -1,6 +1,5 @@
 import type { Bytes, WatchSelector } from '@lockstep/client';
-import { UsageError } from '../shell/failure.ts';
-import type { OptionsOf } from '../shell/options.ts';
+import { type OptionsOf, UsageError } from '../shell/index.ts';
 
 export const selectionOptions = {
   '--prefix': 'select all keys with this prefix',

@@ -11,8 +11,7 @@ import {
 import { arrayFromBytes, type ByteString } from '@lockstep/client/protocol';
 import { Command, CommanderError } from 'commander';
 import { leaseId } from '../leases/lease-id.ts';
-import { UsageError } from '../shell/failure.ts';
-import { addOptions } from '../shell/options.ts';
+import { addOptions, UsageError } from '../shell/index.ts';
 import {
   checkedPutOptions,
   type DelOptions,
@@ -23,8 +22,7 @@ import {
   putOptions,
   rangeOptions,
 } from './key-options.ts';
-import type { SelectionOptions } from './selection.ts';
-import { selection } from './selection.ts';
+import { type SelectionOptions, selection } from './selection.ts';
 import { goString, shown, skipBlanks, words } from './txn-words.ts';
 
 /** An operation, with the options that determine how its result is printed. */

@@ -6,12 +6,7 @@ import type {
   RangeOutcome,
   TxnOutcome,
 } from '@lockstep/client';
-import type { Answer } from '../output/answer.ts';
-import { lines } from '../output/format.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { print } from '../shell/io.ts';
+import { type Answer, type Context, lines, print, UsageError, withClient } from '../shell/index.ts';
 import { deleted, found, written } from './reply-lines.ts';
 import { parseCompare, parseStep, type Step } from './txn-lines.ts';
 

@@ -1,7 +1,5 @@
 import type { KeyValue, WatchBatch } from '@lockstep/client';
-import { coloursOf } from '../output/colours.ts';
-import { lines } from '../output/format.ts';
-import type { Io } from '../shell/io.ts';
+import { coloursOf, type Io, lines } from '../shell/index.ts';
 import { pair } from './reply-lines.ts';
 
 /** Formats events like etcdctl. */

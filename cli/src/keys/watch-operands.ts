@@ -1,5 +1,4 @@
-import { UsageError } from '../shell/failure.ts';
-import { splitCommand } from '../shell/operands.ts';
+import { splitCommand, UsageError } from '../shell/index.ts';
 
 export interface WatchOperands {
   readonly key: string;

@@ -1,18 +1,21 @@
 import type { Client, WatchRequest } from '@lockstep/client';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { show } from '../output/answer.ts';
-import { repeated, wholeNumber } from '../shell/arguments.ts';
-import { typedLine } from '../shell/commands.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import type { OptionsOf } from '../shell/options.ts';
-import { untilStopped } from '../shell/until-stopped.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  type Context,
+  exitCodes,
+  type OptionsOf,
+  repeated,
+  show,
+  typedLine,
+  UsageError,
+  untilStopped,
+  verb,
+  warn,
+  wholeNumber,
+} from '../shell/index.ts';
 import { selection, selectionOptions } from './selection.ts';
 import { watchLines } from './watch-lines.ts';
-import type { WatchOperands } from './watch-operands.ts';
-import { watchOperands } from './watch-operands.ts';
+import { type WatchOperands, watchOperands } from './watch-operands.ts';
 
 const watchOptions = {
   ...selectionOptions,

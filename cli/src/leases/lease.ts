@@ -1,11 +1,15 @@
 import type { Client } from '@lockstep/client';
-import type { Answer } from '../output/answer.ts';
-import { show } from '../output/answer.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes, UsageError } from '../shell/failure.ts';
-import { group, verb } from '../shell/verb.ts';
+import {
+  type Answer,
+  type Context,
+  exitCodes,
+  group,
+  show,
+  UsageError,
+  verb,
+  wholeNumber,
+  withClient,
+} from '../shell/index.ts';
 import { leaseId } from './lease-id.ts';
 
 export const lease = group({

@@ -1,9 +1,12 @@
-import { type WaitTime, waitTime } from '../shell/arguments.ts';
-import type { Context } from '../shell/context.ts';
-import { UsageError } from '../shell/failure.ts';
-import { ourIdentity } from '../shell/identity.ts';
-import type { Operands } from '../shell/operands.ts';
-import type { OptionsOf } from '../shell/options.ts';
+import {
+  type Context,
+  type Operands,
+  type OptionsOf,
+  ourIdentity,
+  UsageError,
+  type WaitTime,
+  waitTime,
+} from '../shell/index.ts';
 import { type LockTimes, lockTimes } from './lock-times.ts';
 
 /** @param subject for example `the lock`. */

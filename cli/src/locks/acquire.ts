@@ -1,7 +1,6 @@
 import { type Client, InvalidError, LeaseLostError, Session } from '@lockstep/client';
 import type { Lock, Lockable } from '@lockstep/locks';
-import type { Context } from '../shell/context.ts';
-import { warn } from '../shell/io.ts';
+import { type Context, warn } from '../shell/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 import { FirstStart, type StartLimit } from './first-start.ts';
 import { type HeldKind, heldEnvironment } from './held-command.ts';

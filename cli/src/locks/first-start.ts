@@ -1,6 +1,6 @@
 import { type Client, compare, type KeyValue, op } from '@lockstep/client';
 import type { Lock } from '@lockstep/locks';
-import { printable } from '../output/printable.ts';
+import { printable } from '../shell/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 
 /** A host has started the command within --once-within. */

@@ -1,11 +1,16 @@
 import type { Client } from '@lockstep/client';
 import type { Lock } from '@lockstep/locks';
-import { show } from '../output/answer.ts';
 import { signalCode } from '../shell/child-process.ts';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { describeFailure, exitCodes } from '../shell/failure.ts';
-import { type StopSignal, stopSignals, warn } from '../shell/io.ts';
+import {
+  type Context,
+  describeFailure,
+  exitCodes,
+  type StopSignal,
+  show,
+  stopSignals,
+  warn,
+  withClient,
+} from '../shell/index.ts';
 import { AlreadyStarted } from './first-start.ts';
 import { HeldCommand } from './held-command.ts';
 import { GraceWindow } from './lock-times.ts';

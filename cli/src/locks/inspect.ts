@@ -7,10 +7,7 @@ import type {
   SemaphoreState,
 } from '@lockstep/locks';
 import { inspectElection } from '../elections/inspect-election.ts';
-import type { Table } from '../output/answer.ts';
-import { printable } from '../output/printable.ts';
-import { withClient } from '../shell/client.ts';
-import { group, verb } from '../shell/verb.ts';
+import { group, printable, type Table, verb, withClient } from '../shell/index.ts';
 import { holderCell, holderName } from './holder-name.ts';
 
 export const inspect = group({

@@ -1,5 +1,4 @@
-import { durationMs } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
+import { durationMs, UsageError } from '../shell/index.ts';
 
 export interface LockTimeOptions {
   readonly ttl: string;

@@ -1,11 +1,12 @@
 import { elect } from '../elections/elect.ts';
 import { jobs } from '../jobs/jobs.ts';
-import { durationMs } from '../shell/arguments.ts';
-import { UsageError } from '../shell/failure.ts';
-import { operandsOf } from '../shell/operands.ts';
-import { verb } from '../shell/verb.ts';
-import type { AcquireRequest } from './acquire-options.ts';
-import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
+import { durationMs, operandsOf, UsageError, verb } from '../shell/index.ts';
+import {
+  type AcquireRequest,
+  acquireOptions,
+  acquireRequest,
+  checkedOperands,
+} from './acquire-options.ts';
 import type { StartLimit } from './first-start.ts';
 import { holderName } from './holder-name.ts';
 import { inspect } from './inspect.ts';

@@ -1,9 +1,5 @@
 import type { SemaphoreState } from '@lockstep/locks';
-import { printable } from '../output/printable.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import { operandsOf } from '../shell/operands.ts';
-import { group, verb } from '../shell/verb.ts';
+import { group, operandsOf, printable, verb, wholeNumber, withClient } from '../shell/index.ts';
 import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
 import { holderName } from './holder-name.ts';
 

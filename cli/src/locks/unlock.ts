@@ -1,13 +1,16 @@
 import type { Client } from '@lockstep/client';
 import type { FreeOutcome, LockHolder } from '@lockstep/locks';
-import { printableText } from '../output/printable.ts';
-import { wholeNumber } from '../shell/arguments.ts';
-import { withClient } from '../shell/client.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { ourIdentity } from '../shell/identity.ts';
-import { type Io, warn } from '../shell/io.ts';
-import { isAffirmed } from '../shell/question.ts';
-import { verb } from '../shell/verb.ts';
+import {
+  exitCodes,
+  type Io,
+  isAffirmed,
+  ourIdentity,
+  printableText,
+  verb,
+  warn,
+  wholeNumber,
+  withClient,
+} from '../shell/index.ts';
 import { holderName } from './holder-name.ts';
 
 export const unlock = verb({

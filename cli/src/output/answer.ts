@@ -1,7 +1,6 @@
 import type { Context } from '../shell/context.ts';
 import { exitCodes } from '../shell/failure.ts';
-import type { Io } from '../shell/io.ts';
-import { print, warn } from '../shell/io.ts';
+import { type Io, print, warn } from '../shell/io.ts';
 
 /** What a verb prints, in each format of `--output`. A function is called only for its own format. */
 export interface Answer {

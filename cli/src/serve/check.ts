@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/config';
 import type { MergedSettings } from '@lockstep/server/etcd-settings';
-import { type Io, warn } from '../shell/io.ts';
+import { type Io, warn } from '../shell/index.ts';
 
 /** `serve --check`: checks the files of a member and returns what the member would do. @throws Error */
 export async function checkedStart(

@@ -1,4 +1,4 @@
-import { UsageError } from '../shell/failure.ts';
+import { UsageError } from '../shell/index.ts';
 
 export interface PlannedMember {
   readonly name: string;

@@ -1,7 +1,8 @@
 /** The texts that `serve` prints to a terminal. */
+
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/config';
-import type { Io } from '../shell/io.ts';
+import type { Io } from '../shell/index.ts';
 import { ownCommand, shellQuoted } from '../shell/own-command.ts';
 
 type ClientTls = MemberConfig['clientTls'];

@@ -4,9 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { print, warn } from '../shell/io.ts';
+import { type Context, exitCodes, print, warn } from '../shell/index.ts';
 import { isSingleExecutable, ownCommand, shellQuoted } from '../shell/own-command.ts';
 import type { PlannedMember } from './dev-members.ts';
 

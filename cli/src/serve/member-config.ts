@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { FileSettings, GatewayConfig, MemberConfig } from '@lockstep/server/config';
 import type { MergedSettings } from '@lockstep/server/etcd-settings';
-import { UsageError } from '../shell/failure.ts';
-import type { Io } from '../shell/io.ts';
+import { type Io, UsageError } from '../shell/index.ts';
 
 /** One option for each setting of a member, `config` for the YAML file, and `check`. */
 export type MemberOptions = Readonly<

@@ -1,9 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Answer } from '../output/answer.ts';
 import { answerAlive } from '../shell/alive.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { type Io, warn } from '../shell/io.ts';
+import { type Answer, type Context, exitCodes, type Io, warn } from '../shell/index.ts';
 import { onReload } from '../shell/on-reload.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';

@@ -1,8 +1,5 @@
 import { etcdFlagWords } from '@lockstep/server/etcd-flags';
-import { wholeNumber } from '../shell/arguments.ts';
-import { programOf } from '../shell/commands.ts';
-import type { OptionRow } from '../shell/options.ts';
-import { verb } from '../shell/verb.ts';
+import { type OptionRow, programOf, verb, wholeNumber } from '../shell/index.ts';
 import { planMembers } from './dev-members.ts';
 import type { MemberOptions } from './member-config.ts';
 import { serveFlags } from './serve-flags.ts';

@@ -8,8 +8,13 @@ import { type Answer, show } from '../output/answer.ts';
 import { pathOf } from './commands.ts';
 import type { Context } from './context.ts';
 import { UsageError } from './failure.ts';
-import type { OptionRow } from './options.ts';
-import { addOptions, type OptionsOf, type OptionTable, type TextOf } from './options.ts';
+import {
+  addOptions,
+  type OptionRow,
+  type OptionsOf,
+  type OptionTable,
+  type TextOf,
+} from './options.ts';
 
 interface Declaration<Usage extends string, OperandRows, Options, Request> {
   /** The name and the operands, such as `get <key> [range_end]`. */

@@ -1,8 +1,5 @@
 import type { MemberConfig } from '@lockstep/server/config';
-import { counted } from '../output/format.ts';
-import { UsageError } from '../shell/failure.ts';
-import type { Io } from '../shell/io.ts';
-import { verb } from '../shell/verb.ts';
+import { counted, type Io, UsageError, verb } from '../shell/index.ts';
 
 export const bumpOption = {
   '--bump-revision <count>':

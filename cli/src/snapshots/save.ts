@@ -3,9 +3,7 @@ import { constants, existsSync } from 'node:fs';
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance } from '@lockstep/client';
-import { withClient } from '../shell/client.ts';
-import type { Context } from '../shell/context.ts';
-import { warn } from '../shell/io.ts';
+import { type Context, warn, withClient } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 
 const noQuorum: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);

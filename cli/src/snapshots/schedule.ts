@@ -3,12 +3,8 @@ import { access, constants, readdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pRetry from 'p-retry';
-import { show } from '../output/answer.ts';
 import { answerAlive } from '../shell/alive.ts';
-import type { Context } from '../shell/context.ts';
-import { exitCodes } from '../shell/failure.ts';
-import { warn } from '../shell/io.ts';
-import { withPassword } from '../shell/password.ts';
+import { type Context, exitCodes, show, warn, withPassword } from '../shell/index.ts';
 import { hexHash } from './byte-count.ts';
 import { type SavedSnapshot, savedLine, saveSnapshot } from './save.ts';
 

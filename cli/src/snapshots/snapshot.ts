@@ -1,5 +1,4 @@
-import { durationMs, wholeNumber } from '../shell/arguments.ts';
-import { group, verb } from '../shell/verb.ts';
+import { durationMs, group, verb, wholeNumber } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 import { restore } from './restore.ts';
 

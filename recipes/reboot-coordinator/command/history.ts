@@ -1,12 +1,14 @@
 import type { HistoryEntry } from '@lockstep/reboot-coordinator';
 import { entryReason, historyLine, utcTime } from '@lockstep/reboot-coordinator/description';
-import type { Answer } from '../../../cli/src/output/answer.ts';
-import { show } from '../../../cli/src/output/answer.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import { wholeNumber } from '../../../cli/src/shell/arguments.ts';
-import { exitCodes } from '../../../cli/src/shell/failure.ts';
-import { untilStopped } from '../../../cli/src/shell/until-stopped.ts';
-import { verb } from '../../../cli/src/shell/verb.ts';
+import {
+  type Answer,
+  exitCodes,
+  printableText,
+  show,
+  untilStopped,
+  verb,
+  wholeNumber,
+} from '../../../cli/src/shell/index.ts';
 import { operatorOf, withOperator } from './operator.ts';
 
 export const history = verb({

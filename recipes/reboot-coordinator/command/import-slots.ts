@@ -1,12 +1,17 @@
 import type { ImportOutcome } from '@lockstep/reboot-coordinator';
 import type { ImportedHolder } from '@lockstep/reboot-coordinator/node';
-import type { GroupElsewhere, OtherCoordinator } from '@lockstep/reboot-coordinator/policy';
-import { readSlotsElsewhere } from '@lockstep/reboot-coordinator/policy';
-import type { Answer } from '../../../cli/src/output/answer.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../cli/src/shell/given-file.ts';
+import {
+  type GroupElsewhere,
+  type OtherCoordinator,
+  readSlotsElsewhere,
+} from '@lockstep/reboot-coordinator/policy';
+import {
+  type Answer,
+  type Context,
+  printableText,
+  readGivenFile,
+  UsageError,
+} from '../../../cli/src/shell/index.ts';
 import { withOperator } from './operator.ts';
 import { orUsageError } from './usage-errors.ts';
 

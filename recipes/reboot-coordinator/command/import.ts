@@ -1,5 +1,4 @@
-import { repeated } from '../../../cli/src/shell/arguments.ts';
-import { verb } from '../../../cli/src/shell/verb.ts';
+import { repeated, verb } from '../../../cli/src/shell/index.ts';
 
 export const importVerb = verb({
   usage: 'import <from> <file>',

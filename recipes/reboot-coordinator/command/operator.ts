@@ -1,8 +1,6 @@
 import type { Client } from '@lockstep/client';
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { withClient } from '../../../cli/src/shell/client.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { ourName } from '../../../cli/src/shell/identity.ts';
+import { type Context, ourName, withClient } from '../../../cli/src/shell/index.ts';
 
 export function withOperator<Result>(
   context: Context,

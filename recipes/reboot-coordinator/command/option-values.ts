@@ -1,8 +1,7 @@
 /** Reads the values of options that several verbs have. */
 
 import { InvalidArgumentError } from 'commander';
-import { durationMs } from '../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
+import { durationMs, UsageError } from '../../../cli/src/shell/index.ts';
 
 /** Otherwise the last value would win, and the caller would take the others for done. */
 export function once(value: string, before: string | undefined): string {

@@ -1,15 +1,17 @@
 import type { Operator, Scope } from '@lockstep/reboot-coordinator';
 import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
-import type { Answer } from '../../../cli/src/output/answer.ts';
-import { counted } from '../../../cli/src/output/format.ts';
-import { printableText } from '../../../cli/src/output/printable.ts';
-import { repeated } from '../../../cli/src/shell/arguments.ts';
-import type { Context } from '../../../cli/src/shell/context.ts';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
-import { warn } from '../../../cli/src/shell/io.ts';
-import type { OptionsOf } from '../../../cli/src/shell/options.ts';
-import { isAffirmed } from '../../../cli/src/shell/question.ts';
-import { verb } from '../../../cli/src/shell/verb.ts';
+import {
+  type Answer,
+  type Context,
+  counted,
+  isAffirmed,
+  type OptionsOf,
+  printableText,
+  repeated,
+  UsageError,
+  verb,
+  warn,
+} from '../../../cli/src/shell/index.ts';
 import { withOperator } from './operator.ts';
 import { lengthOf, once } from './option-values.ts';
 

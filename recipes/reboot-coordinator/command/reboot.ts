@@ -1,4 +1,4 @@
-import { group } from '../../../cli/src/shell/verb.ts';
+import { group } from '../../../cli/src/shell/index.ts';
 import { agent } from './agent/agent.ts';
 import { agentRole } from './agent/agent-role.ts';
 import { fleetlock } from './fleetlock/fleetlock.ts';

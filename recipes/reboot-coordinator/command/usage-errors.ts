@@ -1,5 +1,5 @@
 import { PolicyError } from '@lockstep/reboot-coordinator/policy';
-import { UsageError } from '../../../cli/src/shell/failure.ts';
+import { UsageError } from '../../../cli/src/shell/index.ts';
 
 /** Converts a PolicyError to a UsageError. */
 export function orUsageError<Result>(run: () => Result, flag?: string): Result {

@@ -27,19 +27,19 @@ test("a build of the command keeps the previous build's files, which running com
   };
 
   const first = await build();
-  appendFileSync(join(project, 'cli/src/store/put.ts'), "\nprocess.title = 'another build';\n");
+  appendFileSync(join(project, 'cli/src/keys/txn.ts'), "\nprocess.title = 'another build';\n");
   const second = await build();
   const third = await build();
 
-  const put = (names: readonly string[]) => names.filter((name) => name.startsWith('put-'));
-  assert.equal(put(first).length, 1);
+  const txn = (names: readonly string[]) => names.filter((name) => name.startsWith('txn-'));
+  assert.equal(txn(first).length, 1);
   assert.deepEqual(
     first.filter((name) => !second.includes(name)),
     [],
   );
-  assert.equal(put(second).length, 2);
+  assert.equal(txn(second).length, 2);
   assert.deepEqual(
-    put(third),
-    put(second).filter((name) => !first.includes(name)),
+    txn(third),
+    txn(second).filter((name) => !first.includes(name)),
   );
 });

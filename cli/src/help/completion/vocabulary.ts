@@ -1,5 +1,5 @@
 import type { Argument, Command, Option } from 'commander';
-import { pathOf } from '../../shell/commands.ts';
+import { pathOf } from '../../shell/index.ts';
 
 export type Values =
   | { readonly kind: 'choices'; readonly choices: readonly string[] }

@@ -1,5 +1,4 @@
-import { repeated } from '../../../../cli/src/shell/arguments.ts';
-import type { OptionsOf } from '../../../../cli/src/shell/options.ts';
+import { type OptionsOf, repeated } from '../../../../cli/src/shell/index.ts';
 
 export const agentOptions = {
   '--group <name>': { help: 'group of this host', required: true },

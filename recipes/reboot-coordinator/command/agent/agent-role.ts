@@ -1,7 +1,5 @@
 import type { AgentRole } from '@lockstep/reboot-coordinator';
-import { printableText, shellWord } from '../../../../cli/src/output/printable.ts';
-import { withClient } from '../../../../cli/src/shell/client.ts';
-import { verb } from '../../../../cli/src/shell/verb.ts';
+import { printableText, shellWord, verb, withClient } from '../../../../cli/src/shell/index.ts';
 
 export const agentRole = verb({
   usage: 'agent-role <host>',

@@ -9,8 +9,7 @@ import {
   readMachineId,
 } from '@lockstep/reboot-coordinator/node';
 import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
-import { durationMs } from '../../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../../cli/src/shell/failure.ts';
+import { durationMs, UsageError } from '../../../../cli/src/shell/index.ts';
 import { labelsOf } from '../labels.ts';
 import { orUsageError } from '../usage-errors.ts';
 import type { AgentOptions } from './agent-options.ts';

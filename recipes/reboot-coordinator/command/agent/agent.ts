@@ -1,4 +1,4 @@
-import { verb } from '../../../../cli/src/shell/verb.ts';
+import { verb } from '../../../../cli/src/shell/index.ts';
 import { agentOptions } from './agent-options.ts';
 
 export const agent = verb({

@@ -10,16 +10,19 @@ import {
   StateDirectory,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
-import type { Answer } from '../../../../cli/src/output/answer.ts';
-import { formatted, show } from '../../../../cli/src/output/answer.ts';
-import { printableText } from '../../../../cli/src/output/printable.ts';
 import { answerAlive } from '../../../../cli/src/shell/alive.ts';
-import { withClient } from '../../../../cli/src/shell/client.ts';
-import type { Context } from '../../../../cli/src/shell/context.ts';
-import { exitCodes } from '../../../../cli/src/shell/failure.ts';
-import { warn } from '../../../../cli/src/shell/io.ts';
+import {
+  type Answer,
+  type Context,
+  exitCodes,
+  formatted,
+  printableText,
+  show,
+  untilStopped,
+  warn,
+  withClient,
+} from '../../../../cli/src/shell/index.ts';
 import { onReload } from '../../../../cli/src/shell/on-reload.ts';
-import { untilStopped } from '../../../../cli/src/shell/until-stopped.ts';
 import { SystemdNotifications } from '../../../../cli/src/systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
 import { withoutRepeats } from '../without-repeats.ts';

@@ -1,8 +1,11 @@
-import { waitTime } from '../../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../../cli/src/shell/given-file.ts';
-import type { OptionsOf } from '../../../../cli/src/shell/options.ts';
-import { group, verb } from '../../../../cli/src/shell/verb.ts';
+import {
+  group,
+  type OptionsOf,
+  readGivenFile,
+  UsageError,
+  verb,
+  waitTime,
+} from '../../../../cli/src/shell/index.ts';
 import type { FleetLockTarget } from './fleetlock-call.ts';
 
 const holderOptions = {

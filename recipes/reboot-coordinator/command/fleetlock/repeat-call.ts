@@ -1,10 +1,14 @@
 import pRetry from 'p-retry';
-import { printableText } from '../../../../cli/src/output/printable.ts';
-import type { WaitTime } from '../../../../cli/src/shell/arguments.ts';
 import { signalCode } from '../../../../cli/src/shell/child-process.ts';
-import type { Context } from '../../../../cli/src/shell/context.ts';
-import { exitCodes } from '../../../../cli/src/shell/failure.ts';
-import { type StopSignal, stopSignals, warn } from '../../../../cli/src/shell/io.ts';
+import {
+  type Context,
+  exitCodes,
+  printableText,
+  type StopSignal,
+  stopSignals,
+  type WaitTime,
+  warn,
+} from '../../../../cli/src/shell/index.ts';
 import { callFleetLock, type FleetLockReply, type FleetLockTarget } from './fleetlock-call.ts';
 
 /** The delay between two requests is 0.5 to 1 s. */

@@ -6,14 +6,17 @@ import {
   type RebootServerOptions,
   type RebootServerTls,
 } from '@lockstep/reboot-coordinator/node';
-import { formatted } from '../../../../cli/src/output/answer.ts';
-import { printableText } from '../../../../cli/src/output/printable.ts';
 import { answerAlive } from '../../../../cli/src/shell/alive.ts';
-import { withClient } from '../../../../cli/src/shell/client.ts';
-import type { Context } from '../../../../cli/src/shell/context.ts';
-import { exitCodes } from '../../../../cli/src/shell/failure.ts';
-import { ourIdentity } from '../../../../cli/src/shell/identity.ts';
-import { print, warn } from '../../../../cli/src/shell/io.ts';
+import {
+  type Context,
+  exitCodes,
+  formatted,
+  ourIdentity,
+  print,
+  printableText,
+  warn,
+  withClient,
+} from '../../../../cli/src/shell/index.ts';
 import { onReload } from '../../../../cli/src/shell/on-reload.ts';
 import { SystemdNotifications } from '../../../../cli/src/systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';

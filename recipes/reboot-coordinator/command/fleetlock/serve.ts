@@ -1,9 +1,12 @@
 import type { RebootServerTls } from '@lockstep/reboot-coordinator/node';
-import { durationMs, repeated } from '../../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../../cli/src/shell/given-file.ts';
-import type { OptionsOf } from '../../../../cli/src/shell/options.ts';
-import { verb } from '../../../../cli/src/shell/verb.ts';
+import {
+  durationMs,
+  type OptionsOf,
+  readGivenFile,
+  repeated,
+  UsageError,
+  verb,
+} from '../../../../cli/src/shell/index.ts';
 
 const serveOptions = {
   '--listen <host:port>': { help: 'listen address', default: '127.0.0.1:3333' },

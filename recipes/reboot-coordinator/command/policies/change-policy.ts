@@ -1,11 +1,13 @@
 import { DeniedError } from '@lockstep/client';
 import type { FleetPolicy, GroupPolicy, PolicyPreview } from '@lockstep/reboot-coordinator';
 import { parseWindow, Schedule, summerTimeWarning } from '@lockstep/reboot-coordinator/policy';
-import type { Answer } from '../../../../cli/src/output/answer.ts';
-import { show } from '../../../../cli/src/output/answer.ts';
-import type { Context } from '../../../../cli/src/shell/context.ts';
-import { exitCodes } from '../../../../cli/src/shell/failure.ts';
-import { warn } from '../../../../cli/src/shell/io.ts';
+import {
+  type Answer,
+  type Context,
+  exitCodes,
+  show,
+  warn,
+} from '../../../../cli/src/shell/index.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
 import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './policy-effects.ts';

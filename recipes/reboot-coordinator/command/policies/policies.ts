@@ -1,5 +1,5 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/description';
-import { group, verb } from '../../../../cli/src/shell/verb.ts';
+import { group, verb } from '../../../../cli/src/shell/index.ts';
 import { withOperator } from '../operator.ts';
 import { lengthOf } from '../option-values.ts';
 import { fleetAnswer, groupsAnswer } from './policy-answers.ts';

@@ -1,13 +1,12 @@
 import type { FleetPolicy, GroupPolicy } from '@lockstep/reboot-coordinator';
-import type { Setting } from '@lockstep/reboot-coordinator/description';
 import {
   fleetSettings,
   groupSettings,
+  type Setting,
   settingLines,
   unknownGroupText,
 } from '@lockstep/reboot-coordinator/description';
-import type { Answer } from '../../../../cli/src/output/answer.ts';
-import { printableText } from '../../../../cli/src/output/printable.ts';
+import { type Answer, printableText } from '../../../../cli/src/shell/index.ts';
 
 export function groupsAnswer(
   groups: ReadonlyMap<string, GroupPolicy>,

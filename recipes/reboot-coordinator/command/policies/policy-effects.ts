@@ -1,4 +1,5 @@
 /** Holds changes of policies against the fleet as it is, before they are written. */
+
 import { nearest } from '@lockstep/client/protocol';
 import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
 import { durationOption, hostName, reasonText } from '@lockstep/reboot-coordinator/description';
@@ -8,9 +9,7 @@ import {
   type Limit,
   showLimit,
 } from '@lockstep/reboot-coordinator/policy';
-import { printableText } from '../../../../cli/src/output/printable.ts';
-import { type Io, warn } from '../../../../cli/src/shell/io.ts';
-import { isAffirmed } from '../../../../cli/src/shell/question.ts';
+import { type Io, isAffirmed, printableText, warn } from '../../../../cli/src/shell/index.ts';
 
 const holdBackMs = 5 * 60_000;
 const atOnce: PolicyOptions = { holdBackMs: 0 };

@@ -8,8 +8,7 @@ import {
   settingWords,
   unsetText,
 } from '@lockstep/reboot-coordinator/description';
-import { repeated } from '../../../../cli/src/shell/arguments.ts';
-import type { OptionTable } from '../../../../cli/src/shell/options.ts';
+import { type OptionTable, repeated } from '../../../../cli/src/shell/index.ts';
 
 /** The values of the options, by their names in camel case. */
 export type SettingOptions = Readonly<Record<string, string | readonly string[] | boolean>>;

@@ -9,9 +9,12 @@ import {
   type SettingRow,
 } from '@lockstep/reboot-coordinator/description';
 import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinator/policy';
-import { durationMs, wholeNumber } from '../../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../../cli/src/shell/failure.ts';
-import { readGivenFile } from '../../../../cli/src/shell/given-file.ts';
+import {
+  durationMs,
+  readGivenFile,
+  UsageError,
+  wholeNumber,
+} from '../../../../cli/src/shell/index.ts';
 import { orUsageError } from '../usage-errors.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 

@@ -25,14 +25,17 @@ import {
   versionText,
 } from '@lockstep/reboot-coordinator/description';
 import { type Labels, showLimit } from '@lockstep/reboot-coordinator/policy';
-import type { Answer, Table } from '../../../../cli/src/output/answer.ts';
-import { show } from '../../../../cli/src/output/answer.ts';
-import { coloursOf } from '../../../../cli/src/output/colours.ts';
-import { printableText } from '../../../../cli/src/output/printable.ts';
 import { Screen } from '../../../../cli/src/output/screen.ts';
-import type { Context } from '../../../../cli/src/shell/context.ts';
-import { exitCodes } from '../../../../cli/src/shell/failure.ts';
-import { untilStopped } from '../../../../cli/src/shell/until-stopped.ts';
+import {
+  type Answer,
+  type Context,
+  coloursOf,
+  exitCodes,
+  printableText,
+  show,
+  type Table,
+  untilStopped,
+} from '../../../../cli/src/shell/index.ts';
 import { hostsWith } from '../labels.ts';
 import { operatorOf, withOperator } from '../operator.ts';
 import { statusLines } from './status-lines.ts';

@@ -18,9 +18,7 @@ import {
   versionText,
 } from '@lockstep/reboot-coordinator/description';
 import { showLimit } from '@lockstep/reboot-coordinator/policy';
-import type { Colours } from '../../../../cli/src/output/colours.ts';
-import { counted } from '../../../../cli/src/output/format.ts';
-import { printableText } from '../../../../cli/src/output/printable.ts';
+import { type Colours, counted, printableText } from '../../../../cli/src/shell/index.ts';
 
 export interface StatusView {
   readonly colours: Colours;

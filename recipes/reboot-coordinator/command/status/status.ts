@@ -1,6 +1,4 @@
-import { repeated } from '../../../../cli/src/shell/arguments.ts';
-import { UsageError } from '../../../../cli/src/shell/failure.ts';
-import { verb } from '../../../../cli/src/shell/verb.ts';
+import { repeated, UsageError, verb } from '../../../../cli/src/shell/index.ts';
 import { once } from '../option-values.ts';
 
 export const statusVerbs = [

@@ -1,0 +1,24 @@
+/**
+ * What verbs use of the command. Every start loads it. Files that all verbs import together become one file of the
+ * bundle, which loads faster than many.
+ */
+
+export * from '../output/answer.ts';
+export * from '../output/colours.ts';
+export * from '../output/format.ts';
+export * from '../output/printable.ts';
+export * from './arguments.ts';
+export * from './client.ts';
+export * from './commands.ts';
+export * from './context.ts';
+export * from './failure.ts';
+export * from './given-file.ts';
+export * from './identity.ts';
+export * from './io.ts';
+export * from './operands.ts';
+export * from './options.ts';
+export * from './password.ts';
+export * from './question.ts';
+export * from './tls-files.ts';
+export * from './until-stopped.ts';
+export * from './verb.ts';
