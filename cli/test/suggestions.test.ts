@@ -74,6 +74,15 @@ test('wrong commands in pages and messages are found', async () => {
   );
 });
 
+test('the help of a verb may omit arguments, but its messages may not', async () => {
+  const source = `verb({\n  description: 'See "lockstep get".',\n  run: () => warn('run "lockstep del"'),\n});`;
+  const faults = await faultsOf(commandsInSource('a.ts', source));
+  assert.deepEqual(
+    faults.map((fault) => fault.split(': ')[1]),
+    ['lockstep del'],
+  );
+});
+
 /** These run until they are stopped, or need files, other members or agents. They have tests of their own. */
 const needsMore =
   /^lockstep (serve|dev|watch|files|import|export|completion|get .*--watch|member (writes|recover|add|promote|replace|remove)|snapshot|reboot (serve|agent |confirm))|--cacert/;

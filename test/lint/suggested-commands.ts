@@ -35,13 +35,21 @@ export function commandsInSource(file: string, source: string): Suggestion[] {
   // A command that the user should run "again" needs no arguments.
   const quoted = /"(lockstep [^"\n]+)"(?! again)/g;
   const bare = /(?:['`]|\w: )(lockstep [a-z].*?)(?=`|\\n|[;,.] |['"],?$|'[;)]|$)/gm;
-  const kind = /\/(commands(\/|\.ts)|help\/|program\.ts)/.test(file) ? 'mention' : 'message';
-  return [...text.matchAll(quoted), ...text.matchAll(bare)].map(([, line = '']) => ({
-    file,
-    line,
-    kind,
-  }));
+  const inText = (part: string, kind: Suggestion['kind']): Suggestion[] =>
+    [...part.matchAll(quoted), ...part.matchAll(bare)].map(([, line = '']) => ({
+      file,
+      line,
+      kind,
+    }));
+  if (/\/(help\/|program\.ts)/.test(file)) return inText(text, 'mention');
+  if (!text.includes('verb({')) return inText(text, 'message');
+  return [
+    ...inText(text.match(helpOfVerb)?.join('\n') ?? '', 'mention'),
+    ...inText(text.replace(helpOfVerb, ''), 'message'),
+  ];
 }
+
+const helpOfVerb = /^ *(description|help|examples):\s+(`[^`]*`,|['"][\s\S]*?['"],)$/gm;
 
 /** Returns the arguments of a command line, up to a comment, a redirection or the next command. */
 export function argumentsOf(line: string): string[] {
