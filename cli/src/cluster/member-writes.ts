@@ -1,4 +1,4 @@
-import { watchLines } from '../keys/watch-lines.ts';
+import { watchLines } from '../keys/reply-lines.ts';
 import { exitCodes, show, verb, warn, wholeNumber } from '../shell/index.ts';
 
 export const writes = verb({

@@ -1,5 +1,5 @@
-import type { DeleteReply, KeyValue, PutReply, RangeReply } from '@lockstep/client';
-import { lines } from '../shell/index.ts';
+import type { DeleteReply, KeyValue, PutReply, RangeReply, WatchBatch } from '@lockstep/client';
+import { coloursOf, type Io, lines } from '../shell/index.ts';
 import type { GetOptions } from './key-options.ts';
 
 /** Returns the raw key and the raw value, each on a line. */
@@ -23,4 +23,21 @@ export function deleted(reply: Omit<DeleteReply, 'header'>): Uint8Array {
 
 export function written({ prevKv }: Pick<PutReply, 'prevKv'>): Uint8Array {
   return Buffer.concat([lines(['OK']), ...(prevKv === undefined ? [] : [pair(prevKv)])]);
+}
+
+/** Formats events like etcdctl. */
+export function watchLines(
+  io: Io,
+  { events }: Pick<WatchBatch, 'events'>,
+  keysOnly = false,
+): Uint8Array {
+  const { green, red } = coloursOf(io);
+  const one = (kv: KeyValue): Uint8Array => (keysOnly ? lines([kv.keyBytes]) : pair(kv));
+  return Buffer.concat(
+    events.flatMap(({ type, kv, prevKv }) => [
+      lines([type === 'put' ? green('PUT') : red('DELETE')]),
+      ...(prevKv === undefined ? [] : [one(prevKv)]),
+      one(kv),
+    ]),
+  );
 }

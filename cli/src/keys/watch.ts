@@ -6,6 +6,7 @@ import {
   type OptionsOf,
   repeated,
   show,
+  splitCommand,
   typedLine,
   UsageError,
   untilStopped,
@@ -13,9 +14,8 @@ import {
   warn,
   wholeNumber,
 } from '../shell/index.ts';
+import { watchLines } from './reply-lines.ts';
 import { selection, selectionOptions } from './selection.ts';
-import { watchLines } from './watch-lines.ts';
-import { type WatchOperands, watchOperands } from './watch-operands.ts';
 
 const watchOptions = {
   ...selectionOptions,
@@ -156,4 +156,24 @@ export async function printEvents(
       warn(context.io, `the store was replaced: ${why}; its keys are printed above`);
     }
   }
+}
+
+interface WatchOperands {
+  readonly key: string;
+  readonly rangeEnd: string | undefined;
+  /** Never empty. */
+  readonly command: readonly string[] | undefined;
+}
+
+/** Parses `KEY [RANGE_END] [-- CMD...]`; see {@link splitCommand}. @throws UsageError */
+export function watchOperands(operands: readonly string[], line: readonly string[]): WatchOperands {
+  const { operands: keys, command } = splitCommand(operands, line);
+  const [key, rangeEnd, extra] = keys;
+  if (key === undefined) throw new UsageError("missing key; to watch all keys, use: '' --prefix");
+  if (extra !== undefined) {
+    throw new UsageError(
+      `unexpected argument "${extra}": use --also for more keys, and put "--" before a command`,
+    );
+  }
+  return { key, rangeEnd, command };
 }

@@ -1,11 +1,13 @@
+import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { GatewayConfig, MemberConfig } from '@lockstep/server/config';
 import { answerAlive } from '../shell/alive.ts';
 import { type Answer, type Context, exitCodes, type Io, warn } from '../shell/index.ts';
 import { onReload } from '../shell/on-reload.ts';
+import { ownCommand, shellQuoted } from '../shell/own-command.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';
 import { optimiseEarly } from './early-optimisation.ts';
-import { gatewayGreeting, greeting } from './greeting.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
 
@@ -130,4 +132,45 @@ async function withinTime(kind: Plan<Running>['kind'], stop: Promise<void>): Pro
     timer = setTimeout(() => reject(new Error(message)), stopMsMax);
   });
   await Promise.race([stop, late]).finally(() => clearTimeout(timer));
+}
+
+type ClientTls = MemberConfig['clientTls'];
+
+function greeting(config: MemberConfig, clientAddress: string, env: Io['env']): string {
+  return `
+The member "${config.name}" is running. Ctrl-C stops it.
+Data:    ${resolve(config.dataDir)}
+${firstSteps(config.clientTls, clientAddress, env)}`;
+}
+
+function gatewayGreeting(
+  { clientTls, upstream }: GatewayConfig,
+  clientAddress: string,
+  env: Io['env'],
+): string {
+  return `
+The gateway is running. Ctrl-C stops it.
+Cluster: ${upstream.join(', ')}
+${firstSteps(clientTls, clientAddress, env)}`;
+}
+
+function firstSteps(tls: ClientTls, clientAddress: string, env: Io['env']): string {
+  const command = ownCommand(env);
+  // Browsers refuse the address of all interfaces.
+  const address = clientAddress.replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
+  const url = `${tls === undefined ? 'http' : 'https'}://${address}`;
+  const endpoint = tls === undefined ? address : url;
+  const to = endpoint === '127.0.0.1:2379' ? '' : ` --endpoints ${shellQuoted(endpoint)}`;
+  return `Console: ${url}/
+
+In another shell:
+  ${command} put hello world${to}
+  ${command} get hello${to}
+${tls === undefined ? '' : tlsHint(tls.caFile)}
+`;
+}
+
+function tlsHint(caFile: string | undefined): string {
+  const own = caFile === undefined ? '' : ', and --cert and --key to your client certificate';
+  return `Set --cacert to the CA certificate of the server${own}.\n`;
 }

@@ -37,7 +37,7 @@ slot: run "fleetlock unlock" in any case. To trust a private CA, set NODE_EXTRA_
         'lockstep reboot fleetlock lock --url http://127.0.0.1:3333 --group jobs --id job-1 --wait 10m',
       async run(context, { wait, ...holder }) {
         const limit = waitTime(wait);
-        const { callUntilDone } = await import('./repeat-call.ts');
+        const { callUntilDone } = await import('./fleetlock-call.ts');
         return callUntilDone(context, 'pre-reboot', await targetOf(holder), limit);
       },
     }),
@@ -49,7 +49,7 @@ slot: run "fleetlock unlock" in any case. To trust a private CA, set NODE_EXTRA_
       examples:
         'lockstep reboot fleetlock unlock --url http://127.0.0.1:3333 --group jobs --id job-1',
       async run(context, holder) {
-        const { callUntilDone } = await import('./repeat-call.ts');
+        const { callUntilDone } = await import('./fleetlock-call.ts');
         return callUntilDone(context, 'steady-state', await targetOf(holder), waitTime(undefined));
       },
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { watchOperands } from './watch-operands.ts';
+import { watchOperands } from './watch.ts';
 
 /** Like commander, removes options and the first "--". */
 function operandsOf(line: readonly string[]): string[] {
