@@ -1,6 +1,7 @@
 import type { Stats } from 'node:fs';
 import { chmod, lstat, mkdir, readFile, realpath, rmdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { messageOf } from '@lockstep/client/internal/base';
 import { removeLeftovers, replaceFile, syncDirectory } from './atomic-file.ts';
 import type { FileRecord } from './file-record.ts';
 
@@ -61,7 +62,7 @@ export class WrittenFiles {
       try {
         await step();
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         update.failures.push(`cannot ${what} ${this.#at(name)}: ${reason}`);
       }
     };

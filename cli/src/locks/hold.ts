@@ -1,4 +1,5 @@
 import type { Client } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal/base';
 import type { Lock } from '@lockstep/locks';
 import { signalCode } from '../shell/child-process.ts';
 import {
@@ -187,7 +188,7 @@ async function release(
     }
     why = ended;
   } catch (error) {
-    why = error instanceof Error ? error.message : String(error);
+    why = messageOf(error);
   }
   warn(io, `the lock could not be released; it will be free when its lease expires: ${why}`);
   return exitCode;
@@ -201,5 +202,5 @@ function aborted(signal: AbortSignal): Promise<void> {
 }
 
 export function reasonOf({ reason }: AbortSignal): string {
-  return reason instanceof Error ? reason.message : String(reason);
+  return messageOf(reason);
 }

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { messageOf } from '@lockstep/client/internal/base';
 import type { FileSettings, GatewayConfig, MemberConfig } from '@lockstep/server/config';
 import type { MergedSettings } from '@lockstep/server/etcd-settings';
 import { type Io, UsageError } from '../shell/index.ts';
@@ -116,7 +117,7 @@ async function readGiven(what: string, path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`cannot read ${what} ${path}: ${reason}`, { cause: error });
   }
 }

@@ -1,9 +1,11 @@
 /** Creates the certificates for `--auto-tls` and `--peer-auto-tls` in the data directory, as etcd does. */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
+import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress } from '@lockstep/server/config';
 import type { MergedSettings } from '@lockstep/server/etcd-settings';
 import { createAuthority, isHostName, issue } from '../certificates/certificate.ts';
@@ -35,7 +37,7 @@ export async function createSelfSigned(
       await writeFile(keyFile, key, { mode: 0o600 });
       await writeFile(certFile, cert + authority.cert);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       throw new Error(`cannot create the certificate ${certFile}: ${reason}`, { cause: error });
     }
   }

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from './failure.ts';
 
 /** Reads a file that an operand or a flag names. @throws UsageError */
@@ -6,7 +7,7 @@ export async function readGivenFile(file: string, flag?: string): Promise<Buffer
   try {
     return await readFile(file);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new UsageError(`cannot read ${flag === undefined ? file : `${flag} ${file}`}: ${reason}`);
   }
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { ClientTls } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from './failure.ts';
 import type { Io } from './io.ts';
 
@@ -71,7 +72,7 @@ function read({ file, from }: NamedFile): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`cannot read ${file} (${from}): ${reason}`, { cause: error });
   }
 }

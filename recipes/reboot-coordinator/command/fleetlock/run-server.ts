@@ -1,4 +1,5 @@
 import { type Client, LockstepError, pause } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { logLine } from '@lockstep/reboot-coordinator/description';
 import {
@@ -62,7 +63,7 @@ export async function runServer(
         const renewed = await readTls();
         if (renewed !== undefined) server.renewTls(renewed);
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         warn(io, `the old certificate stays in use, because the new files are invalid: ${reason}`);
       }
     };
