@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { openApis } from '../../test/support/apis.ts';
+import { http, openApis } from '../../test/support/apis.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
 import { backupOf } from '../../test/support/secured-apis.ts';
 
@@ -37,6 +45,29 @@ test('snapshot schedule keeps the new backup, also beside files that a wrong clo
   const [kept, saved = '', ...rest] = readdirSync(into).sort();
   assert.deepEqual([kept, rest], [old[1], others]);
   assert.ok(`${stdout}`.split('\n')[0].includes(saved), `${stdout}`);
+});
+
+test('snapshot schedule keeps a backup with writes that the store has lost', async (t) => {
+  const { into, schedule } = await prepared(t);
+  const earlier = await openApis(t);
+  await http(earlier, '/v1/kv/lost', { method: 'PUT', body: '1' });
+  writeFileSync(join(into, old[0]), await backupOf(earlier.store));
+  const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
+  assert.match(stderr, /kept .*2026-01-01T00-00-00Z.snap: .*writes that the store has lost/);
+  assert.deepEqual(
+    old.map((name) => readdirSync(into).includes(name)),
+    [true, false],
+  );
+});
+
+test('snapshot schedule requests no backup that cannot fit', async (t) => {
+  const { into, schedule } = await prepared(t);
+  const { bavail, bsize } = statfsSync(into);
+  // A file with a hole takes no room.
+  truncateSync(join(into, old[1]), 2 * bavail * bsize);
+  const { exitCode, stderr } = await lockstep([...schedule, '--once']);
+  assert.equal(exitCode, 1);
+  assert.match(stderr, /not enough for a backup/);
 });
 
 test('snapshot schedule deletes nothing if a backup fails', async (t) => {

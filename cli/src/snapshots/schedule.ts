@@ -1,11 +1,12 @@
 import { createReadStream } from 'node:fs';
-import { access, constants, readdir, rm } from 'node:fs/promises';
+import { access, constants, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { BackupDecoder } from '@lockstep/server/backup';
 import pRetry from 'p-retry';
 import { answerAlive } from '../shell/alive.ts';
 import { type Context, exitCodes, show, warn, withPassword } from '../shell/index.ts';
-import { hexHash } from './byte-count.ts';
+import { byteCount, hexHash } from './byte-count.ts';
 import { type SavedSnapshot, savedLine, saveSnapshot } from './save.ts';
 
 interface BackupSchedule {
@@ -35,8 +36,11 @@ export async function saveOnSchedule(
   try {
     const loggedIn = { ...context, auth: await withPassword(io, context.auth) };
     const backup = async (): Promise<void> => {
+      await checkRoom(directory);
       const saved = await saveVerified(loggedIn, directory, { serializable, signal });
-      const deleted = await deleteOld(directory, keep, saved.file);
+      const deleted = await deleteOld(directory, keep, saved.file, (sentence) =>
+        warn(io, sentence),
+      );
       const text = [savedLine(saved), ...deleted.map((file) => `Deleted ${file}`)];
       await show(context, { json: { ...saved, deleted }, text });
     };
@@ -63,6 +67,18 @@ export async function saveOnSchedule(
   } finally {
     release();
   }
+}
+
+/** A member counts a backup when it has sent it, so one that cannot fit must not be requested: the alert would stay silent. */
+async function checkRoom(directory: string): Promise<void> {
+  const newest = (await ownFiles(directory)).at(-1);
+  const needed = newest === undefined ? 1 : (await stat(join(directory, newest))).size;
+  const { bavail, bsize, blocks } = await statfs(directory);
+  // Some network file systems report no size.
+  if (blocks === 0 || bavail * bsize >= needed) return;
+  throw new Error(
+    `${directory} has room for ${byteCount(bavail * bsize)}, which is not enough for a backup`,
+  );
 }
 
 async function saveVerified(
@@ -96,7 +112,12 @@ async function verify({ file, hash }: SavedSnapshot): Promise<void> {
 }
 
 /** Keeps the new backup, whatever the clock says, and the newest of the others. Returns the deleted files. */
-async function deleteOld(directory: string, keep: number, saved: string): Promise<string[]> {
+async function deleteOld(
+  directory: string,
+  keep: number,
+  saved: string,
+  note: (sentence: string) => void,
+): Promise<string[]> {
   const others = (await ownFiles(directory)).filter((name) => name !== basename(saved));
   // A name from the future says nothing about the age of its file.
   const isAhead = (name: string): number => Number(name > basename(saved));
@@ -104,8 +125,34 @@ async function deleteOld(directory: string, keep: number, saved: string): Promis
   const old = others
     .slice(0, Math.max(0, others.length - keep + 1))
     .map((name) => join(directory, name));
-  for (const file of old) await rm(file, { force: true });
-  return old;
+  const own = await headerOf(saved);
+  const deleted: string[] = [];
+  for (const file of old) {
+    const { clusterId = own?.clusterId, meta } = (await headerOf(file)) ?? {};
+    if (clusterId !== own?.clusterId || (meta?.index ?? 0) > (own?.meta.index ?? 0)) {
+      note(
+        `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
+      );
+    } else {
+      await rm(file, { force: true });
+      deleted.push(file);
+    }
+  }
+  return deleted;
+}
+
+/** Returns undefined for a damaged file. */
+async function headerOf(file: string): Promise<BackupDecoder['header']> {
+  const decoder = new (await import('@lockstep/server/backup')).BackupDecoder(file);
+  try {
+    for await (const piece of createReadStream(file)) {
+      decoder.push(piece);
+      if (decoder.header !== undefined) break;
+    }
+  } catch {
+    // The header may have come before the damage.
+  }
+  return decoder.header;
 }
 
 /** Returns the names of the backups of this command, the oldest first. */
