@@ -159,3 +159,17 @@ test('an authorization error without --user explains that the client certificate
     /user name not found\n {2}"lockstep user list" prints the existing users\n$/,
   );
 });
+
+test('an empty password, as from an unset variable, is refused', async () => {
+  for (const words of [
+    ['passwd', 'root'],
+    ['add', 'ada:'],
+    ['add', 'ada', '--new-user-password', ''],
+  ]) {
+    const { exitCode, stderr } = await lockstep(['user', ...words, '--endpoints', '127.0.0.1:1'], {
+      input: '\n',
+    });
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /password of \w+ is empty/);
+  }
+});

@@ -1,6 +1,6 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { selection, selectionOptions } from '../keys/selection.ts';
-import { group, printableText, UsageError, verb } from '../shell/index.ts';
+import { group, printableText, UsageError, verb, warn } from '../shell/index.ts';
 import { changeRights, withAuth } from './auth.ts';
 
 const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
@@ -36,6 +36,8 @@ export const role = group({
           );
         }
         const keys = selection(key, end, options);
+        if (key === '' && options.prefix === true)
+          warn(context.io, 'the prefix is empty, so this permission is for all keys');
         const text = `Role ${role} updated\n`;
         return changeRights(context, (auth) => auth.grantPermission(role, permission, keys), text);
       },

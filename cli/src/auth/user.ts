@@ -32,7 +32,7 @@ lockstep user add bob --new-user-password secret`,
         if (!hasPassword && known !== undefined) {
           throw new UsageError('--no-password and a password cannot be used together');
         }
-        const password = hasPassword ? (known ?? (await newPassword(context.io, name))) : undefined;
+        const password = hasPassword ? await newPassword(context.io, name, known) : undefined;
         await withAuth(context, (auth) => auth.addUser(name, password));
         return { text: `User ${name} created\n` };
       },
@@ -45,7 +45,7 @@ lockstep user add bob --new-user-password secret`,
       examples: 'echo other | lockstep user passwd ada',
       table: 'as text',
       async run(context, { name, newUserPassword }) {
-        const password = newUserPassword ?? (await newPassword(context.io, name));
+        const password = await newPassword(context.io, name, newUserPassword);
         await withAuth(context, (auth) => auth.changePassword(name, password));
         return { text: 'Password updated\n' };
       },

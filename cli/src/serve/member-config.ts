@@ -54,7 +54,13 @@ export async function readConfig(
   return {
     config: { ...config, rootPassword },
     selfSigned,
-    warnings: [...warnings, ...config.warnings],
+    warnings: [
+      ...warnings,
+      ...config.warnings,
+      ...(io.env.ETCD_ROOT_PASSWORD === '' && rootPassword === undefined
+        ? ['ETCD_ROOT_PASSWORD is empty, so it does not enable authentication']
+        : []),
+    ],
   };
 }
 

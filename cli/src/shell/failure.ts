@@ -78,10 +78,14 @@ function certificateHint(code: unknown, { auth, tls }: RequestOrigin): string | 
   return 'without --user, the user name is the common name of the client certificate';
 }
 
-function noMember(message: string, { endpoints, endpointsFrom }: RequestOrigin): Failure {
+function noMember(message: string, { endpoints, endpointsFrom, tls }: RequestOrigin): Failure {
   const named = endpointsFrom?.startsWith('LOCKSTEP_') ? ` (from ${endpointsFrom})` : '';
-  const next = 'start one with "lockstep serve", or set --endpoints';
   const why = /\(.*\)$/.exec(message)?.[0];
+  // With TLS 1.3, a member refuses a certificate by closing the connection.
+  const next =
+    why?.includes('connection reset') && tls?.()?.cert !== undefined
+      ? 'it may not trust the client certificate, and then logs "handshake_refused"'
+      : 'start one with "lockstep serve", or set --endpoints';
   // The member gives the reason and the next step.
   if (why?.includes(': it refused the connection: ')) {
     return { message: why.slice(1, -1), exitCode: exitCodes.noAnswer };

@@ -50,8 +50,21 @@ export async function withPassword(
   return { name, password: await askPassword(io, `Password of ${name}: `) };
 }
 
+/** @throws UsageError for an empty password, which an unset variable produces. */
+export async function newPassword(
+  io: Io,
+  name: string,
+  given: string | undefined,
+): Promise<string> {
+  const password = given ?? (await typedPassword(io, name));
+  if (password !== '') return password;
+  throw new UsageError(
+    `the password of ${name} is empty, so anybody could log in; nothing was changed`,
+  );
+}
+
 /** Prompts twice on a terminal; otherwise reads the first line of standard input. */
-export async function newPassword(io: Io, name: string): Promise<string> {
+async function typedPassword(io: Io, name: string): Promise<string> {
   if (io.stdin.isTTY !== true) {
     const line = await firstLine(io);
     if (line === undefined) {

@@ -70,7 +70,10 @@ function fileOf(
 
 function read({ file, from }: NamedFile): string {
   try {
-    return readFileSync(file, 'utf8');
+    const text = readFileSync(file, 'utf8');
+    // Node would take it for no file, and trust its default authorities.
+    if (text === '') throw new Error('it is empty');
+    return text;
   } catch (error) {
     const reason = messageOf(error);
     throw new Error(`cannot read ${file} (${from}): ${reason}`, { cause: error });
