@@ -216,6 +216,76 @@ test('with --keys-only, a refusal quotes nothing of the file', async (t) => {
   }
 });
 
+test('revert selects no other folder, and all keys only if asked in words', async (t) => {
+  const { run, pipe } = await start(t);
+  await pipe('json', '{"c": "blue"}', 'web-eu', '--yes');
+  assert.match((await run('revert', 'web', '--rev', '1', '--yes')).stderr, /is in another folder/);
+  assert.match((await run('revert', '', '--rev', '1', '--yes')).stderr, /add --all-keys/);
+  assert.match(
+    (await run('revert', 'typo/', '--change', '2', '--yes')).stderr,
+    /has not changed these keys/,
+  );
+  assert.deepEqual(JSON.parse(`${(await run('export', 'web-eu')).stdout}`), { c: 'blue' });
+});
+
+test('a section of a deleted document comes back with its structure', async (t) => {
+  const { run, pipe } = await start(t);
+  const web = { tag: '1.10', labels: { 'app.io/name': 'web' } };
+  await pipe('json', JSON.stringify({ web, api: { port: 81 } }), 'p', '--yes');
+  await run('del', 'p/', '--prefix');
+  await run('revert', 'p/web', '--rev', '2', '--yes');
+  assert.equal(
+    JSON.stringify(JSON.parse(`${(await run('export', 'p/web')).stdout}`)),
+    JSON.stringify(web),
+  );
+});
+
+test('a rename within a folder is undone by one change', async (t) => {
+  const { run, pipe } = await start(t);
+  await pipe('json', '{"old": 1}', 'u', '--yes');
+  assert.match(
+    `${(await run('rename', 'u/old', 'u/new', '--exact', '--yes')).stdout}`,
+    /to undo: lockstep revert u\/ --change 3\n$/,
+  );
+  await run('revert', 'u/', '--change', '3', '--yes');
+  assert.deepEqual(JSON.parse(`${(await run('export', 'u')).stdout}`), { old: 1 });
+});
+
+test('a Git hash in YAML stays text, and a number of that form stays a number', async (t) => {
+  const { run, pipe } = await start(t);
+  await pipe('yaml', 'tag: 1234e56\n', 'h', '--yes');
+  await pipe('json', '{"n": 1234e56}', 'h', '--yes');
+  assert.deepEqual(JSON.parse(`${(await run('export', 'h')).stdout}`), {
+    tag: '1234e56',
+    n: 1234e56,
+  });
+  const yaml = `${(await run('export', 'h', '--format', 'yaml')).stdout}`;
+  assert.equal((await pipe('yaml', yaml, 'h', '--check')).exitCode, 0, yaml);
+});
+
+test('a change of type is shown also with a new value', async (t) => {
+  const { pipe } = await start(t);
+  await pipe('json', '{"pin": "1234"}', 't', '--yes');
+  assert.match(
+    `${(await pipe('json', '{"pin": 5678}', 't', '--dry-run')).stdout}`,
+    /t\/pin: text to number\n1 key to change/,
+  );
+});
+
+test('defaults give the same settings in a flat file and in a directory as in a document', async (t) => {
+  const { folder, run, pipe } = await start(t);
+  await pipe('json', '{"proxy": {"host": "squid"}, "res": {"cpu": 1}}', 'common', '--yes');
+  await pipe('json', '{"proxy": null, "res": {}}', 'web', '--yes');
+  const write = (name: string, ...words: string[]) =>
+    run('files', 'web', join(folder, name), '--defaults', 'common', '--once', ...words);
+  await write('env', '--format', 'env', '--upcase');
+  await write('all');
+  assert.deepEqual(
+    ['env', 'all/proxy', 'all/res/cpu'].map((name) => readFileSync(join(folder, name), 'utf8')),
+    ["PROXY='null'\nRES_CPU='1'\n", 'null', '1'],
+  );
+});
+
 describe('with users', () => {
   const member = new CommandedMember();
 

@@ -16,10 +16,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parseEnv } from 'node:util';
+import { Client } from '@lockstep/client';
+import { Mutex } from '@lockstep/locks';
 import fc from 'fast-check';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
 import { turn } from '../../test/support/turn.ts';
+import { HookCommand } from '../src/hook/hook-command.ts';
 
 interface Rig {
   readonly member: FakeMember;
@@ -217,6 +220,52 @@ test('after the store has lost its data, defaults do not take the place of the o
   await running.seen('wrote new');
   running.stop('SIGINT');
   assert.equal(`${(await running.done).stdout}`, 'wrote db\nwrote new\n');
+});
+
+test('after the store has lost its data, the own values do not replace a file without its defaults', async (t) => {
+  const { member, home, follow } = await start(t);
+  const empty = await FakeMember.start();
+  t.after(() => empty.stop());
+  for (const key of ['common/tls', 'config/a', 'config/a']) member.put(key, '1');
+  empty.put('config/a', '2');
+  const running = follow(
+    home,
+    '--defaults',
+    'common/',
+    '--endpoints',
+    `${member.address},${empty.address}`,
+  );
+  await running.seen('wrote tls');
+  await member.stop();
+  await running.said('no key begins with "common/"; the files stay as they are');
+  assert.deepEqual([read(home, 'a'), read(home, 'tls')], ['1', '1']);
+  running.stop('SIGINT');
+  await running.done;
+});
+
+test('a file with --format has no entry of a lock, and stays if only the types are left', async (t) => {
+  const { member, home, run } = await start(t);
+  await using client = new Client({ endpoints: member.address });
+  const json = [join(home, 'a.json'), '--format', 'json', '--once'];
+  member.put('config/a', 'x');
+  await new Mutex(client, 'config/deploy').run(() => run(...json));
+  member.delete({ key: 'config/a' });
+  member.put('config/.lockstep-document', '{"indent":"  ","shape":{"a":1}}');
+  assert.equal((await run(...json)).exitCode, 1);
+  assert.deepEqual(JSON.parse(read(home, 'a.json')), { a: 'x' });
+});
+
+test('a command that does not end is reported', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const said = [];
+  const command = new HookCommand(['sleep', '60'], {
+    stderr: { write: (text) => said.push(text) },
+  });
+  const running = command.run(process.env, new Uint8Array());
+  t.mock.timers.tick(30_000);
+  assert.match(said.join(), /has run for 30 s; later changes wait/);
+  command.stop('SIGTERM');
+  await running;
 });
 
 test('a file with --format leaves out a key that it cannot hold, until the key is mended', async (t) => {

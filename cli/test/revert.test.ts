@@ -66,7 +66,7 @@ test('revert leaves keys with a lease alone, and does not create keys that had a
   const { revision } = member.store;
   await run('put', 'a', 'new', '--lease', '16');
   await run('del', 'b');
-  const { stderr } = await run('revert', '', '--rev', `${revision}`, '--yes');
+  const { stderr } = await run('revert', '', '--rev', `${revision}`, '--yes', '--all-keys');
   assert.equal(
     stderr,
     'lockstep: skipped a, which has the lease 16\nlockstep: skipped b, which had the lease 16\n',
@@ -183,7 +183,7 @@ test('revert --partial leaves the keys whose earlier value is unknown', async (t
   member.put('lost', 'new');
   member.compact(member.store.revision);
   member.put('known', 'new');
-  const words = ['revert', '', '--rev', `${revision}`, '--yes'];
+  const words = ['revert', '', '--rev', `${revision}`, '--yes', '--all-keys'];
   assertEnds(await run(...words), 1, /add --partial/);
   assertPrints(await run('get', '', '--prefix'), 'known\nnew\nlost\nnew\n');
   const { stderr } = await run(...words, '--partial');

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
+import { describedFolder, foldersAbove } from '@lockstep/client/internal';
 import {
   type Change,
   type Comparison,
@@ -9,6 +9,7 @@ import {
   mayWrite,
   type Plan,
   planOf,
+  type Range,
   summary,
 } from '@lockstep/editing';
 import {
@@ -125,14 +126,29 @@ async function write({ io }: Context, client: Client, plan: Plan): Promise<Answe
   const { written, revisions } = writing;
   const [first = 1, revision = first] = [revisions[0], revisions.at(-1)];
   const change = revisionList(revisions);
-  const undo = plan.comparison.selectors
-    .filter((one) => 'prefix' in one || describedFolder(one.key) === undefined)
+  const undo = (await rangesToUndo(client, plan))
     .map((one) => `lockstep revert ${revertOperands(one)} --change ${change}`)
     .join(' && ');
   return {
     json: { written, revision, previousRevision: first - 1 },
     text: `written at revision ${revision}; to undo: ${undo}\n`,
   };
+}
+
+/** Returns the folder around several ranges if the user may read it, so that the undo is one change too. */
+async function rangesToUndo(client: Client, { comparison }: Plan): Promise<readonly Range[]> {
+  const ranges = comparison.selectors.filter(
+    (one) => 'prefix' in one || describedFolder(one.key) === undefined,
+  );
+  const starts = ranges.map((one) => ('key' in one ? one.key : one.prefix));
+  const prefix = foldersAbove(starts[0] ?? '').findLast((folder) =>
+    starts.every((start) => start.startsWith(folder)),
+  );
+  if (ranges.length < 2 || !prefix) return ranges;
+  return client.range({ prefix }, { countOnly: true }).then(
+    () => [{ prefix }],
+    () => ranges,
+  );
 }
 
 /** Returns for example "5-7,9". */

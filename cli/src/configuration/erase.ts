@@ -43,8 +43,9 @@ lockstep erase app/password --yes`,
     return withClient(context, async (client) => {
       const history = new KeyHistory(client);
       const { events } = await history.changes(selector, { limit: 1, keysOnly: true });
-      if (events.length === 0)
-        warn(io, `the store knows no value of ${what}; its files are cleared all the same`);
+      const isKnown = events.length > 0;
+      const hint = options.prefix === true ? '' : ', and --prefix selects the keys of a folder';
+      if (!isKnown) warn(io, `the store knows no value of ${what}${hint}`);
       const { header, index } = await history
         .erase(selector, { timeoutMs: workMsMax })
         .catch(explain);
@@ -53,7 +54,9 @@ lockstep erase app/password --yes`,
       const stays = count === 0 ? '' : `; the current value of ${counted(count, 'key')} stays`;
       const answer = {
         json: { header, pending },
-        text: `erased the earlier values of ${what}${stays}\n`,
+        text: isKnown
+          ? `erased the earlier values of ${what}${stays}\n`
+          : 'no value was erased; the files of the members were cleared all the same\n',
       };
       if (pending.length === 0) return answer;
       const warning = `the disk of ${pending.map(printableText).join(', ')} may still have them: each member clears its disk as soon as it runs and has caught up`;

@@ -1,6 +1,6 @@
 import { type Client, DeniedError, KeyHistory } from '@lockstep/client';
 import { folderPrefix } from '@lockstep/client/internal';
-import { listed, type Range } from '@lockstep/editing';
+import { type Comparison, keyIn, listed, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { type Context, printable, printableText } from '../shell/index.ts';
 import { apply } from './apply.ts';
@@ -38,7 +38,9 @@ export async function revertKeys(
       if (moment instanceof Date && !(await hadKeys(client, selector, moment))) {
         note('no such key existed at that time, so all present ones would be deleted');
       }
-      return comparison;
+      return 'prefix' in selector && selector.prefix !== folderPrefix(given)
+        ? withoutFolders(comparison, given)
+        : comparison;
     });
   } catch (error) {
     if (!(error instanceof ForgottenError)) throw error;
@@ -76,6 +78,19 @@ async function rangeOf(
       `left out, because they are not in the folder ${printableText(prefix)}: ${listed(names, ', ')}`,
     );
   return { prefix };
+}
+
+/** Refuses to reset `web-eu/` for `web`. */
+function withoutFolders(comparison: Comparison, start: string): Comparison {
+  const includes: Comparison['includes'] = (difference) => {
+    const isIncluded = comparison.includes(difference);
+    const key = keyIn(difference);
+    if (!isIncluded || !Buffer.from(key).includes('/', Buffer.byteLength(start))) return isIncluded;
+    throw new Error(
+      `nothing was written: ${printableText(start)}/ has no keys and had none, and ${printable(key)} is in another folder`,
+    );
+  };
+  return { ...comparison, includes };
 }
 
 async function hadKeys(client: Client, range: Range, moment: number | Date): Promise<boolean> {

@@ -15,13 +15,15 @@ export const revert = verb({
     '--change <revision>': 'undo only the change with this revision, or revisions such as 7-9,12',
     '--exact': 'select only the key PREFIX',
     '--partial': 'if the store no longer knows all keys of that time, reset the known ones',
+    '--all-keys': 'permit --yes with an empty prefix',
     ...applyOptions,
   },
   help: `
 To find a revision, print the earlier changes: lockstep history PREFIX --prefix
 --at takes the times of the members' clocks, which "lockstep history" shows.
-A missing "/" at the end of PREFIX is added if that folder has keys, or had them then. Keys with a
-lease stay as they are, and a deleted key that had a lease is not created again.
+A missing "/" at the end of PREFIX is added if that folder has keys, or had them then. Otherwise
+PREFIX is the start of key names, and selects no other folder. Keys with a lease stay as they are,
+and a deleted key that had a lease is not created again.
 ${guardHelp}`,
   examples: `
 # show what has changed since revision 1, and undo it
@@ -32,6 +34,10 @@ lockstep revert config/ --at 2h --dry-run`,
   async run(context, { prefix, rev, at, change, exact = false, partial = false, ...options }) {
     checkApplyOptions(options);
     const past = pastOf(rev, at, change);
+    if (prefix === '' && change === undefined && options.yes === true && options.allKeys !== true)
+      throw new UsageError(
+        'the prefix is empty, so all keys of the store would be reset; if you mean that, add --all-keys',
+      );
     const { revertKeys } = await import('./revert-keys.ts');
     return revertKeys(context, prefix, { ...past, exact, isPartial: partial }, options);
   },

@@ -5,12 +5,17 @@ import {
   doubtOfTypes,
   type FollowedFolders,
   folderPrefix,
-  foldersAbove,
   followFolders,
   outerIn,
   reservedStart,
 } from '@lockstep/client/internal';
-import { type Layout, type NamedValue, namedValue } from '@lockstep/editing';
+import {
+  isValue,
+  type Layout,
+  layeredValues,
+  type NamedValue,
+  namedValue,
+} from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import type { Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
@@ -76,7 +81,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
   const place = format === undefined ? directoryPlace(path) : await filePlace(path);
   const { directory, recordName, file } = place;
   const record = await FileRecord.read(directory, recordName, file === undefined ? prefix : '');
-  const command = words === undefined ? undefined : new HookCommand(words);
+  const command = words === undefined ? undefined : new HookCommand(words, context.io);
   const destination = { directory, record, mode, deletesFiles: file === undefined };
   // The formats need large libraries, which files of single keys do not.
   const rendering = format === undefined ? undefined : await import('@lockstep/editing/write');
@@ -93,7 +98,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
     withShapes: format === 'json' || format === 'yaml',
     layout: ({ values, outer }, defaults) => {
       if (document === undefined || file === undefined || rendering === undefined) {
-        return filePerKey([...values, ...unshadowed(defaults?.values ?? [], values)]);
+        return filePerKey(layeredValues(values, defaults?.values ?? []).flat());
       }
       return rendering.renderedFile(file, values, { ...document, outer, defaults });
     },
@@ -104,7 +109,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
     (client, signal) => follow(context, client, job, signal),
     (signal) => {
       stoppedBy = signal;
-      command?.stop(signal, context.io);
+      command?.stop(signal);
     },
   );
   // A start script must not go on without its files.
@@ -149,7 +154,7 @@ async function follow(
     for await (const _ of cache.changes({ signal })) await queue.add('', undefined);
   })().finally(stop);
   following.catch(() => {}); // Awaited below.
-  const progress: Progress = { problems: [], revision: undefined, hadOwnKeys: false };
+  const progress: Progress = { problems: [], revision: undefined, filled: [] };
   try {
     warnAtStart(context, { cache, hidden }, job);
     let run: Run<undefined> | undefined = { key: '', item: undefined, bytes: 0, failures: 0 };
@@ -175,12 +180,13 @@ async function follow(
 async function openCache(
   context: Context,
   client: Client,
-  { prefix, once, defaults, withShapes }: Job,
+  { prefix, once, defaults, withShapes, file }: Job,
   signal: AbortSignal,
 ): Promise<FollowedFolders> {
   for (let hasReported = false; ; hasReported = true) {
     try {
-      return await followFolders(client, [prefix, defaults], { signal, withShapes });
+      const withoutLocks = file !== undefined;
+      return await followFolders(client, [prefix, defaults], { signal, withShapes, withoutLocks });
     } catch (error) {
       const isAway = error instanceof LockstepError && error.code === 'unavailable';
       if (signal.aborted || !isAway) throw error;
@@ -223,45 +229,38 @@ function folderIn(cache: LiveCache, folder: string): Folder {
   return { values: own.map((kv) => namedValue(kv, folder)), outer: outerIn(cache, folder) };
 }
 
-/** Returns the defaults whose place no own file or directory has. */
-function unshadowed(defaults: readonly NamedValue[], own: readonly NamedValue[]): NamedValue[] {
-  const asFolders = own.map(({ name }) => `${name}/`);
-  const [files, directories] = [new Set(asFolders), new Set(asFolders.flatMap(foldersAbove))];
-  return defaults.filter(
-    ({ name }) =>
-      !directories.has(`${name}/`) && !foldersAbove(`${name}/.`).some((one) => files.has(one)),
-  );
-}
-
 interface Progress {
   /** The problems that have been printed. */
   problems: readonly string[];
   /** The revision of the last update; undefined before the first. */
   revision: number | undefined;
-  /** Whether that update had other keys than defaults. */
-  hadOwnKeys: boolean;
+  /** The folders that had values at that update. */
+  filled: readonly string[];
 }
 
 /**
- * Returns true if the store has no keys for files that exist, and this is no result of deletes: the store has lost its
- * data, or the prefix is wrong.
+ * Returns a folder that has no values for files that exist, if this is no result of deletes: the store has lost its data, or the
+ * prefix is wrong.
+ * @param filled the folders that have values.
  */
-async function hasLostKeys(
+async function lostFolder(
   cache: LiveCache,
-  [own, defaults]: readonly [Folder, Folder | undefined],
-  { record, file }: Job,
+  filled: readonly string[],
+  { prefix, record, file }: Job,
   progress: Progress,
-): Promise<boolean> {
-  const hasDefaults = Boolean(defaults?.values.length);
-  if (own.values.length > 0 || (hasDefaults && !progress.hadOwnKeys)) return false;
+): Promise<string | undefined> {
   if (progress.revision !== undefined) {
     // The keys stay lost when writes of other keys pass the old revision.
     if (cache.revision < progress.revision) progress.revision = Infinity;
-    return progress.revision === Infinity;
+    return progress.revision === Infinity
+      ? progress.filled.find((one) => !filled.includes(one))
+      : undefined;
   }
-  if (file === undefined) return record.files.length > 0 && cache.revision < record.revision;
+  if (filled.length > 0) return undefined;
+  if (file === undefined)
+    return record.files.length > 0 && cache.revision < record.revision ? prefix : undefined;
   const content = await readFile(file, 'utf8').catch(() => '');
-  return !['', '{}'].includes(content.trim());
+  return ['', '{}'].includes(content.trim()) ? undefined : prefix;
 }
 
 interface Outcome {
@@ -282,10 +281,18 @@ async function update(
   const own = folderIn(cache, prefix);
   const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults);
   const { revision } = cache;
-  const isLost = await hasLostKeys(cache, [own, defaults], job, progress);
-  const { files, problems } = isLost
-    ? { files: undefined, problems: [`no key begins with "${prefix}"; the files stay as they are`] }
-    : job.layout(own, defaults);
+  const filled = [
+    ...(own.values.some(isValue) ? [prefix] : []),
+    ...(defaults?.values.some(isValue) ? [job.defaults ?? ''] : []),
+  ];
+  const lost = await lostFolder(cache, filled, job, progress);
+  const { files, problems } =
+    lost === undefined
+      ? job.layout(own, defaults)
+      : {
+          files: undefined,
+          problems: [`no key begins with "${lost}"; the files stay as they are`],
+        };
   for (const problem of problems) if (!progress.problems.includes(problem)) warn(io, problem);
   progress.problems = problems;
   if (files === undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
@@ -293,7 +300,7 @@ async function update(
     warn(io, `no key begins with "${prefix}"`);
   }
   progress.revision = revision;
-  progress.hadOwnKeys = own.values.length > 0;
+  progress.filled = filled;
   const { written: names, deleted, failures } = await job.files.update(files, revision);
   const rows = [
     ...names.map((name) => `wrote ${name}`),

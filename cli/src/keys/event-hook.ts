@@ -19,7 +19,7 @@ export async function runHook(
 ): Promise<number> {
   const { io } = context;
   const env = context.childEnv();
-  const command = new HookCommand(words);
+  const command = new HookCommand(words, context.io);
   const use = async (client: Client, signal: AbortSignal): Promise<number> => {
     await new Maintenance(client).status(undefined, { signal });
     const run = (event: WatchEvent): Promise<string | undefined> =>
@@ -37,7 +37,7 @@ export async function runHook(
       : await runForEach(client, request, hook);
     return isOk ? exitCodes.ok : exitCodes.commandFailed;
   };
-  return untilStopped(context, use, (signal) => command.stop(signal, io));
+  return untilStopped(context, use, (signal) => command.stop(signal));
 }
 
 interface Hook {

@@ -1,8 +1,10 @@
 /** A folder with the folder of its defaults, as programs and files follow it. */
+
 import { type LiveCache, openCache } from '../cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import { DeniedError, invalid } from '../errors.ts';
+import type { LockFilterOption } from '../watch/lock-filter.ts';
 import {
   type DocumentObject,
   type DocumentValue,
@@ -30,7 +32,11 @@ export interface FollowedFolders {
 export async function followFolders(
   client: Client,
   [prefix, defaults]: readonly [prefix: string, defaults?: string | undefined],
-  { withShapes, ...call }: CallOptions & { readonly withShapes: boolean },
+  {
+    withShapes,
+    withoutLocks,
+    ...call
+  }: CallOptions & LockFilterOption & { readonly withShapes: boolean },
 ): Promise<FollowedFolders> {
   const others = defaults === undefined ? [] : [defaults];
   if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
@@ -42,7 +48,10 @@ export async function followFolders(
     ...others.map((other) => ({ prefix: other })),
     ...shapes.filter((key) => !hidden.includes(key)),
   ];
-  return { cache: await openCache(client, [{ prefix }, ...more], call, (kv) => kv), hidden };
+  return {
+    cache: await openCache(client, [{ prefix }, ...more], { ...call, withoutLocks }, (kv) => kv),
+    hidden,
+  };
 }
 
 export async function deniedAmong(
