@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { errorTable } from './errors.ts';
 import { limits } from './limits.ts';
-import { methodNames } from './method-names.ts';
-import { paramNames } from './params.ts';
+import { methodNames, paramNames } from './params.ts';
 
 const text = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
 const rows = text.split('\n').filter((line) => line.startsWith('| `'));

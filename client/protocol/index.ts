@@ -10,7 +10,6 @@ export * from './json-bounds.ts';
 export * from './key-names.ts';
 export * from './limits.ts';
 export * from './mask.ts';
-export * from './method-names.ts';
 export * from './methods.ts';
 export * from './model.ts';
 export * from './params.ts';

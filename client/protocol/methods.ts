@@ -157,7 +157,7 @@ type ChangingMethodName = {
 }[MethodName];
 type TakesOnce<Name extends MethodName> = 'once' extends keyof ParamsOf<Name> ? true : false;
 
-/** Non-idempotent methods for operators; see `method-names.ts`. */
+/** Non-idempotent methods for operators. They have a list of their own, which the client's browser bundle leaves out. */
 export type OperatorChangeName = Extract<
   ChangingMethodName,
   `${'cluster' | 'maintenance' | 'auth'}.${string}`
@@ -185,6 +185,30 @@ export function changesStore(name: Exclude<MethodName, OperatorChangeName>): boo
 /** Returns true if the method accepts {@link Once}. */
 export function isNumbered(name: MethodName): boolean {
   return takesOnce[name] === true;
+}
+
+const operatorChanges: { readonly [Name in OperatorChangeName]: true } = {
+  'cluster.memberAdd': true,
+  'cluster.memberRemove': true,
+  'cluster.memberUpdate': true,
+  'cluster.memberPromote': true,
+  'cluster.memberReplace': true,
+  'maintenance.moveLeader': true,
+  'auth.userAdd': true,
+  'auth.userDelete': true,
+  'auth.userRevokeRole': true,
+  'auth.roleAdd': true,
+  'auth.roleDelete': true,
+  'auth.roleRevokePermission': true,
+};
+
+function isOperatorChange(name: MethodName): name is OperatorChangeName {
+  return Object.hasOwn(operatorChanges, name);
+}
+
+/** Calls of idempotent methods can always be retried. */
+export function isIdempotent(name: MethodName): boolean {
+  return !isOperatorChange(name) && !changesStore(name);
 }
 
 export function isUnaryMethodName(name: MethodName): name is UnaryMethodName {

@@ -11,6 +11,12 @@ import { limits } from './limits.ts';
 import type { MethodName, ParamsOf } from './methods.ts';
 import { clip, describe, didYouMean, isRecord } from './wording.ts';
 
+export const methodNames = [...methodTables.keys()] as readonly MethodName[];
+
+export function isMethodName(name: string): name is MethodName {
+  return methodTables.has(name);
+}
+
 /** In the order of docs/reference/protocol.md. */
 export function paramNames(method: MethodName): readonly string[] {
   return methodTables.get(method)?.names ?? [];

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { TableError } from './errors.ts';
 import { limits } from './limits.ts';
-import { methodNames } from './method-names.ts';
-import { parseParams } from './params.ts';
+import { methodNames, parseParams } from './params.ts';
 import { type ClientCall, parseClientFrame, parseJson, parseMethod } from './parse.ts';
 
 function errorOf(run: () => unknown): { code: string; message: string } {

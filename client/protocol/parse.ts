@@ -4,8 +4,8 @@ import type { RequestId } from './frame.ts';
 import { jsonRefusal } from './json-bounds.ts';
 import { jsonErrorOffset } from './json-fault.ts';
 import { limits } from './limits.ts';
-import { isMethodName, methodNames } from './method-names.ts';
 import type { MethodName } from './methods.ts';
+import { isMethodName, methodNames } from './params.ts';
 import { describe, didYouMean, isRecord, quote } from './wording.ts';
 
 export interface ClientCall {
