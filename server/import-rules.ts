@@ -63,6 +63,13 @@ export const modules: readonly ModuleRule[] = [
     modules: ['core/model'],
     types: ['protocol', 'metrics'],
   },
+  // The rows from which the handlers of most administrative methods follow.
+  {
+    name: 'plain methods',
+    files: ['server/src/plain-methods.ts'],
+    types: ['protocol', 'store', 'etcd wire'],
+    libraries: ['@bufbuild/protobuf'],
+  },
   {
     name: 'storage',
     files: ['server/src/storage'],
@@ -146,7 +153,7 @@ export const modules: readonly ModuleRule[] = [
     modules: [
       'base',
       ...['growing bytes', 'api/bytes', 'api/headers', 'api/websockets', 'core/model'],
-      ...['service', 'store', 'protocol'],
+      ...['service', 'store', 'plain methods', 'protocol'],
     ],
     libraries: ['ws'],
     nodeTypes: ['http', 'stream'],
@@ -187,7 +194,7 @@ export const modules: readonly ModuleRule[] = [
     modules: [
       'base',
       ...['growing bytes', 'api/bytes', 'api/headers', 'http2', 'etcd wire', 'core/model'],
-      ...['service', 'protocol', 'metrics'],
+      ...['service', 'plain methods', 'protocol', 'metrics'],
     ],
     types: ['store'],
     libraries: ['@bufbuild/protobuf', '@bufbuild/protobuf/codegenv2', '@bufbuild/protobuf/wkt'],
@@ -268,7 +275,7 @@ export const modules: readonly ModuleRule[] = [
     modules: [
       'base',
       ...['store', 'core/model', 'core/watch', 'etcd client', 'etcd wire'],
-      ...['protocol', 'metrics', 'service', 'system clock'],
+      ...['protocol', 'metrics', 'service', 'plain methods', 'system clock'],
     ],
     types: ['ports'],
     libraries: ['@bufbuild/protobuf', 'p-retry', 'ws'],

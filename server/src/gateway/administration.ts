@@ -1,3 +1,4 @@
+import type { DescMethod } from '@bufbuild/protobuf';
 import { type Alarm, type MemberInfo, TableError } from '@lockstep/client/protocol';
 import {
   AlarmRequest_AlarmAction as Action,
@@ -6,23 +7,47 @@ import {
   Cluster,
   Maintenance,
   type Member,
+  type ResponseHeader,
 } from '../etcd/gen/rpc_pb.ts';
-import type { Alarms, MemberChanged, Stamped, StoreMethod } from '../store.ts';
+import {
+  etcdAdministration,
+  fieldsForEtcd,
+  fieldsFromEtcd,
+} from '../etcd/messages/plain-fields.ts';
+import {
+  type ByHandInEtcd,
+  type EtcdCall,
+  type PlainInEtcd,
+  plainMethods,
+} from '../plain-methods.ts';
+import type { Alarms, MemberChanged, Stamped } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
 import { stampOf } from './key-messages.ts';
+import { type UserMethod, userMethods } from './users.ts';
 
 const alarmTypes = { nospace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const;
 
-/** Only the leader runs `moveLeader`, so {@link MemberConnections} looks for it. */
-type AdministrationMethod = Exclude<
-  Extract<StoreMethod, `cluster.${string}` | `maintenance.${string}`>,
-  'maintenance.moveLeader'
->;
+type ClusterMethod = Extract<ByHandInEtcd, `cluster.${string}` | `maintenance.${string}`>;
 
-/** Members, alarms and hashes of an etcd cluster. */
-export const administration: EtcdHandlers<EtcdUser, AdministrationMethod> = {
-  'cluster.members': async (etcd) =>
-    changed(await etcd.call(Cluster.method.memberList, { linearizable: true })),
+const fromRows = Object.fromEntries<unknown>(
+  plainMethods.flatMap(({ name, etcd }) =>
+    typeof etcd === 'object' ? [[name, handlerOf(etcd)]] : [],
+  ),
+) as EtcdHandlers<EtcdUser, PlainInEtcd>;
+
+function handlerOf({ method, request = {}, response = {} }: EtcdCall) {
+  const called: DescMethod = etcdAdministration[method];
+  return async (etcd: EtcdUser, values: object): Promise<Stamped<object>> => {
+    const answer = await etcd.call(called, fieldsForEtcd(values, request, called.input));
+    const stamp = stampOf((answer as { readonly header?: ResponseHeader }).header);
+    return { ...fieldsFromEtcd(answer, response, called.output, memberOf), stamp };
+  };
+}
+
+/** Members, alarms, hashes and users of an etcd cluster. */
+export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod | UserMethod> = {
+  ...fromRows,
+  ...userMethods,
   'cluster.memberAdd': async (etcd, { peerAddress, learner }) => {
     const peerURLs = [await peerUrl(etcd, peerAddress)];
     const answer = await etcd.call(Cluster.method.memberAdd, { peerURLs, isLearner: learner });
@@ -30,14 +55,10 @@ export const administration: EtcdHandlers<EtcdUser, AdministrationMethod> = {
     if (member === undefined) throw new TableError('member_not_found');
     return { ...changed(answer), member: memberOf(member) };
   },
-  'cluster.memberRemove': async (etcd, { memberId }) =>
-    changed(await etcd.call(Cluster.method.memberRemove, { ID: memberId })),
   'cluster.memberUpdate': async (etcd, { memberId, peerAddress }) => {
     const peerURLs = [await peerUrl(etcd, peerAddress)];
     return changed(await etcd.call(Cluster.method.memberUpdate, { ID: memberId, peerURLs }));
   },
-  'cluster.memberPromote': async (etcd, { memberId }) =>
-    changed(await etcd.call(Cluster.method.memberPromote, { ID: memberId })),
   'cluster.memberReplace': async () => {
     const sentence =
       'etcd cannot replace a member in one change: add the new member, then remove the old one';
@@ -69,25 +90,16 @@ export const administration: EtcdHandlers<EtcdUser, AdministrationMethod> = {
     const appliedIndex = Number(raftAppliedIndex);
     return { hash: answer.hash, compactRevision: 0, appliedIndex, stamp: stampOf(answer.header) };
   },
-  'maintenance.hashKv': async (etcd, { revision }) => {
-    const answer = await etcd.call(Maintenance.method.hashKV, { revision: BigInt(revision) });
-    const stamp = stampOf(answer.header);
-    return {
-      hash: answer.hash,
-      // etcd reports it since 3.6.
-      hashRevision: Number(answer.hashRevision) || revision || stamp.revision,
-      compactRevision: Math.max(0, Number(answer.compactRevision)),
-      stamp,
-    };
+  'maintenance.hashKv': async (etcd, request, options) => {
+    const reply = await fromRows['maintenance.hashKv'](etcd, request, options);
+    // etcd reports it since 3.6.
+    const hashRevision = reply.hashRevision || request.revision || reply.stamp.revision;
+    return { ...reply, hashRevision };
   },
   'maintenance.erase': () =>
     Promise.reject(
       new TableError('unsupported', 'an etcd cannot erase single keys: compact and defragment it'),
     ),
-  'maintenance.defragment': async (etcd) => {
-    const { header } = await etcd.call(Maintenance.method.defragment, {});
-    return { stamp: stampOf(header) };
-  },
 };
 
 /** Members keep addresses without a scheme, so the scheme is that of the other members. */

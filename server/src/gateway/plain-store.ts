@@ -26,7 +26,6 @@ import { administration } from './administration.ts';
 import type { EtcdHandlers, EtcdUser, Upstream } from './calls.ts';
 import { decodeReply, encodeOperation, stampOf } from './key-messages.ts';
 import { ReadBatches } from './read-batches.ts';
-import { userMethods } from './users.ts';
 
 /** The number of requests for keys and leases that a gateway has sent. */
 export interface SentCounts {
@@ -179,7 +178,6 @@ const methods: Partial<EtcdHandlers<PlainStore, StoreMethod>> = {
     return { ids: answer.leases.map(({ ID }) => ID).sort(), stamp: stampOf(answer.header) };
   },
   ...administration,
-  ...userMethods,
 };
 
 async function range(

@@ -4,19 +4,18 @@ import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { Permission_Type as Kind, type Permission } from '../etcd/gen/auth_pb.ts';
 import { Auth, Maintenance, type ResponseHeader } from '../etcd/gen/rpc_pb.ts';
 import { bytesOf } from '../etcd/messages/scalars.ts';
+import type { ByHandInEtcd } from '../plain-methods.ts';
 import { checkedHash, refuseLong } from '../service/auth/password-hash.ts';
-import type { AuthPermission, Stamped, StoreMethod } from '../store.ts';
+import type { AuthPermission, Stamped } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
 
 const { method } = Auth;
 
-type UserMethod = Exclude<Extract<StoreMethod, `auth.${string}`>, 'auth.status'>;
+export type UserMethod = Exclude<Extract<ByHandInEtcd, `auth.${string}`>, 'auth.status'>;
 
 /** The users and roles of an etcd cluster, which checks the permissions of the caller. */
 export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
-  'auth.enable': (etcd) => change(etcd, method.authEnable, {}),
-  'auth.disable': (etcd) => change(etcd, method.authDisable, {}),
   'auth.userAdd': async (etcd, { name, password }) => {
     if (password === undefined) {
       return change(etcd, method.userAdd, { name, options: { noPassword: true } });
@@ -27,7 +26,6 @@ export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
     }
     return addWithHash(etcd, name, await hashFor(etcd, password.passwordHash));
   },
-  'auth.userDelete': (etcd, { name }) => change(etcd, method.userDelete, { name }),
   'auth.userChangePassword': async (etcd, { name, password }) => {
     if ('passwordHash' in password) {
       const hashedPassword = await hashFor(etcd, password.passwordHash);
@@ -36,20 +34,6 @@ export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
     refuseLong(password.password);
     return change(etcd, method.userChangePassword, { name, ...password });
   },
-  'auth.userGrantRole': (etcd, { name, role }) =>
-    change(etcd, method.userGrantRole, { user: name, role }),
-  'auth.userRevokeRole': (etcd, { name, role }) =>
-    change(etcd, method.userRevokeRole, { name, role }),
-  'auth.userGet': async (etcd, { name }) => {
-    const { roles, header } = await etcd.call(method.userGet, { name });
-    return { roles, stamp: stampOf(header) };
-  },
-  'auth.userList': async (etcd) => {
-    const { users, header } = await etcd.call(method.userList, {});
-    return { users, stamp: stampOf(header) };
-  },
-  'auth.roleAdd': (etcd, { role }) => change(etcd, method.roleAdd, { name: role }),
-  'auth.roleDelete': (etcd, { role }) => change(etcd, method.roleDelete, { role }),
   'auth.roleGrantPermission': (etcd, { role, permission }) => {
     const perm = { permType: types[permission.kind], ...rangeMessage(permission) };
     return change(etcd, method.roleGrantPermission, { name: role, perm });
@@ -59,10 +43,6 @@ export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
   'auth.roleGet': async (etcd, { role }) => {
     const { perm, header } = await etcd.call(method.roleGet, { role });
     return { permissions: perm.map(permissionOf), stamp: stampOf(header) };
-  },
-  'auth.roleList': async (etcd) => {
-    const { roles, header } = await etcd.call(method.roleList, {});
-    return { roles, stamp: stampOf(header) };
   },
 };
 
@@ -111,9 +91,8 @@ async function hashFor(etcd: EtcdUser, passwordHash: string): Promise<string> {
 
 /** The methods whose response is only a header. */
 type ChangeMethod = (typeof method)[
-  | `auth${'Enable' | 'Disable'}`
-  | `user${'Add' | 'Delete' | 'ChangePassword' | 'GrantRole' | 'RevokeRole'}`
-  | `role${'Add' | 'Delete' | 'GrantPermission' | 'RevokePermission'}`];
+  | `user${'Add' | 'Delete' | 'ChangePassword'}`
+  | `role${'Grant' | 'Revoke'}Permission`];
 
 const types = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;
 /** Indexed by etcd's enum. */

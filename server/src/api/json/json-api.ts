@@ -7,11 +7,11 @@ import type {
 import type { Service } from '../../service/service.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
 import { authMethods } from './methods/auth.ts';
-import { clusterMethods } from './methods/cluster.ts';
 import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
 import type { CallContext, Methods } from './methods/method.ts';
+import { methodsFromRows } from './methods/plain.ts';
 import { ConnectionWatches, type WatchOutlet } from './watches.ts';
 
 export class JsonApi {
@@ -23,9 +23,9 @@ export class JsonApi {
     this.service = service;
     this.unread = unread;
     this.#methods = {
+      ...methodsFromRows(service),
       ...kvMethods(service),
       ...leaseMethods(service),
-      ...clusterMethods(service),
       ...maintenanceMethods(service),
       ...authMethods(service),
     };

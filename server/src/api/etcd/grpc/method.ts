@@ -5,6 +5,7 @@ import type {
   MessageInitShape,
   MessageShape,
 } from '@bufbuild/protobuf';
+import type { PlainEtcdName } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Encoded } from './encoded.ts';
 
@@ -71,6 +72,9 @@ type Handler<M extends DescMethod> = M['methodKind'] extends 'unary'
 export type Handlers<Service extends DescService> = {
   readonly [Name in keyof Service['method']]: Handler<Service['method'][Name]>;
 };
+
+/** The handlers that do not follow from the row of a plain method. */
+export type OwnHandlers<Service extends DescService> = Omit<Handlers<Service>, PlainEtcdName>;
 
 const kinds = {
   unary: 'unary',

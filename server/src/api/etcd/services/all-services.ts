@@ -15,6 +15,7 @@ import { kvHandlers } from './kv.ts';
 import { leaseHandlers } from './lease.ts';
 import { lockHandlers } from './lock.ts';
 import { maintenanceHandlers } from './maintenance.ts';
+import { handlersFromRows } from './plain.ts';
 import { reflectionHandlers } from './reflection.ts';
 import { watchHandlers } from './watch.ts';
 
@@ -25,13 +26,14 @@ export function etcdMethods(service: Service, urls: MemberUrls): readonly Method
     ...[Health, ServerReflection, ServerReflectionAlpha],
   ];
   const reflection = reflectionHandlers(all);
+  const plain = handlersFromRows(service, urls);
   return [
     ...methodsOf(KV, kvHandlers(service)),
     ...methodsOf(Watch, watchHandlers(service)),
     ...methodsOf(Lease, leaseHandlers(service)),
-    ...methodsOf(Cluster, clusterHandlers(service, urls)),
-    ...methodsOf(Maintenance, maintenanceHandlers(service, urls)),
-    ...methodsOf(Auth, authHandlers(service)),
+    ...methodsOf(Cluster, { ...plain, ...clusterHandlers(service, urls) }),
+    ...methodsOf(Maintenance, { ...plain, ...maintenanceHandlers(service, urls) }),
+    ...methodsOf(Auth, { ...plain, ...authHandlers(service) }),
     ...methodsOf(Lock, lockHandlers(service)),
     ...methodsOf(Election, electionHandlers(service)),
     ...methodsOf(Health, healthHandlers(service, new Set(all.map(({ typeName }) => typeName)))),

@@ -7,17 +7,13 @@ import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, KeyRange, NewPassword, Stamped } from '../../../store.ts';
-import type { Handlers } from '../grpc/method.ts';
+import type { OwnHandlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 import { rangeOf } from '../messages/requests.ts';
 
-export function authHandlers(service: Service): Handlers<typeof Auth> {
+export function authHandlers(service: Service): OwnHandlers<typeof Auth> {
   const changed = ({ stamp }: Stamped<object>) => ({ header: headerOf(service.header(stamp)) });
   return {
-    authEnable: async (_request, { caller }) =>
-      changed(await service.run('auth.enable', caller, {})),
-    authDisable: async (_request, { caller }) =>
-      changed(await service.run('auth.disable', caller, {})),
     authStatus: async () => {
       const status = await service.run('auth.status', anyone, {});
       return { ...changed(status), enabled: status.enabled, authRevision: BigInt(status.revision) };
@@ -34,36 +30,14 @@ export function authHandlers(service: Service): Handlers<typeof Auth> {
       const given = hasNoPassword ? undefined : passwordOf(password, hashedPassword);
       return changed(await service.run('auth.userAdd', caller, { name, password: given }));
     },
-    userGet: async ({ name }, { caller }) => {
-      const reply = await service.run('auth.userGet', caller, { name });
-      return { ...changed(reply), roles: [...reply.roles] };
-    },
-    userList: async (_request, { caller }) => {
-      const reply = await service.run('auth.userList', caller, {});
-      return { ...changed(reply), users: [...reply.users] };
-    },
-    userDelete: async ({ name }, { caller }) =>
-      changed(await service.run('auth.userDelete', caller, { name })),
     userChangePassword: async ({ name, password, hashedPassword }, { caller }) => {
       const request = { name, password: passwordOf(password, hashedPassword) };
       return changed(await service.run('auth.userChangePassword', caller, request));
     },
-    userGrantRole: async ({ user, role }, { caller }) =>
-      changed(await service.run('auth.userGrantRole', caller, { name: user, role })),
-    userRevokeRole: async ({ name, role }, { caller }) =>
-      changed(await service.run('auth.userRevokeRole', caller, { name, role })),
-    roleAdd: async ({ name }, { caller }) =>
-      changed(await service.run('auth.roleAdd', caller, { role: name })),
     roleGet: async ({ role }, { caller }) => {
       const reply = await service.run('auth.roleGet', caller, { role });
       return { ...changed(reply), perm: reply.permissions.map(permissionOf) };
     },
-    roleList: async (_request, { caller }) => {
-      const reply = await service.run('auth.roleList', caller, {});
-      return { ...changed(reply), roles: [...reply.roles] };
-    },
-    roleDelete: async ({ role }, { caller }) =>
-      changed(await service.run('auth.roleDelete', caller, { role })),
     roleGrantPermission: async ({ name, perm }, { caller }) => {
       const kind = perm && kinds[perm.permType];
       if (perm === undefined || kind === undefined) throw new TableError('permission_not_given');

@@ -3,7 +3,7 @@ import { type MemberInfo, TableError } from '@lockstep/client/protocol';
 import type { Cluster, MemberSchema } from '../../../etcd/gen/rpc_pb.ts';
 import type { Service } from '../../../service/service.ts';
 import type { MemberChanged, Stamped } from '../../../store.ts';
-import type { Handlers } from '../grpc/method.ts';
+import type { OwnHandlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 
 export type Scheme = 'http' | 'https';
@@ -20,7 +20,7 @@ export interface MemberUrls {
 }
 
 /** etcd's Cluster service. Every added member starts as a learner; in etcd, only with `isLearner`. */
-export function clusterHandlers(service: Service, urls: MemberUrls): Handlers<typeof Cluster> {
+export function clusterHandlers(service: Service, urls: MemberUrls): OwnHandlers<typeof Cluster> {
   const memberOf = memberIn(urls);
   const changed = ({ members, stamp }: Stamped<MemberChanged>) => ({
     header: headerOf(service.header(stamp)),
@@ -32,16 +32,10 @@ export function clusterHandlers(service: Service, urls: MemberUrls): Handlers<ty
       const added = await service.run('cluster.memberAdd', caller, request);
       return { ...changed(added), member: memberOf(added.member) };
     },
-    memberRemove: async ({ ID }, { caller }) =>
-      changed(await service.run('cluster.memberRemove', caller, { memberId: ID })),
     memberUpdate: async ({ ID, peerURLs }, { caller }) => {
       const request = { memberId: ID, peerAddress: addressOf(peerURLs) };
       return changed(await service.run('cluster.memberUpdate', caller, request));
     },
-    memberPromote: async ({ ID }, { caller }) =>
-      changed(await service.run('cluster.memberPromote', caller, { memberId: ID })),
-    memberList: async ({ linearizable }, { caller }) =>
-      changed(await service.run('cluster.members', caller, { linearizable })),
   };
 }
 
@@ -54,7 +48,7 @@ function addressOf(urls: readonly string[]): string {
 }
 
 /** Returns a function that converts a member to etcd's message, which has URLs instead of addresses. */
-function memberIn({ clientScheme, peerScheme, gateway }: MemberUrls) {
+export function memberIn({ clientScheme, peerScheme, gateway }: MemberUrls) {
   const urls = (address: string, scheme: Scheme): string[] =>
     address === '' ? [] : [`${scheme}://${address}`];
   return (member: MemberInfo): MessageInitShape<typeof MemberSchema> => ({

@@ -5,12 +5,11 @@ import {
   AlarmType,
   type Maintenance,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { countOf } from '../../../etcd/messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Alarms, Stamped, StoreStatus } from '../../../store.ts';
-import type { Handlers } from '../grpc/method.ts';
+import type { OwnHandlers } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
 import { apiVersion, storageVersion } from '../version.ts';
 import type { MemberUrls } from './cluster.ts';
@@ -18,7 +17,7 @@ import type { MemberUrls } from './cluster.ts';
 export function maintenanceHandlers(
   service: Service,
   { gateway }: MemberUrls,
-): Handlers<typeof Maintenance> {
+): OwnHandlers<typeof Maintenance> {
   const now = () => headerOf(service.header());
   const alarmsAnswer = ({ alarms, stamp }: Stamped<Alarms>) => ({
     header: headerOf(service.header(stamp)),
@@ -64,33 +63,11 @@ export function maintenanceHandlers(
         downgradeInfo: {},
       };
     },
-    // The store frees memory continuously, so there is nothing to defragment.
-    defragment: async (_request, { caller }) => {
-      const { stamp } = await service.run('maintenance.defragment', caller, {});
-      return { header: headerOf(service.header(stamp)) };
-    },
     hash: async (_request, { caller }) => {
       const { hash, stamp } = await service.run('maintenance.hash', caller, {});
       return { header: headerOf(service.header(stamp)), hash };
     },
-    hashKV: async ({ revision }, { caller }) => {
-      const { hash, compactRevision, hashRevision, stamp } = await service.run(
-        'maintenance.hashKv',
-        caller,
-        { revision: countOf(revision) },
-      );
-      return {
-        header: headerOf(service.header(stamp)),
-        hash,
-        compactRevision: BigInt(compactRevision),
-        hashRevision: BigInt(hashRevision),
-      };
-    },
     snapshot: (_request, { caller }) => backup(service, caller),
-    moveLeader: async ({ targetID }, { caller }) => {
-      await service.run('maintenance.moveLeader', caller, { targetId: targetID });
-      return { header: now() };
-    },
     downgrade: refuse,
   };
 }

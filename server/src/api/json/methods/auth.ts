@@ -19,8 +19,6 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
       const { enabled, revision, stamp } = await store.run('auth.status', {});
       return { header: service.header(stamp), enabled, authRevision: revision };
     },
-    'auth.enable': (_params, store) => store.run('auth.enable', {}).then(changed),
-    'auth.disable': (_params, store) => store.run('auth.disable', {}).then(changed),
     'auth.login': async ({ name, password, token }) => {
       const { authentication } = service;
       authentication.requireEnabled();
@@ -41,25 +39,11 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
       const password = noPassword ? undefined : newPassword(params, 'set a password or noPassword');
       return changed(await store.run('auth.userAdd', { name, password }));
     },
-    'auth.userDelete': (params, store) => store.run('auth.userDelete', params).then(changed),
     'auth.userChangePassword': async (params, store) => {
       const password = newPassword(params, 'set the new password');
       const request = { name: params.name, password };
       return changed(await store.run('auth.userChangePassword', request));
     },
-    'auth.userGrantRole': (params, store) => store.run('auth.userGrantRole', params).then(changed),
-    'auth.userRevokeRole': (params, store) =>
-      store.run('auth.userRevokeRole', params).then(changed),
-    'auth.userGet': async (params, store) => {
-      const { roles, stamp } = await store.run('auth.userGet', params);
-      return { header: service.header(stamp), roles };
-    },
-    'auth.userList': async (_params, store) => {
-      const { users, stamp } = await store.run('auth.userList', {});
-      return { header: service.header(stamp), users };
-    },
-    'auth.roleAdd': (params, store) => store.run('auth.roleAdd', params).then(changed),
-    'auth.roleDelete': (params, store) => store.run('auth.roleDelete', params).then(changed),
     'auth.roleGrantPermission': async (params, store) => {
       const permission = { kind: params.permission, ...requestRange(params) };
       const request = { role: params.role, permission };
@@ -72,10 +56,6 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
     'auth.roleGet': async (params, store) => {
       const { permissions, stamp } = await store.run('auth.roleGet', params);
       return { header: service.header(stamp), permissions: permissions.map(wirePermission) };
-    },
-    'auth.roleList': async (_params, store) => {
-      const { roles, stamp } = await store.run('auth.roleList', {});
-      return { header: service.header(stamp), roles };
     },
   };
 }

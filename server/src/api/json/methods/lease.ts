@@ -4,8 +4,7 @@ import { mapInTurns } from '../long-lists.ts';
 import { checkedOnce } from '../requests.ts';
 import type { MethodGroup } from './method.ts';
 
-/** Methods for leases, and for client ids, which make retried changes run only once. */
-export function leaseMethods(service: Service): MethodGroup<'lease.' | 'client.'> {
+export function leaseMethods(service: Service): MethodGroup<'lease.'> {
   return {
     'lease.grant': async (params, store) => {
       const request = { id: params.id ?? noLease, ttl: params.ttl };
@@ -32,10 +31,6 @@ export function leaseMethods(service: Service): MethodGroup<'lease.' | 'client.'
     'lease.list': async (_params, store) => {
       const { ids, stamp } = await store.run('lease.list', {});
       return { header: service.header(stamp), leases: await mapInTurns(ids, (id) => ({ id })) };
-    },
-    'client.register': async (_params, store) => {
-      const { clientId, stamp } = await store.run('client.register', {});
-      return { header: service.header(stamp), clientId };
     },
   };
 }

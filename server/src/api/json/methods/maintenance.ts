@@ -13,22 +13,6 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       }
       return { header: service.header(), samples: service.requestRates() };
     },
-    'maintenance.moveLeader': async (params, store) => {
-      const { stamp } = await store.run('maintenance.moveLeader', params);
-      return { header: service.header(stamp) };
-    },
-    'maintenance.alarms': async (_params, store) => {
-      const { alarms, stamp } = await store.run('maintenance.alarms', {});
-      return { header: service.header(stamp), alarms };
-    },
-    'maintenance.arm': async (alarm, store) => {
-      const { alarms, stamp } = await store.run('maintenance.arm', alarm);
-      return { header: service.header(stamp), alarms };
-    },
-    'maintenance.disarm': async ({ memberId, alarm }, store) => {
-      const { alarms, stamp } = await store.run('maintenance.disarm', { memberId, alarm });
-      return { header: service.header(stamp), alarms };
-    },
     'maintenance.hash': async (_params, store) => {
       const { hash, compactRevision, appliedIndex, stamp } = await store.run(
         'maintenance.hash',
@@ -37,17 +21,9 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       const header = service.header(stamp);
       return { header, hash, revision: stamp.revision, compactRevision, appliedIndex };
     },
-    'maintenance.hashKv': async ({ revision = 0 }, store) => {
-      const { stamp, ...reply } = await store.run('maintenance.hashKv', { revision });
-      return { header: service.header(stamp), ...reply };
-    },
     'maintenance.erase': async (params, store) => {
       const { index, stamp } = await store.run('maintenance.erase', requestRange(params));
       return { header: service.header(stamp), index };
-    },
-    'maintenance.defragment': async (_params, store) => {
-      const { stamp } = await store.run('maintenance.defragment', {});
-      return { header: service.header(stamp) };
     },
   };
 }

@@ -1,4 +1,5 @@
 import type { ByteString, ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
+import type { PlainMethod } from '../../../plain-methods.ts';
 import type { AuthorisedStore } from '../../../service/authorised-store.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { AnswerRoom } from '../../../store.ts';
@@ -19,8 +20,8 @@ export type Method<Name extends UnaryMethodName> = (
 
 export type Methods = { readonly [Name in UnaryMethodName]: Method<Name> };
 
-/** The methods whose names start with a prefix, such as `kv.`. */
+/** The hand-written methods whose names start with a prefix, such as `kv.`. */
 export type MethodGroup<Prefix extends string> = Pick<
   Methods,
-  Extract<UnaryMethodName, `${Prefix}${string}`>
+  Extract<Exclude<UnaryMethodName, PlainMethod>, `${Prefix}${string}`>
 >;

@@ -1,0 +1,22 @@
+import { type PlainMethod, type PlainRow, plainMethods } from '../../../plain-methods.ts';
+import type { AuthorisedStore } from '../../../service/authorised-store.ts';
+import type { Service } from '../../../service/service.ts';
+import type { Methods } from './method.ts';
+
+type Fields = Record<string, unknown>;
+
+export function methodsFromRows(service: Service): Pick<Methods, PlainMethod> {
+  const methods = plainMethods.map((row) => [row.name, methodOf(service, row)]);
+  return Object.fromEntries(methods);
+}
+
+function methodOf(service: Service, { name, defaults = {}, result: fields = {} }: PlainRow) {
+  return async (params: Fields, store: AuthorisedStore): Promise<Fields> => {
+    const request = { ...params };
+    for (const [field, value] of Object.entries(defaults)) request[field] ??= value;
+    const reply = await store.run(name, request);
+    const result: Fields = { header: service.header(reply.stamp) };
+    for (const field of Object.keys(fields)) result[field] = (reply as Fields)[field];
+    return result;
+  };
+}

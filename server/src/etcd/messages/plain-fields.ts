@@ -1,0 +1,65 @@
+/** Copies the fields of a plain method between the store's requests and replies and etcd's messages. */
+import { type DescMessage, type MessageInitShape, ScalarType } from '@bufbuild/protobuf';
+import type { MemberInfo } from '@lockstep/client/protocol';
+import { Auth, Cluster, Maintenance, type Member, MemberSchema } from '../gen/rpc_pb.ts';
+import { countOf } from './scalars.ts';
+
+/** The methods that a row can name. */
+export const etcdAdministration = { ...Cluster.method, ...Maintenance.method, ...Auth.method };
+
+/** The type in etcd's messages to which a value of the store can be copied, and back. */
+export type EtcdValue<Value> = Value extends string
+  ? string
+  : Value extends boolean
+    ? boolean
+    : Value extends number
+      ? number | bigint
+      : Value extends readonly string[]
+        ? string[]
+        : Value extends readonly MemberInfo[]
+          ? Member[]
+          : never;
+
+/** etcd's name of each field of the store. */
+export type FieldNames = Readonly<Record<string, string>>;
+
+type Fields = Record<string, unknown>;
+
+const longs: ReadonlySet<ScalarType | undefined> = new Set([ScalarType.INT64, ScalarType.UINT64]);
+
+export function fieldsForEtcd(
+  values: object,
+  names: FieldNames,
+  schema: DescMessage,
+  memberOf: (member: MemberInfo) => MessageInitShape<typeof MemberSchema> = noMembers,
+): Fields {
+  const fields: Fields = {};
+  for (const [name, etcdName] of Object.entries(names)) {
+    const value = (values as Fields)[name];
+    const { message, scalar } = schema.field[etcdName] ?? {};
+    if (message === MemberSchema) fields[etcdName] = (value as MemberInfo[]).map(memberOf);
+    else fields[etcdName] = typeof value === 'number' && longs.has(scalar) ? BigInt(value) : value;
+  }
+  return fields;
+}
+
+/** A negative number becomes 0. */
+export function fieldsFromEtcd(
+  message: object,
+  names: FieldNames,
+  schema: DescMessage,
+  memberOf: (member: Member) => MemberInfo = noMembers,
+): Fields {
+  const fields: Fields = {};
+  for (const [name, etcdName] of Object.entries(names)) {
+    const value = (message as Fields)[etcdName];
+    const hasMembers = schema.field[etcdName]?.message === MemberSchema;
+    if (hasMembers) fields[name] = (value as Member[]).map(memberOf);
+    else fields[name] = typeof value === 'bigint' ? countOf(value) : value;
+  }
+  return fields;
+}
+
+function noMembers(): never {
+  throw new Error('only a response has members');
+}

@@ -1,0 +1,173 @@
+/**
+ * The methods that only copy fields between an API and the store. From the row of a method follow its JSON handler,
+ * its handler in etcd's API, and the call that a gateway sends to an etcd. Its rights are in `service/rules.ts`.
+ */
+import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
+import type { ParamsOf, ResultOf } from '@lockstep/client/protocol';
+import type { EtcdValue, etcdAdministration, FieldNames } from './etcd/messages/plain-fields.ts';
+import type { ReplyOf, RequestOf, StoreMethod } from './store.ts';
+
+const rows = {
+  'client.register': { result: { clientId: true } },
+  'cluster.members': {
+    defaults: { linearizable: false },
+    result: { members: true },
+    etcd: {
+      method: 'memberList',
+      request: { linearizable: 'linearizable' },
+      response: { members: 'members' },
+    },
+  },
+  'cluster.memberAdd': {
+    defaults: { learner: false },
+    result: { member: true, members: true },
+    etcd: 'by hand',
+  },
+  'cluster.memberRemove': {
+    result: { members: true },
+    etcd: { method: 'memberRemove', request: { memberId: 'ID' }, response: { members: 'members' } },
+  },
+  'cluster.memberUpdate': { result: { members: true }, etcd: 'by hand' },
+  'cluster.memberPromote': {
+    result: { members: true },
+    etcd: {
+      method: 'memberPromote',
+      request: { memberId: 'ID' },
+      response: { members: 'members' },
+    },
+  },
+  'cluster.memberReplace': { result: { member: true, members: true }, etcd: 'by hand' },
+  'maintenance.moveLeader': { etcd: { method: 'moveLeader', request: { targetId: 'targetID' } } },
+  'maintenance.alarms': { result: { alarms: true }, etcd: 'by hand' },
+  'maintenance.arm': { result: { alarms: true }, etcd: 'by hand' },
+  'maintenance.disarm': { result: { alarms: true }, etcd: 'by hand' },
+  'maintenance.hashKv': {
+    defaults: { revision: 0 },
+    result: { hash: true, hashRevision: true, compactRevision: true },
+    etcd: {
+      method: 'hashKV',
+      request: { revision: 'revision' },
+      response: { hash: 'hash', hashRevision: 'hashRevision', compactRevision: 'compactRevision' },
+    },
+  },
+  'maintenance.defragment': { etcd: { method: 'defragment' } },
+  'auth.enable': { etcd: { method: 'authEnable' } },
+  'auth.disable': { etcd: { method: 'authDisable' } },
+  'auth.userDelete': { etcd: { method: 'userDelete', request: { name: 'name' } } },
+  'auth.userGrantRole': {
+    etcd: { method: 'userGrantRole', request: { name: 'user', role: 'role' } },
+  },
+  'auth.userRevokeRole': {
+    etcd: { method: 'userRevokeRole', request: { name: 'name', role: 'role' } },
+  },
+  'auth.userGet': {
+    result: { roles: true },
+    etcd: { method: 'userGet', request: { name: 'name' }, response: { roles: 'roles' } },
+  },
+  'auth.userList': {
+    result: { users: true },
+    etcd: { method: 'userList', response: { users: 'users' } },
+  },
+  'auth.roleAdd': { etcd: { method: 'roleAdd', request: { role: 'name' } } },
+  'auth.roleDelete': { etcd: { method: 'roleDelete', request: { role: 'role' } } },
+  'auth.roleList': {
+    result: { roles: true },
+    etcd: { method: 'roleList', response: { roles: 'roles' } },
+  },
+} as const satisfies {
+  readonly [Name in StoreMethod]?: IsPlain<Name> extends true ? Row<Name> : never;
+};
+
+type Rows = typeof rows;
+export type PlainMethod = keyof Rows;
+
+/** The plain methods whose row has this `etcd`. */
+type WithEtcd<Etcd> = {
+  [Name in PlainMethod]: Rows[Name] extends { readonly etcd: Etcd } ? Name : never;
+}[PlainMethod];
+
+/** The methods that follow from their row also in etcd's API, and their names there. */
+export type PlainInEtcd = WithEtcd<object>;
+export type PlainEtcdName = Rows[PlainInEtcd]['etcd']['method'];
+/** The methods that need a function of their own to become calls of etcd. */
+export type ByHandInEtcd = Exclude<StoreMethod, PlainMethod> | WithEtcd<'by hand'>;
+
+/** A row without the types of its fields, which {@link Row} has checked. */
+export interface PlainRow {
+  readonly name: PlainMethod;
+  /** The values of the params that a client has left out. */
+  readonly defaults?: object;
+  /** The fields after the header, in their order. A reply may have further fields, which no client must see. */
+  readonly result?: object;
+  /** Absent if etcd has no such method. */
+  readonly etcd?: EtcdCall | 'by hand';
+}
+
+export interface EtcdCall {
+  readonly method: keyof EtcdMethods;
+  readonly request?: FieldNames;
+  readonly response?: FieldNames;
+}
+
+export const plainMethods: readonly PlainRow[] = Object.entries(rows).map(([name, row]) => ({
+  name: name as PlainMethod,
+  ...row,
+}));
+
+type Row<Name extends StoreMethod> = Part<'defaults', Pick<RequestOf<Name>, Defaulted<Name>>> &
+  Part<'result', { readonly [Field in keyof Result<Name>]-?: true }> & {
+    readonly etcd?: EtcdCallOf<Name, keyof EtcdMethods> | 'by hand';
+  };
+
+/** A row has a part exactly if the part has fields. */
+type Part<Key extends string, Fields> = [keyof Fields] extends [never]
+  ? { readonly [_ in Key]?: never }
+  : { readonly [_ in Key]: Fields };
+
+type Params<Name extends StoreMethod> =
+  ParamsOf<Name> extends Record<string, never> ? unknown : ParamsOf<Name>;
+type Result<Name extends StoreMethod> = Omit<ResultOf<Name>, 'header'>;
+
+/** The fields that the store needs, and that a client may leave out. */
+type Defaulted<Name extends StoreMethod> = {
+  [Field in keyof RequestOf<Name> & keyof Params<Name>]: undefined extends RequestOf<Name>[Field]
+    ? never
+    : undefined extends Params<Name>[Field]
+      ? Field
+      : never;
+}[keyof RequestOf<Name> & keyof Params<Name>];
+
+/** True if the params are the request of the store and nothing else, and the reply contains the result. */
+type IsPlain<Name extends StoreMethod> = [
+  keyof Params<Name>,
+  { [Field in keyof Params<Name> & string]: Params<Name>[Field] } & Pick<
+    RequestOf<Name>,
+    Defaulted<Name>
+  >,
+  keyof Result<Name>,
+  ReplyOf<Name>,
+] extends [keyof RequestOf<Name>, RequestOf<Name>, keyof ReplyOf<Name>, Result<Name>]
+  ? true
+  : false;
+
+type EtcdMethods = typeof etcdAdministration;
+
+type EtcdCallOf<Name extends StoreMethod, Method> = Method extends keyof EtcdMethods
+  ? { readonly method: Method } & Part<
+      'request',
+      NamesIn<EtcdMethods[Method]['input'], RequestOf<Name>, keyof Params<Name>>
+    > &
+      Part<'response', NamesIn<EtcdMethods[Method]['output'], ReplyOf<Name>, keyof ReplyOf<Name>>>
+  : never;
+
+/** For each of these fields of the store, the name of a field of the same type in etcd's message. */
+type NamesIn<Schema extends DescMessage, Values, Fields> = {
+  readonly [Field in Fields & keyof Values]: FieldOfType<
+    MessageShape<Schema>,
+    EtcdValue<Values[Field]>
+  >;
+};
+
+type FieldOfType<Message, Value> = {
+  [Field in Exclude<keyof Message, `$${string}`>]: Message[Field] extends Value ? Field : never;
+}[Exclude<keyof Message, `$${string}`>];
