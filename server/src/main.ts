@@ -23,8 +23,8 @@ import type { MemberEvent, MemberEvents } from './member/events.ts';
 import { Member } from './member/member.ts';
 import { handOver } from './member/membership/hand-over.ts';
 import { MemberStore } from './member/store.ts';
+import { MemberService } from './service/member-service.ts';
 import { SchemaThread } from './service/schemas/schema-thread.ts';
-import { Service } from './service/service.ts';
 import { openTls, refusals } from './start/certificates.ts';
 import { openCredentials, refuseEtcdDirectory } from './start/check.ts';
 import { type Closers, closeAll, openClientPort, serveClients } from './start/clients.ts';
@@ -175,7 +175,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   closers.push(closeMember);
   const schemaJudge = new SchemaThread();
   closers.push(() => schemaJudge.close());
-  const service = new Service({
+  const service = new MemberService({
     schemaJudge,
     limits: requestLimitsOf(config),
     store: new MemberStore(running),

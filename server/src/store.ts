@@ -1,7 +1,4 @@
-/**
- * The interface between the service and a store. The member implements it; a gateway to another cluster would be a
- * second implementation.
- */
+/** The interface between the service of a member and its store. A gateway runs the same methods. */
 import type {
   Alarm,
   AlarmKind,
@@ -12,9 +9,6 @@ import type {
   MemberId,
   MemberInfo,
   Once,
-  ParamsOf,
-  ResultOf,
-  UnaryMethodName,
   UnreachableMember,
 } from '@lockstep/client/protocol';
 import type {
@@ -350,43 +344,14 @@ export type StoreHandlers<Names extends StoreMethod = StoreMethod> = {
   ) => Promise<Stamped<ReplyOf<Name>>>;
 };
 
-/** A user whose requests a gateway forwards. The upstream cluster verifies the token and the permissions. */
-export interface UpstreamUser {
-  readonly name: string;
-  /** A new login of the same caller replaces it, so that running watches continue. */
-  token: string;
-  /** The name in a token of another gateway, which this one has not verified. `name` is then a hash of the token. */
-  readonly claimedName?: string | undefined;
-  /**
-   * Set if the caller has sent a password: replaces `token` by that of a new login. @throws TableError (rejects) for a
-   * refused login.
-   */
-  readonly logInAgain?: (() => Promise<void>) | undefined;
-}
-
-/** The room of a client for a response. */
-export interface AnswerRoom {
-  /**
-   * Returns a promise if the client has to read earlier responses first.
-   * @throws TableError `too_many_requests`, unless `isWrite`: the keys are already changed.
-   */
-  reserveAnswer?(bytes: number, isWrite: boolean): Promise<void> | undefined;
-}
-
 /** The watches of one connection. */
 export interface WatchStream {
   /**
-   * Resolves when {@link create} can be called for this request; undefined if it can be called at once, as for a member.
-   * @throws TableError (rejects) `compacted`, `permission_denied` and the errors of an upstream cluster.
-   */
-  prepare?(request: WatchRequest, user: UpstreamUser | undefined): Promise<void> | undefined;
-  /**
    * @param watchId chosen by the caller, unique in this stream.
-   * @param user the caller, if the store is a gateway.
    * @returns the first revision that the watch delivers.
    * @throws TableError `watch_id_taken`, `compacted`.
    */
-  create(watchId: number, request: WatchRequest, user?: UpstreamUser): number;
+  create(watchId: number, request: WatchRequest): number;
   /** Returns false if the watch does not exist. */
   cancel(watchId: number): boolean;
   /** Permits the watch to deliver more batches. Returns false if the watch does not exist. */
@@ -441,17 +406,6 @@ export interface StoreStatus {
 
 /** All promises reject only with a TableError. */
 export interface Store {
-  /** Returns the store of a gateway for one user, or without a user for anonymous requests. */
-  forUser?(user: UpstreamUser | undefined): Store;
-  /**
-   * Lets a Lockstep member behind a gateway run a method of the JSON protocol. Returns undefined if this store runs it.
-   * @throws TableError (rejects) the error of the member.
-   */
-  forward?<Name extends UnaryMethodName>(
-    name: Name,
-    params: ParamsOf<Name>,
-    room: AnswerRoom,
-  ): Promise<ResultOf<Name>> | undefined;
   /** Runs a method. The reply has the revision and the term of the data in it. */
   run<Name extends StoreMethod>(
     name: Name,
@@ -479,7 +433,7 @@ export interface Store {
   stamp(): Stamp;
   status(): StoreStatus;
   /** Returns the epochs of the status, but at no cost. The list stays the same object until it changes. */
-  epochs?(): readonly Epoch[] | undefined;
+  epochs(): readonly Epoch[] | undefined;
   /** Returns metrics since the process started. */
   readings(): StoreReadings;
   /** Sends the totals to the other members regularly. */

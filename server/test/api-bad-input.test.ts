@@ -6,7 +6,7 @@ import { limits } from '@lockstep/client/protocol';
 import { connect, http, type OpenApis, openApis } from '../../test/support/apis.ts';
 import { TestStore } from '../../test/support/test-store.ts';
 import { startApis } from '../src/api/connections/listen.ts';
-import { Service } from '../src/service/service.ts';
+import { MemberService } from '../src/service/member-service.ts';
 import { closeOf } from './support/socket-close.ts';
 
 async function tcp(t: TestContext, { apis }: OpenApis): Promise<Socket> {
@@ -253,14 +253,14 @@ test('[W-55] a body of 100 MB is refused before the client sends it if the clien
 
 test('listening on a port in use fails with an error that names a remedy', async (t) => {
   const { apis } = await openApis(t);
-  const service = new Service({ store: new TestStore(), version: '0' });
+  const service = new MemberService({ store: new TestStore(), version: '0' });
   await assert.rejects(startApis({ service, listen: apis.address }), {
     message: `${apis.address} is already in use; stop the process that listens there, or choose another address with --listen`,
   });
 });
 
 test('listening on a malformed address fails with an example of a valid one', async () => {
-  const service = new Service({ store: new TestStore(), version: '0' });
+  const service = new MemberService({ store: new TestStore(), version: '0' });
   for (const listen of ['2379', ':2379', '127.0.0.1', '::1:2379', '127.0.0.1:99999']) {
     await assert.rejects(startApis({ service, listen }), /is not an address; .*127\.0\.0\.1:2379/);
   }

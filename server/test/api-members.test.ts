@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestStore } from '../../test/support/test-store.ts';
 import { JsonApi } from '../src/api/json/json-api.ts';
-import { Service } from '../src/service/service.ts';
+import { MemberService } from '../src/service/member-service.ts';
 import { refuses, throughEveryApi } from './support/every-api.ts';
 
 const peerAddress = '10.0.0.4:2380';
@@ -79,7 +79,7 @@ throughEveryApi((scenario) => {
 
 test('changing the members requires an administrator', async () => {
   const store = new TestStore();
-  const api = new JsonApi(new Service({ store, version: '0' }));
+  const api = new JsonApi(new MemberService({ store, version: '0' }));
   const caller = {
     name: 'writer',
     permits: ({ action }: { action: string }) => action !== 'administer',

@@ -5,7 +5,7 @@ import { FakeCredentials } from '../../test/support/fake-credentials.ts';
 import { TestStore } from '../../test/support/test-store.ts';
 import { JsonApi } from '../src/api/json/json-api.ts';
 import { anyone, type Caller } from '../src/service/caller.ts';
-import { Service } from '../src/service/service.ts';
+import { MemberService } from '../src/service/member-service.ts';
 
 const minute = 60_000;
 
@@ -13,7 +13,7 @@ class Rig {
   readonly store = new TestStore();
   readonly credentials = new FakeCredentials();
   now = 1_000_000;
-  readonly service = new Service({
+  readonly service = new MemberService({
     store: this.store,
     version: '0',
     credentials: this.credentials,
@@ -56,7 +56,7 @@ class Rig {
 test('a member that must enable authentication refuses all requests before', async () => {
   const store = new TestStore();
   const options = { store, version: '0', credentials: new FakeCredentials() };
-  const service = new Service({ ...options, needsAuth: true });
+  const service = new MemberService({ ...options, needsAuth: true });
   const api = new JsonApi(service);
   const list = async (caller: Caller) => api.call('lease.list', {}, { caller });
   const enable = async () => api.call('auth.enable', {}, { caller: anyone });

@@ -3,7 +3,11 @@ import test from 'node:test';
 import { type ErrorCode, TableError } from '@lockstep/client/protocol';
 import { http, type OpenApis, openApis } from '../../test/support/apis.ts';
 import { enforceRights } from '../../test/support/secured-apis.ts';
-import type { WatchSink } from '../src/store.ts';
+import { TestStore } from '../../test/support/test-store.ts';
+import { GatewayService } from '../src/gateway/service.ts';
+import type { Authenticator } from '../src/service/auth/authenticator.ts';
+import { anyone } from '../src/service/caller.ts';
+import { asGatewayStore } from './support/gateway-store.ts';
 
 const put = (apis: OpenApis, key: string, body: string, headers: Record<string, string> = {}) =>
   http(apis, `/v1/kv/${key}`, { method: 'PUT', body, headers });
@@ -62,14 +66,14 @@ test('[W-51] invalid waits are refused, and a wait needs permission', async (t) 
 });
 
 test('[W-51] a wait at a gateway ends as soon as the cluster refuses the watch', async (t) => {
-  const apis = await openApis(t);
-  await put(apis, 'a', '1');
   let code: ErrorCode = 'user_name_empty';
-  const open = apis.store.openWatchStream.bind(apis.store);
-  t.mock.method(apis.store, 'openWatchStream', (sink: WatchSink) => {
-    const prepare = () => Promise.reject(new TableError(code));
-    return Object.assign(open(sink), { prepare });
+  const store = asGatewayStore(new TestStore(), (call) => {
+    if (call === 'prepare') throw new TableError(code);
   });
+  const authentication = { identify: () => anyone } as unknown as Authenticator;
+  const service = new GatewayService({ store, version: '0', authentication });
+  const apis = await openApis(t, { service });
+  await put(apis, 'a', '1');
   const statusOf = async () => (await http(apis, '/v1/kv/a?changedSince=2&waitSeconds=600')).status;
   assert.equal(await statusOf(), 401);
   code = 'permission_denied';

@@ -6,10 +6,14 @@ import { TestStore } from '../../test/support/test-store.ts';
 import { batchJson } from '../src/api/json/batch-json.ts';
 import { JsonApi } from '../src/api/json/json-api.ts';
 import { ProtocolConnection } from '../src/api/json/ws/protocol-connection.ts';
+import { GatewayService } from '../src/gateway/service.ts';
 import type { Authenticator } from '../src/service/auth/authenticator.ts';
+import type { UpstreamUser } from '../src/service/caller.ts';
 import { anyone } from '../src/service/caller.ts';
-import { Service, type ServiceOptions } from '../src/service/service.ts';
-import type { UpstreamUser, WatchBatch, WatchSink, WatchStream } from '../src/store.ts';
+import { MemberService } from '../src/service/member-service.ts';
+import type { Service } from '../src/service/service.ts';
+import type { WatchBatch } from '../src/store.ts';
+import { asGatewayStore } from './support/gateway-store.ts';
 
 class Bench {
   readonly store = new TestStore();
@@ -19,9 +23,11 @@ class Bench {
   finished = 0;
   readonly connection: ProtocolConnection;
 
-  constructor(options: Partial<ServiceOptions> = {}) {
+  constructor(
+    serviceOf = (store: TestStore): Service => new MemberService({ store, version: '0' }),
+  ) {
     this.connection = new ProtocolConnection({
-      api: new JsonApi(new Service({ store: this.store, version: '0', ...options })),
+      api: new JsonApi(serviceOf(this.store)),
       caller: anyone,
       outlet: {
         send: (text) => this.sent.push(text),
@@ -174,7 +180,7 @@ test('[W-36] watches continue without a gap after the send buffer was full', asy
   bench.call(1, 'watch.create', { key: 'a' });
   const other = new Bench();
   Object.assign(other, { store: bench.store });
-  const api = new JsonApi(new Service({ store: bench.store, version: '0' }));
+  const api = new JsonApi(new MemberService({ store: bench.store, version: '0' }));
   const put = (value: string) => api.call('kv.put', { key: 'a', value }, { caller: anyone });
   await put('1');
   bench.writable = false;
@@ -193,7 +199,7 @@ test('[W-36] watches continue without a gap after the send buffer was full', asy
 
 test('[W-31] events that are ready when a watch is created follow the response', () => {
   const bench = new Bench();
-  const api = new JsonApi(new Service({ store: bench.store, version: '0' }));
+  const api = new JsonApi(new MemberService({ store: bench.store, version: '0' }));
   void api.call('kv.put', { key: 'a', value: '1' }, { caller: anyone });
   bench.call(1, 'watch.create', { key: 'a', startRevision: 2 });
   assert.deepEqual(
@@ -206,7 +212,7 @@ test('[W-31] a failed watch.create does not delay other watches', () => {
   const bench = new Bench();
   bench.call(1, 'watch.create', { key: 'a', watchId: 1 });
   bench.call(2, 'watch.create', { key: 'a', watchId: 1 });
-  const api = new JsonApi(new Service({ store: bench.store, version: '0' }));
+  const api = new JsonApi(new MemberService({ store: bench.store, version: '0' }));
   void api.call('kv.put', { key: 'a', value: '1' }, { caller: anyone });
   assert.equal(bench.frames().at(-1)?.method, 'watch.events');
 });
@@ -324,7 +330,7 @@ test('[W-41] an error has the fields retryable and ambiguous', async () => {
 
 test('a call without permission is refused before it reaches the store', async () => {
   const store = new TestStore();
-  const api = new JsonApi(new Service({ store, version: '0' }));
+  const api = new JsonApi(new MemberService({ store, version: '0' }));
   const seen: string[] = [];
   const caller = {
     name: 'reader',
@@ -342,7 +348,7 @@ test('a call without permission is refused before it reaches the store', async (
   assert.equal(store.calls, 1);
 });
 
-test('at a gateway, the watches of a connection continue with the token of its next login', async (t) => {
+test('at a gateway, the watches of a connection continue with the token of its next login', async () => {
   const authentication = {
     requireEnabled: () => {},
     login: async (name: string, token: string) => ({ name, token, expiresInMs: 1_000 }),
@@ -352,17 +358,10 @@ test('at a gateway, the watches of a connection continue with the token of its n
       return { name, identity, permits: undefined, upstreamUser: { name, token } };
     },
   } as unknown as Authenticator;
-  const bench = new Bench({ authentication });
   const users: (UpstreamUser | undefined)[] = [];
-  const open = bench.store.openWatchStream.bind(bench.store);
-  t.mock.method(bench.store, 'openWatchStream', (sink: WatchSink) => {
-    const stream: WatchStream = open(sink);
-    const create = stream.create.bind(stream);
-    stream.create = (id, request, user) => {
-      users.push(user);
-      return create(id, request);
-    };
-    return stream;
+  const bench = new Bench((own) => {
+    const store = asGatewayStore(own, (call, user) => call === 'create' && users.push(user));
+    return new GatewayService({ store, version: '0', authentication });
   });
   for (const password of ['ada.1', 'ada.2', 'ada.3', 'bob.1']) {
     bench.call(1, 'auth.login', { name: password.slice(0, 3), password });

@@ -6,7 +6,8 @@ import type { MemberEvents } from '../src/member/events.ts';
 import { Member } from '../src/member/member.ts';
 import { handOver } from '../src/member/membership/hand-over.ts';
 import { MemberStore } from '../src/member/store.ts';
-import { Service } from '../src/service/service.ts';
+import { MemberService } from '../src/service/member-service.ts';
+import type { Service } from '../src/service/service.ts';
 import {
   bootstrapOptions,
   findPlace,
@@ -182,7 +183,7 @@ export class SimMember {
     );
     const { wallMs, front } = this.#world;
     const onInternalError = (thrown: unknown): void => internalError(this.name, thrown);
-    const own = new Service({
+    const own = new MemberService({
       store: new MemberStore(member),
       version,
       wallMs,

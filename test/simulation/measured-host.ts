@@ -1,7 +1,7 @@
 import { type Apis, startApis } from '../../server/src/api/connections/listen.ts';
 import { assert } from '../../server/src/core/base/assert.ts';
 import { MemberStore } from '../../server/src/member/store.ts';
-import { Service } from '../../server/src/service/service.ts';
+import { MemberService } from '../../server/src/service/member-service.ts';
 import { type Page, scrape } from '../support/measured-member.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import type { SimHost } from './sim-host.ts';
@@ -24,7 +24,7 @@ export class MeasuredHost {
   static async open(cluster: SimCluster, host: SimHost): Promise<MeasuredHost> {
     const { member } = host;
     assert(member !== undefined, `${host.name} does not run`);
-    const service = new Service({ store: new MemberStore(member), version: '0' });
+    const service = new MemberService({ store: new MemberStore(member), version: '0' });
     const doors = await startApis({ service, listen: '127.0.0.1:0' });
     return new MeasuredHost(cluster, host, doors);
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemberStore } from '../../server/src/member/store.ts';
-import { Service } from '../../server/src/service/service.ts';
+import { MemberService } from '../../server/src/service/member-service.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
 
 test('[W-87] each member knows the request rates of the others, except of released versions', () => {
@@ -10,7 +10,7 @@ test('[W-87] each member knows the request rates of the others, except of releas
   const services = hosts.map(({ member }) => {
     assert.ok(member !== undefined);
     const store = new MemberStore(member);
-    return new Service({ store, version: '0', monotonicMs: () => time.now });
+    return new MemberService({ store, version: '0', monotonicMs: () => time.now });
   });
   const [one, two] = services;
   assert.ok(one !== undefined && two !== undefined);

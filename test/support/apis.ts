@@ -10,7 +10,7 @@ import {
 } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { type Apis, type ApisOptions, startApis } from '../../server/src/api/connections/listen.ts';
-import { Service } from '../../server/src/service/service.ts';
+import { MemberService } from '../../server/src/service/member-service.ts';
 import { FakeCredentials } from './fake-credentials.ts';
 import { TestStore } from './test-store.ts';
 
@@ -30,7 +30,7 @@ export async function openApis(
   const store = new TestStore();
   const credentials = new FakeCredentials();
   const internalErrors: unknown[] = [];
-  const service = new Service({
+  const service = new MemberService({
     store,
     version: '1.2.3',
     credentials,

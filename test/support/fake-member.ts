@@ -20,7 +20,7 @@ import { requestRange } from '../../server/src/api/json/keys.ts';
 import { putRequest, rangeRequest } from '../../server/src/api/json/requests.ts';
 import { ProtocolConnection } from '../../server/src/api/json/ws/protocol-connection.ts';
 import { anyone } from '../../server/src/service/caller.ts';
-import { Service } from '../../server/src/service/service.ts';
+import { MemberService } from '../../server/src/service/member-service.ts';
 import type { KeyValue, Store } from '../../server/src/store.ts';
 import { storeWith } from './store-with.ts';
 import { TestStore } from './test-store.ts';
@@ -269,7 +269,9 @@ export class FakeMember {
     const protocol = new ProtocolConnection({
       // A new service for each connection, because a service keeps the cluster id, which a test may change in
       // between.
-      api: new JsonApi(new Service({ store: this.#ownStore, version: '0.1.0', wallMs: () => 0 })),
+      api: new JsonApi(
+        new MemberService({ store: this.#ownStore, version: '0.1.0', wallMs: () => 0 }),
+      ),
       caller: anyone,
       outlet: {
         send: (text) => {

@@ -1,10 +1,11 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
 
+import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
 import { ClusterHistory } from '../../server/src/gateway/cluster-history.ts';
 import { MemberConnections } from '../../server/src/gateway/member-connections.ts';
+import { GatewayService } from '../../server/src/gateway/service.ts';
 import { UpstreamStore } from '../../server/src/gateway/store.ts';
 import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';
-import { Service } from '../../server/src/service/service.ts';
 import { version } from '../../server/src/version.ts';
 import { checked, type TestClusterOptions } from '../../server/testing/cluster-options.ts';
 import type { Front } from '../../server/testing/sim-member.ts';
@@ -24,7 +25,12 @@ const gateway: Front = (member, { clock, ...options }) => {
   const connections = new MemberConnections(cluster, undefined);
   const { memberId: id, name } = member.status();
   const store = UpstreamStore.over({ cluster, connections, watches, name, id, clock });
-  return new Service({ store, version, ...options });
+  const authentication = new UpstreamAuthentication({
+    calls: cluster,
+    isAuthEnabled: () => cluster.isAuthEnabled,
+    wallMs: () => clock.wallMs(),
+  });
+  return new GatewayService({ store, version, authentication, ...options });
 };
 
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {

@@ -18,8 +18,9 @@ import { GrpcError, grpcErrorOf } from '../../server/src/etcd/messages/status.ts
 import type { Upstream } from '../../server/src/gateway/calls.ts';
 import { tableErrorOf } from '../../server/src/gateway/errors.ts';
 import { rangeMessage, stampOf } from '../../server/src/gateway/key-messages.ts';
+import type { UpstreamUser } from '../../server/src/service/caller.ts';
 import type { Service } from '../../server/src/service/service.ts';
-import type { KeyRange, Stamp, UpstreamUser } from '../../server/src/store.ts';
+import type { KeyRange, Stamp } from '../../server/src/store.ts';
 
 const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 

@@ -9,9 +9,10 @@ import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../server/src/etcd/messages/scalars.ts';
 import { UpstreamCluster } from '../../server/src/gateway/cluster.ts';
 import { ClusterHistory } from '../../server/src/gateway/cluster-history.ts';
+import type { UpstreamWatchStream } from '../../server/src/gateway/watch/gateway-stream.ts';
 import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';
 import { SystemClock } from '../../server/src/io/system-clock.ts';
-import type { KeyRange, WatchRequest, WatchStream } from '../../server/src/store.ts';
+import type { KeyRange, WatchRequest } from '../../server/src/store.ts';
 import { iterate, take } from '../support/clients.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { startGateways } from '../support/gateways.ts';
@@ -91,7 +92,7 @@ async function watchesOf({ address }: EtcdProcess): Promise<number> {
 class Watcher {
   readonly received: string[] = [];
   readonly ranges: readonly KeyRange[];
-  readonly stream: WatchStream;
+  readonly stream: UpstreamWatchStream;
   start = 0;
   isReady = true;
 
@@ -112,8 +113,8 @@ class Watcher {
       ...{ ranges: this.ranges, startRevision, credits: undefined, progressNotify: false },
       ...{ prevKv: false, noPut: false, noDelete: false, keysOnly: false },
     };
-    await this.stream.prepare?.(request, undefined);
-    this.start = this.stream.create(1, request);
+    await this.stream.prepare(request, undefined);
+    this.start = this.stream.create(1, request, undefined);
   }
 }
 

@@ -10,7 +10,8 @@ import { KV } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { administration } from '../../server/src/gateway/administration.ts';
 import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
 import type { UpstreamCalls } from '../../server/src/gateway/calls.ts';
-import type { RequestOf, UpstreamUser } from '../../server/src/store.ts';
+import type { UpstreamUser } from '../../server/src/service/caller.ts';
+import type { RequestOf } from '../../server/src/store.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { memoryDirectory } from '../support/processes.ts';
 

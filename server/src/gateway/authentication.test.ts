@@ -7,8 +7,8 @@ import {
   type MessageShape,
 } from '@bufbuild/protobuf';
 import { type ErrorCode, TableError } from '@lockstep/client/protocol';
+import type { UpstreamUser } from '../service/caller.ts';
 import { anyone } from '../service/caller.ts';
-import type { UpstreamUser } from '../store.ts';
 import { UpstreamAuthentication } from './authentication.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { withNewLogin } from './new-login.ts';

@@ -2,8 +2,8 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { TableError } from '@lockstep/client/protocol';
 import { Auth } from '../etcd/gen/rpc_pb.ts';
 import type { Authenticator, Login, Proofs, Ticket } from '../service/auth/authenticator.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 import { anyone, type Caller } from '../service/caller.ts';
-import type { UpstreamUser } from '../store.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { GatewayTokens, type ReadToken } from './tokens.ts';
 
@@ -37,7 +37,6 @@ interface KeptLogin {
  * cannot be forwarded, so it identifies no caller.
  */
 export class UpstreamAuthentication implements Authenticator {
-  readonly secrets = undefined;
   readonly #calls: UpstreamCalls;
   readonly #isAuthEnabled: () => boolean;
   readonly #wallMs: () => number;

@@ -2,15 +2,8 @@ import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/proto
 import type { ClusterId } from '@lockstep/client/protocol';
 import type { EtcdStream } from '../etcd/client/etcd-stream.ts';
 import type { Maintenance, StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
-import type {
-  ReplyOf,
-  RequestOf,
-  RunOptions,
-  Stamp,
-  Stamped,
-  StoreMethod,
-  UpstreamUser,
-} from '../store.ts';
+import type { UpstreamUser } from '../service/caller.ts';
+import type { ReplyOf, RequestOf, RunOptions, Stamp, Stamped, StoreMethod } from '../store.ts';
 
 /** Sends requests to the upstream cluster, for a user or without one. */
 export interface UpstreamCalls {

@@ -27,8 +27,8 @@ async function watched(rig: Rig, comparesHistory = false) {
     keysOnly: false,
     progressNotify: false,
   };
-  await stream.prepare?.(request, undefined);
-  stream.create(1, request);
+  await stream.prepare(request, undefined);
+  stream.create(1, request, undefined);
   await rig.pass();
   return { seen, ends };
 }

@@ -3,7 +3,7 @@ import type { KeyValue } from '../core/model.ts';
 import type { KeyValue as KeyValueMessage } from '../etcd/gen/kv_pb.ts';
 import { KV } from '../etcd/gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../etcd/messages/scalars.ts';
-import type { UpstreamUser } from '../store.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 import type { Upstream } from './calls.ts';
 import { isRefusal } from './errors.ts';
 import { FreshRevision } from './watch/fresh-revision.ts';

@@ -8,7 +8,7 @@ import {
 import type { ClientPorts, EtcdTls } from '../etcd/client/dialing.ts';
 import { EtcdClient } from '../etcd/client/etcd-client.ts';
 import { Cluster, Maintenance, type Member } from '../etcd/gen/rpc_pb.ts';
-import type { UpstreamUser } from '../store.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { tableErrorOf } from './errors.ts';
 import { tokenOf } from './tokens.ts';

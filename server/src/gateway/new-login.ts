@@ -1,5 +1,5 @@
 import { TableError } from '@lockstep/client/protocol';
-import type { UpstreamUser } from '../store.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 
 /** The login of other requests with the same password may be outdated too. */
 const loginsMax = 2;

@@ -4,6 +4,7 @@ import { type OperationType, type ReplyTo, rangeMessage } from '../core/messages
 import { KV, Lease } from '../etcd/gen/rpc_pb.ts';
 import { bytesOf } from '../etcd/messages/scalars.ts';
 import type { Clock } from '../ports.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 import {
   isReadOnly,
   type KeyValue,
@@ -20,7 +21,6 @@ import {
   type TxnOperation,
   type TxnOperationReply,
   type TxnReply,
-  type UpstreamUser,
 } from '../store.ts';
 import { administration } from './administration.ts';
 import type { EtcdHandlers, EtcdUser, Upstream } from './calls.ts';

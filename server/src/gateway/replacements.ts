@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { ByteString, ClusterId } from '@lockstep/client/protocol';
 import { KV } from '../etcd/gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../etcd/messages/scalars.ts';
-import type { UpstreamUser } from '../store.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { receiptPrefix } from './once/user-keys.ts';
 

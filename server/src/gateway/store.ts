@@ -11,9 +11,9 @@ import {
 import { Histogram } from '../metrics/histogram.ts';
 import type { StoreReadings } from '../metrics/readings.ts';
 import type { Clock } from '../ports.ts';
+import type { UpstreamUser } from '../service/caller.ts';
+import type { AnswerRoom } from '../service/service.ts';
 import type {
-  AnswerRoom,
-  AuthView,
   MemberChanged,
   ReadOptions,
   ReplyOf,
@@ -22,13 +22,10 @@ import type {
   SnapshotStream,
   Stamp,
   Stamped,
-  Store,
   StoreHandlers,
   StoreMethod,
   StoreStatus,
-  UpstreamUser,
   WatchSink,
-  WatchStream,
 } from '../store.ts';
 import type { ReadCache } from './cache/read-cache.ts';
 import type { Upstream } from './calls.ts';
@@ -40,7 +37,9 @@ import { writerOf } from './once/writer.ts';
 import { pause } from './pause.ts';
 import { PageSize, PlainStore, type SentCounts } from './plain-store.ts';
 import type { ShownIds } from './replacements.ts';
+import type { GatewayStore, UserStore } from './service.ts';
 import { UpstreamSnapshot } from './snapshot.ts';
+import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';
 
 export interface Gateway {
@@ -70,24 +69,12 @@ interface Shared extends Gateway {
   alarms: readonly Alarm[];
 }
 
-/** etcd checks the users itself. */
-const openView: AuthView = {
-  enabled: false,
-  revision: 0,
-  secret: '',
-  user: () => undefined,
-  role: () => undefined,
-  userNames: () => [],
-  roleNames: () => [],
-  rights: () => ({ isRoot: true, permits: () => true }),
-};
-
 /** Waits between two looks at a revision that the cluster does not have yet. */
 const revisionPauseMs = 50;
 const revisionWaitMsMax = 5_000;
 
 /** A store over an existing etcd cluster, as one user may use it. */
-export class UpstreamStore implements Store {
+export class UpstreamStore implements GatewayStore, UserStore {
   readonly #shared: Shared;
   readonly #user: UpstreamUser | undefined;
   /** Numbered writes never reach it if the members are Lockstep members. */
@@ -208,19 +195,6 @@ export class UpstreamStore implements Store {
     });
   }
 
-  /** Only members use it, for permissions that etcd checks here. */
-  leaseKeys(): readonly [] {
-    return [];
-  }
-
-  auth(): AuthView {
-    return openView;
-  }
-
-  onAuthChange(): () => void {
-    return () => {};
-  }
-
   async snapshot({ serializable }: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
     const { cluster, lockstep } = this.#shared;
     if (format === undefined && lockstep !== undefined) {
@@ -234,7 +208,7 @@ export class UpstreamStore implements Store {
     return UpstreamSnapshot.begin(await cluster.openSnapshot(this.#user), cluster.stamp);
   }
 
-  openWatchStream(sink: WatchSink): WatchStream {
+  openWatchStream(sink: WatchSink): UpstreamWatchStream {
     return this.#shared.watches.openWatchStream(sink);
   }
 
@@ -348,9 +322,6 @@ export class UpstreamStore implements Store {
       peers: [],
     };
   }
-
-  /** Gateways do not know each other. */
-  shareRequests(): void {}
 }
 
 /** Returns whether the method is a serializable read of the current revision. */

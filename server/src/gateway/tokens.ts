@@ -9,7 +9,7 @@ import {
 } from 'node:crypto';
 import type { EtcdTls } from '../etcd/client/dialing.ts';
 import { withoutCertificate } from '../etcd/client/etcd-client.ts';
-import type { UpstreamUser } from '../store.ts';
+import type { UpstreamUser } from '../service/caller.ts';
 
 /** A simple token of etcd does not name its user, so the gateway adds the name. */
 const prefix = 'gateway';

@@ -1,7 +1,5 @@
-import type { ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
 import { TableError } from '@lockstep/client/protocol';
 import type {
-  AnswerRoom,
   AuthInfo,
   AuthView,
   ReadOptions,
@@ -14,42 +12,31 @@ import type {
   StoreMethod,
 } from '../store.ts';
 import type { Access } from './access.ts';
-import type { Authenticator } from './auth/authenticator.ts';
+import type { UserSecrets } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
 import type { RequestLimits } from './checks.ts';
-import { type Rule, rules } from './rules.ts';
+import { type Rule, rules, triesMax } from './rules.ts';
 import { type CheckedWrites, needsCheck } from './schemas/checked-writes.ts';
+import type { CallerStore } from './service.ts';
 
 export interface AuthorisedStoreSetup {
   readonly store: Store;
   readonly access: Access;
-  readonly authentication: Authenticator;
+  readonly secrets: UserSecrets;
   readonly checkedWrites: CheckedWrites;
   readonly limits: RequestLimits;
 }
 
-/** Limit of attempts when permissions change repeatedly while a request is in progress. */
-const triesMax = 8;
-
-/** The store as one caller may use it. Promises reject only with a TableError. */
-export class AuthorisedStore {
+/** Checks the rights of one caller before it calls the store of a member. */
+export class AuthorisedStore implements CallerStore {
   readonly #setup: AuthorisedStoreSetup;
   readonly #store: Store;
   readonly #caller: Caller;
 
   constructor(setup: AuthorisedStoreSetup, caller: Caller) {
     this.#setup = setup;
-    this.#store = setup.store.forUser?.(caller.upstreamUser) ?? setup.store;
+    this.#store = setup.store;
     this.#caller = caller;
-  }
-
-  /** See {@link Store.forward}. The member checks the request and the permissions. */
-  forward<Name extends UnaryMethodName>(
-    name: Name,
-    params: ParamsOf<Name>,
-    room: AnswerRoom,
-  ): Promise<ResultOf<Name>> | undefined {
-    return this.#store.forward?.(name, params, room);
   }
 
   /**
@@ -61,16 +48,16 @@ export class AuthorisedStore {
     request: RequestOf<Name>,
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
-    const { access, authentication } = this.#setup;
+    const { access, secrets } = this.#setup;
     const rule: Rule<Name> = rules[name];
     let caller = this.#caller;
     let prepared = request;
     if (rule.kind === 'confirmed') await this.#confirmAdministrator();
     rule.check?.(request, this.#setup.limits);
     const kind = typeof rule.kind === 'function' ? rule.kind(request) : rule.kind;
-    if (rule.prepare !== undefined && authentication.secrets !== undefined) {
+    if (rule.prepare !== undefined) {
       rule.authorise(caller, request, this.#store);
-      prepared = await rule.prepare(request, authentication.secrets);
+      prepared = await rule.prepare(request, secrets);
     }
     for (let triesLeft = triesMax; ; triesLeft--) {
       const view = this.#store.auth();

@@ -1,12 +1,6 @@
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { describedPrefix, folderRange } from '../core/schema-keys.ts';
-import {
-  type AuthInfo,
-  type KeyRange,
-  keepsStored,
-  type PutRequest,
-  type UpstreamUser,
-} from '../store.ts';
+import { type AuthInfo, type KeyRange, keepsStored, type PutRequest } from '../store.ts';
 
 export type Action = 'read' | 'write' | 'administer';
 
@@ -25,6 +19,20 @@ export interface Identity {
   readonly revision: number | undefined;
   /** Milliseconds since 1970; undefined if the identity is valid as long as the connection. */
   readonly expiresAtMs: number | undefined;
+}
+
+/** A user whose requests a gateway forwards. The upstream cluster verifies the token and the permissions. */
+export interface UpstreamUser {
+  readonly name: string;
+  /** A new login of the same caller replaces it, so that running watches continue. */
+  token: string;
+  /** The name in a token of another gateway, which this one has not verified. `name` is then a hash of the token. */
+  readonly claimedName?: string | undefined;
+  /**
+   * Set if the caller has sent a password: replaces `token` by that of a new login. @throws TableError (rejects) for a
+   * refused login.
+   */
+  readonly logInAgain?: (() => Promise<void>) | undefined;
 }
 
 export interface Caller {

@@ -45,6 +45,9 @@ import {
  */
 export type Kind = 'read' | 'change' | 'confirmed' | 'once';
 
+/** Limit of attempts when permissions change repeatedly while a request is in progress. */
+export const triesMax = 8;
+
 export interface Rule<Name extends StoreMethod> {
   readonly kind: Kind | ((request: RequestOf<Name>) => Kind);
   /** Validates the request before the caller is authorised. @throws TableError */
@@ -52,7 +55,7 @@ export interface Rule<Name extends StoreMethod> {
   /** @throws TableError if the caller lacks a permission that the request needs. */
   readonly authorise: (caller: Caller, request: RequestOf<Name>, store: Store) => void;
   /**
-   * Checks and completes the request of an authorised caller, unless the store is a gateway, whose cluster does so.
+   * Checks and completes the request of an authorised caller. A gateway leaves that to its cluster.
    * @throws TableError (or rejects) if the request is refused.
    */
   readonly prepare?: (

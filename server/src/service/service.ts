@@ -1,6 +1,13 @@
-import { type Epoch, type Header, type RequestSample, TableError } from '@lockstep/client/protocol';
+import {
+  type Epoch,
+  type Header,
+  type ParamsOf,
+  type RequestSample,
+  type ResultOf,
+  TableError,
+  type UnaryMethodName,
+} from '@lockstep/client/protocol';
 import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
-import type { Credentials } from '../ports.ts';
 import type {
   ReplyOf,
   RequestOf,
@@ -13,36 +20,21 @@ import type {
   StoreStatus,
   WatchSink,
 } from '../store.ts';
-import { Access } from './access.ts';
-import { Authentication } from './auth/authentication.ts';
 import type { Authenticator } from './auth/authenticator.ts';
-import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
-import { anyone, type Caller, withoutExpiry } from './caller.ts';
+import type { Caller } from './caller.ts';
 import { type RequestLimits, usualLimits } from './checks.ts';
 import { type Counted, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
-import { CheckedWrites } from './schemas/checked-writes.ts';
-import type { SchemaJudge } from './schemas/schema-job.ts';
-import { Watches } from './watches.ts';
+import type { Watches } from './watches.ts';
 
 export interface ServiceOptions {
-  readonly store: Store;
   /** The version of Lockstep that status and `/version` report. */
   readonly version: string;
   /** Called with each unexpected error; the client only receives the code `internal`. */
   readonly onInternalError?: (thrown: unknown) => void;
   /** Clock for request durations; `performance.now()` by default. */
   readonly monotonicMs?: () => number;
-  /** Checks passwords and signs tokens. Without credentials, logins are refused. */
-  readonly credentials?: Credentials;
-  /** By default, callers are identified by the users in the store and `credentials`. */
-  readonly authentication?: Authenticator;
-  readonly schemaJudge?: SchemaJudge;
   readonly limits?: RequestLimits;
-  /** True for a gateway, whose replies take memory of their own until they are sent. */
-  readonly ownsReplies?: boolean;
-  /** Refuses all requests until {@link Service.enableAuthIfNew} has succeeded. */
-  readonly needsAuth?: boolean;
   /** Clock for status and token expiry, in milliseconds since 1970; `Date.now()` by default. */
   readonly wallMs?: () => number;
 }
@@ -54,49 +46,61 @@ export interface MemberReadings {
   readonly service: ServiceReadings;
 }
 
-/** Requests that anonymous callers may make, as in etcd: login and monitoring. */
-const openMethods: ReadonlySet<Counted> = new Set<Counted>([
-  'auth.status',
-  'auth.login',
-  'maintenance.status',
-]);
+/** What the service asks without a caller. */
+export type StoreReports = Pick<
+  Store,
+  'stamp' | 'status' | 'epochs' | 'readings' | 'confirmLeadership'
+>;
 
-/** Runs the requests of all APIs. No other class calls {@link Store}. */
-export class Service {
+/** The store as one caller may use it. Promises reject only with a TableError. */
+export type CallerStore = Pick<Store, 'run' | 'snapshot'>;
+
+/** The room of a client for a response. */
+export interface AnswerRoom {
+  /**
+   * Returns a promise if the client has to read earlier responses first.
+   * @throws TableError `too_many_requests`, unless `isWrite`: the keys are already changed.
+   */
+  reserveAnswer?(bytes: number, isWrite: boolean): Promise<void> | undefined;
+}
+
+/**
+ * Lets a Lockstep member behind a gateway check and run a method of the JSON protocol. Returns undefined if the gateway
+ * runs the method.
+ * @throws TableError (rejects) the error of the member.
+ */
+export type Forward = <Name extends UnaryMethodName>(
+  name: Name,
+  params: ParamsOf<Name>,
+  caller: Caller,
+  room: AnswerRoom,
+) => Promise<ResultOf<Name>> | undefined;
+
+/** Runs and counts the requests of all APIs. The services of a member and of a gateway differ in who checks rights. */
+export abstract class Service {
   readonly version: string;
-  readonly authentication: Authenticator;
+  abstract readonly authentication: Authenticator;
   readonly wallMs: () => number;
   readonly requests: RequestCounts;
   readonly limits: RequestLimits;
-  readonly ownsReplies: boolean;
-  readonly #store: Store;
-  readonly #access: Access;
-  readonly #setup: AuthorisedStoreSetup;
+  /** True for a gateway, whose replies take memory of their own until they are sent. */
+  readonly ownsReplies: boolean = false;
+  /** Undefined at a member. */
+  readonly forward: Forward | undefined;
+  protected readonly watchEnds = new Map<string, number>();
+  readonly #store: StoreReports;
   readonly #onInternalError: ((thrown: unknown) => void) | undefined;
   readonly #history = new RequestHistory();
   readonly #errorAnswers = new Map<string, number>();
-  readonly #watchEnds = new Map<string, number>();
   #backupSentAtMs: number | undefined;
   /** Cached: the ids never change. */
   #ids: Pick<Header, 'clusterId' | 'memberId'> | undefined;
 
-  constructor(options: ServiceOptions) {
-    const { store, credentials, wallMs = Date.now } = options;
+  constructor(store: StoreReports, options: ServiceOptions) {
     this.version = options.version;
-    this.wallMs = wallMs;
+    this.wallMs = options.wallMs ?? Date.now;
     this.limits = options.limits ?? usualLimits;
-    this.ownsReplies = options.ownsReplies ?? false;
-    this.authentication =
-      options.authentication ?? new Authentication({ store, credentials, wallMs });
     this.#store = store;
-    this.#access = new Access(store, wallMs, options.needsAuth);
-    this.#setup = {
-      store,
-      limits: this.limits,
-      access: this.#access,
-      authentication: this.authentication,
-      checkedWrites: new CheckedWrites(store, () => this.requests.now(), options.schemaJudge),
-    };
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
     this.#onInternalError = options.onInternalError;
   }
@@ -126,10 +130,7 @@ export class Service {
    * Returns the store as the caller may use it for a method.
    * @throws TableError if the caller is not authenticated.
    */
-  storeFor(method: Counted, caller: Caller): AuthorisedStore {
-    const authenticated = openMethods.has(method) ? caller : this.#access.withCurrentRights(caller);
-    return new AuthorisedStore(this.#setup, authenticated);
-  }
+  abstract storeFor(method: Counted, caller: Caller): CallerStore;
 
   /** Returns a backup of the whole state, which is created while the stream is read. */
   snapshot(caller: Caller, serializable: boolean, format?: 'etcd'): Promise<SnapshotStream> {
@@ -139,46 +140,19 @@ export class Service {
     );
   }
 
-  /**
-   * Enables authentication in a new store, and creates the user root if it does not exist. A store in use keeps its
-   * setting, because its clients may have no users.
-   * @returns whether authentication is enabled.
-   * @throws TableError (rejects) without a quorum, or if the password is too long.
-   */
-  async enableAuthIfNew(rootPassword: string): Promise<boolean> {
-    const store = new AuthorisedStore(this.#setup, anyone);
-    const { enabled, stamp } = await store.run('auth.status', {});
-    const isNew = stamp.revision === 1;
-    if (!enabled && isNew) {
-      const root = { name: 'root', role: 'root' };
-      const user = { name: root.name, password: { password: rootPassword } };
-      await store.run('auth.userAdd', user).catch((error: unknown) => {
-        if (!(error instanceof TableError && error.code === 'user_exists')) throw error;
-      });
-      await store.run('auth.userGrantRole', root);
-      await store.run('auth.enable', {});
-    }
-    this.#access.needsAuth = false;
-    return enabled || isNew;
-  }
-
   /** Runs a watch request, and counts its outcome and duration. */
   count<Outcome>(method: Counted, work: () => Outcome): Outcome {
     return this.requests.run(method, work);
   }
 
-  openWatches(sink: WatchSink): Watches {
-    return new Watches({ store: this.#store, access: this.#access, ends: this.#watchEnds }, sink);
-  }
+  abstract openWatches(sink: WatchSink): Watches;
 
   /**
    * Returns the caller for a long call that consists of several requests: its token does not expire in the
    * meantime.
    * @throws TableError `user_name_empty`, `invalid_auth_token`.
    */
-  lastingCaller(caller: Caller): Caller {
-    return withoutExpiry(this.#access.withCurrentRights(caller));
-  }
+  abstract lastingCaller(caller: Caller): Caller;
 
   /**
    * Returns the header of a response.
@@ -198,7 +172,7 @@ export class Service {
   }
 
   epochs(): readonly Epoch[] | undefined {
-    return this.#store.epochs?.();
+    return this.#store.epochs();
   }
 
   /** Resolves when a quorum has confirmed the leader. @throws TableError (rejects) without a quorum. */
@@ -219,7 +193,7 @@ export class Service {
       service: {
         requests: this.requests.readings(),
         errorAnswers: this.#errorAnswers,
-        watchEnds: this.#watchEnds,
+        watchEnds: this.watchEnds,
         backupSentAtMs: this.#backupSentAtMs,
       },
     };
@@ -227,8 +201,6 @@ export class Service {
 
   /** Starts the history of request rates. Returns the function that adds a sample, to be called at regular intervals. */
   startRequestHistory(): () => void {
-    const totals = () => this.requests.totals();
-    this.#store.shareRequests(totals);
     const sample = () => {
       const { memberId } = this.#store.status();
       const peers = this.#store
@@ -236,7 +208,7 @@ export class Service {
         .peers.flatMap(({ memberId: id, requests }) =>
           requests === undefined ? [] : [[id, requests] as const],
         );
-      this.#history.add(this.wallMs(), new Map([[memberId, totals()], ...peers]));
+      this.#history.add(this.wallMs(), new Map([[memberId, this.requests.totals()], ...peers]));
     };
     sample();
     return sample;

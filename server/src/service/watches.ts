@@ -13,9 +13,20 @@ import type { Access } from './access.ts';
 import { authorise, type Caller, withoutExpiry } from './caller.ts';
 import { checkRange } from './checks.ts';
 
+/** Where the watches of one connection get their events. */
+export interface WatchSource {
+  readonly stream: Omit<WatchStream, 'create'>;
+  /** Resolves when {@link create} can be called for this request. Absent if it can always be called. */
+  prepare?(request: WatchRequest, caller: Caller): Promise<void>;
+  /** See {@link WatchStream.create}. */
+  create(watchId: number, request: WatchRequest, caller: Caller): number;
+}
+
 export interface WatchesSetup {
-  readonly store: Store;
-  readonly access: Access;
+  readonly store: Pick<Store, 'waitForRevision'>;
+  readonly open: (sink: WatchSink) => WatchSource;
+  /** Undefined if the source checks the rights of callers. */
+  readonly rights: WatchRights | undefined;
   /** Number of watches that were closed by the server, by reason. */
   readonly ends: Map<string, number>;
 }
@@ -26,12 +37,12 @@ export interface WatchesSetup {
  * for a watch only after `started` and before the watch closes.
  */
 export class Watches {
-  readonly #store: Store;
+  readonly #store: WatchesSetup['store'];
   readonly #sink: WatchSink;
   readonly #ends: Map<string, number>;
-  readonly #stream: WatchStream;
-  readonly #rights: WatchRights;
-  readonly #stopListening: () => void;
+  readonly #source: WatchSource;
+  readonly #rights: WatchRights | undefined;
+  readonly #stopListening: (() => void) | undefined;
   /** The next revision of each watch, from which a client can continue with a new watch. */
   readonly #next = new Map<number, number>();
   #isStarting = false;
@@ -39,12 +50,12 @@ export class Watches {
   #hasPending = false;
   #isClosed = false;
 
-  constructor({ store, access, ends }: WatchesSetup, sink: WatchSink) {
+  constructor({ store, open, rights, ends }: WatchesSetup, sink: WatchSink) {
     this.#store = store;
     this.#sink = sink;
     this.#ends = ends;
     const { staysWithoutLeader = false, comparesHistory = false } = sink;
-    this.#stream = store.openWatchStream({
+    this.#source = open({
       staysWithoutLeader,
       comparesHistory,
       ready: () => this.#isReady(),
@@ -57,8 +68,8 @@ export class Watches {
         if (this.#forget(watchId)) this.#sendEnd(watchId, end);
       },
     });
-    this.#rights = new WatchRights(store, access);
-    this.#stopListening = store.onAuthChange(() => this.#endUnauthorised());
+    this.#rights = rights;
+    this.#stopListening = rights?.onChange(() => this.#endUnauthorised());
   }
 
   get size(): number {
@@ -72,7 +83,7 @@ export class Watches {
   /** @throws TableError `empty_key`, or an error if the caller may not read the ranges. */
   authorise(caller: Caller, ranges: readonly KeyRange[]): void {
     for (const range of ranges) checkRange(range);
-    this.#rights.authorise(caller, ranges);
+    this.#rights?.authorise(caller, ranges);
   }
 
   /**
@@ -91,9 +102,9 @@ export class Watches {
     this.#checkId(watchId);
     this.#isStarting = true;
     try {
-      const startRevision = this.#stream.create(watchId, request, caller.upstreamUser);
+      const startRevision = this.#source.create(watchId, request, caller);
       this.#next.set(watchId, startRevision);
-      this.#rights.add(watchId, caller, request.ranges);
+      this.#rights?.add(watchId, caller, request.ranges);
       started(startRevision);
     } finally {
       this.#isStarting = false;
@@ -122,7 +133,7 @@ export class Watches {
 
   /** Returns false if the watch does not exist. */
   cancel(watchId: number): boolean {
-    return this.#forget(watchId) && this.#stream.cancel(watchId);
+    return this.#forget(watchId) && this.#source.stream.cancel(watchId);
   }
 
   /**
@@ -130,7 +141,7 @@ export class Watches {
    * exist.
    */
   credit(watchId: number, credits: number): boolean {
-    return this.#next.has(watchId) && this.#stream.credit(watchId, credits);
+    return this.#next.has(watchId) && this.#source.stream.credit(watchId, credits);
   }
 
   /**
@@ -139,18 +150,18 @@ export class Watches {
    * @throws TableError like {@link authorise}, and rejects with the errors of the store.
    */
   prepare(request: WatchRequest, caller: Caller, minRevision = 0): Promise<void> | undefined {
-    if (minRevision === 0 && this.#stream.prepare === undefined) return undefined;
+    if (minRevision === 0 && this.#source.prepare === undefined) return undefined;
     // Refuse an unauthorised caller before the wait. `create` checks the permissions again.
     this.authorise(caller, request.ranges);
     const prepare = (): Promise<void> | undefined =>
-      this.#isClosed ? undefined : this.#stream.prepare?.(request, caller.upstreamUser);
+      this.#isClosed ? undefined : this.#source.prepare?.(request, caller);
     if (minRevision === 0) return prepare();
     return this.#store.waitForRevision(minRevision).then(prepare);
   }
 
   /** Calls `synced` with a revision when the sink has received all events up to that revision. */
   whenSynced(synced: (revision: number) => void): void {
-    this.#stream.whenSynced((revision) => {
+    this.#source.stream.whenSynced((revision) => {
       for (const [watchId, next] of this.#next) {
         if (next <= revision) this.#next.set(watchId, revision + 1);
       }
@@ -169,7 +180,7 @@ export class Watches {
 
   /** Continues to deliver events after the sink was not ready. */
   resume(): void {
-    if (!this.#isClosed) this.#stream.resume();
+    if (!this.#isClosed) this.#source.stream.resume();
   }
 
   /** Closes all watches with `server_stopped`. */
@@ -183,10 +194,10 @@ export class Watches {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#stopListening();
+    this.#stopListening?.();
     this.#next.clear();
-    this.#rights.clear();
-    this.#stream.close();
+    this.#rights?.clear();
+    this.#source.stream.close();
   }
 
   #isReady(): boolean {
@@ -214,7 +225,7 @@ export class Watches {
   }
 
   #endUnauthorised(): void {
-    for (const watchId of this.#rights.revoked()) this.#end(watchId, 'permission_denied');
+    for (const watchId of this.#rights?.revoked() ?? none) this.#end(watchId, 'permission_denied');
   }
 
   #end(watchId: number, reason: WatchEndReason): void {
@@ -225,7 +236,7 @@ export class Watches {
   }
 
   #forget(watchId: number): boolean {
-    this.#rights.forget(watchId);
+    this.#rights?.forget(watchId);
     return this.#next.delete(watchId);
   }
 
@@ -236,7 +247,7 @@ export class Watches {
 }
 
 /** The caller and ranges of each watch, which are authorised again when permissions change. */
-class WatchRights {
+export class WatchRights {
   readonly #store: Store;
   readonly #access: Access;
   readonly #watches = new Map<number, { caller: Caller; ranges: readonly KeyRange[] }>();
@@ -253,6 +264,11 @@ class WatchRights {
   authorise(caller: Caller, ranges: readonly KeyRange[]): void {
     const authenticated = this.#access.withCurrentRights(caller);
     for (const range of ranges) authorise(authenticated, 'read', range);
+  }
+
+  /** Calls back when permissions have changed. The returned function removes the callback. */
+  onChange(changed: () => void): () => void {
+    return this.#store.onAuthChange(changed);
   }
 
   add(watchId: number, caller: Caller, ranges: readonly KeyRange[]): void {

@@ -1,6 +1,6 @@
 import { TableError } from '@lockstep/client/protocol';
 import pRetry from 'p-retry';
-import type { Service } from '../service/service.ts';
+import type { MemberService } from '../service/member-service.ts';
 
 /**
  * Enables authentication in a new store if there is a password for root, and retries until the cluster has a quorum.
@@ -8,7 +8,7 @@ import type { Service } from '../service/service.ts';
  * @throws Error (rejects) if the password cannot be used, or when the signal aborts.
  */
 export async function enableAuth(
-  service: Service,
+  service: MemberService,
   rootPassword: string | undefined,
   signal: AbortSignal,
 ): Promise<string | undefined> {

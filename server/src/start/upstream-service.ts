@@ -7,11 +7,12 @@ import { ClusterHistory } from '../gateway/cluster-history.ts';
 import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/recognition.ts';
 import { MemberConnections } from '../gateway/member-connections.ts';
 import { type Past, Replacements } from '../gateway/replacements.ts';
+import { GatewayService } from '../gateway/service.ts';
 import { StatusPolls, type StatusReports } from '../gateway/status-polls.ts';
 import { UpstreamStore } from '../gateway/store.ts';
 import { UpstreamWatches } from '../gateway/watch/upstream-watches.ts';
 import type { Clock } from '../ports.ts';
-import { Service } from '../service/service.ts';
+import type { Service } from '../service/service.ts';
 import { version } from '../version.ts';
 import type { Closers } from './clients.ts';
 
@@ -137,13 +138,12 @@ export async function openUpstreamService(
     }),
   );
   return {
-    service: new Service({
+    service: new GatewayService({
       store,
       version,
       authentication,
       // The cluster has the limits. These only protect the gateway, and are far above what etcd advises.
       limits: { bytesMax: 32 * 1024 * 1024, operationsMax: 100_000 },
-      ownsReplies: true,
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
       onInternalError: (error) => reports.internalError(error),

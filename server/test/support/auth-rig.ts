@@ -4,14 +4,14 @@ import { FakeCredentials } from '../../../test/support/fake-credentials.ts';
 import { TestStore } from '../../../test/support/test-store.ts';
 import { JsonApi } from '../../src/api/json/json-api.ts';
 import type { Caller } from '../../src/service/caller.ts';
-import { Service } from '../../src/service/service.ts';
+import { MemberService } from '../../src/service/member-service.ts';
 
 /** A service over a {@link TestStore}, with users and permissions for tests. */
 export class AuthRig {
   readonly store = new TestStore();
   readonly credentials = new FakeCredentials();
   now = 1_000_000;
-  readonly service = new Service({
+  readonly service = new MemberService({
     store: this.store,
     version: '0',
     credentials: this.credentials,

@@ -18,7 +18,8 @@ import {
 import { arrayOf, bytesOf } from '../../src/etcd/messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../../src/etcd/messages/status.ts';
 import type { UpstreamCalls } from '../../src/gateway/calls.ts';
-import type { Stamp, UpstreamUser } from '../../src/store.ts';
+import type { UpstreamUser } from '../../src/service/caller.ts';
+import type { Stamp } from '../../src/store.ts';
 import { pairOf } from './etcd-messages.ts';
 import { write } from './store-requests.ts';
 

@@ -10,7 +10,7 @@ import { UnreadBytes } from '../../../server/src/api/unread-bytes.ts';
 import { KV, Maintenance, type StatusResponse } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../../server/src/etcd/messages/status.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
-import { Service } from '../../../server/src/service/service.ts';
+import { MemberService } from '../../../server/src/service/member-service.ts';
 import { version } from '../../../server/src/version.ts';
 import type { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimMember } from '../../../server/testing/sim-member.ts';
@@ -35,7 +35,7 @@ export type EtcdVersion = keyof typeof learnerCodes;
 
 interface Process {
   readonly clock: SimClock;
-  readonly service: Service;
+  readonly service: MemberService;
   readonly server: GrpcServer;
 }
 
@@ -74,7 +74,7 @@ export class EtcdMember {
   }
 
   /** Undefined while the process is down. */
-  get service(): Service | undefined {
+  get service(): MemberService | undefined {
     return this.#running()?.service;
   }
 
@@ -134,7 +134,7 @@ export class EtcdMember {
 
   #serve(store: MemberStore, clock: SimClock): Process {
     const { tokens, onInternalError } = this.#options;
-    const service = new Service({
+    const service = new MemberService({
       store,
       version,
       onInternalError,

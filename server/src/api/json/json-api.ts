@@ -4,13 +4,13 @@ import type {
   ResultOf,
   UnaryMethodName,
 } from '@lockstep/client/protocol';
-import type { Service } from '../../service/service.ts';
+import type { Forward, Service } from '../../service/service.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
 import { authMethods } from './methods/auth.ts';
 import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
-import type { CallContext, Methods } from './methods/method.ts';
+import type { CallContext, Method, Methods } from './methods/method.ts';
 import { methodsFromRows } from './methods/plain.ts';
 import { ConnectionWatches, type WatchOutlet } from './watches.ts';
 
@@ -22,13 +22,14 @@ export class JsonApi {
   constructor(service: Service, unread = new UnreadBytes(Number.POSITIVE_INFINITY)) {
     this.service = service;
     this.unread = unread;
-    this.#methods = {
+    const methods = {
       ...methodsFromRows(service),
       ...kvMethods(service),
       ...leaseMethods(service),
       ...maintenanceMethods(service),
       ...authMethods(service),
     };
+    this.#methods = service.forward === undefined ? methods : forwarding(methods, service.forward);
   }
 
   /** Runs a method with parsed params. @throws TableError (rejects) */
@@ -41,8 +42,7 @@ export class JsonApi {
     const sinceMs = requests.now();
     try {
       const store = this.service.storeFor(name, context.caller);
-      const forwarded = store.forward(name, params, context);
-      const result = await (forwarded ?? this.#methods[name](params, store, context));
+      const result = await this.#methods[name](params, store, context);
       requests.succeeded(name, sinceMs);
       return result;
     } catch (error) {
@@ -69,4 +69,14 @@ export class JsonApi {
       mayBeReplaced: mayBeReplaced || undefined,
     };
   }
+}
+
+/** Returns methods that run only if `forward` has not taken the call. */
+function forwarding(methods: Methods, forward: Forward): Methods {
+  const methodOf =
+    <Name extends UnaryMethodName>(name: Name): Method<Name> =>
+    (params, store, context) =>
+      forward(name, params, context.caller, context) ?? methods[name](params, store, context);
+  const names = Object.keys(methods) as UnaryMethodName[];
+  return Object.fromEntries(names.map((name) => [name, methodOf(name)])) as Methods;
 }

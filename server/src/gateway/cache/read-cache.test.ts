@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { UpstreamWatchRig } from '../../../test/support/upstream-watch-rig.ts';
-import type { KeyValue, Stamped, UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import type { KeyValue, Stamped } from '../../store.ts';
 import type { KeyReply } from './cached-range.ts';
 import { ReadCache } from './read-cache.ts';
 

@@ -1,11 +1,13 @@
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { Clock } from '../../ports.ts';
-import type { KeyRange, Stamped, UpstreamUser, WatchSink, WatchStream } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import type { KeyRange, Stamped, WatchSink } from '../../store.ts';
+import type { UpstreamWatchStream } from '../watch/gateway-stream.ts';
 import { CachedRange, type KeyReply, sizeOf } from './cached-range.ts';
 
 export interface ReadCacheOptions {
   readonly bytesMax: number;
-  readonly watches: { openWatchStream(sink: WatchSink): WatchStream };
+  readonly watches: { openWatchStream(sink: WatchSink): UpstreamWatchStream };
   readonly clock: Clock;
 }
 
@@ -31,7 +33,7 @@ const readOnceMax = 10_000;
 export class ReadCache {
   readonly #bytesMax: number;
   readonly #clock: Clock;
-  readonly #stream: WatchStream;
+  readonly #stream: UpstreamWatchStream;
   /** Least recently used first. */
   readonly #ranges = new Map<string, CachedRange>();
   readonly #names = new Map<number, string>();
@@ -119,7 +121,7 @@ export class ReadCache {
     this.#makeRoom(cached);
     const watch = watchMessage.of({ ranges: [range], progressNotify: true, keysOnly: true });
     try {
-      await this.#stream.prepare?.(watch, user);
+      await this.#stream.prepare(watch, user);
       if (this.#names.has(watchId)) cached.started(this.#stream.create(watchId, watch, user) - 1);
     } catch {
       // The reads themselves report the error, for instance a missing permission.

@@ -13,7 +13,9 @@ import {
 } from '@lockstep/client/protocol';
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Clock } from '../../ports.ts';
-import type { AnswerRoom, History, SnapshotStream, UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import type { AnswerRoom } from '../../service/service.ts';
+import type { History, SnapshotStream } from '../../store.ts';
 import { tokenOf } from '../tokens.ts';
 import { behindGateway, errorOf } from './answers.ts';
 import { MemberConnection } from './member-connection.ts';

@@ -1,6 +1,6 @@
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { Auth } from '../../etcd/gen/rpc_pb.ts';
-import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
 
 /** The user of numbered writes, to whom the numbers of a client belong [W-101]. */

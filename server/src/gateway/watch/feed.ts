@@ -3,7 +3,7 @@ import { TableError, type WatchEndReason } from '@lockstep/client/protocol';
 import type { WatchBatch } from '../../core/model.ts';
 import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Clock } from '../../ports.ts';
-import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
 import type { ClusterHistory } from '../cluster-history.ts';
 import { isRefusal } from '../errors.ts';

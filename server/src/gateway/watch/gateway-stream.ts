@@ -1,9 +1,20 @@
 import { TableError } from '@lockstep/client/protocol';
 import type { WatchEnd, WatchRequest, WatchSink } from '../../core/model.ts';
-import type { UpstreamUser, WatchStream } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import type { WatchStream } from '../../store.ts';
 import type { DeliveryQueue } from './delivery-queue.ts';
 import { GatewayWatch, type WatchOwner } from './gateway-watch.ts';
 import type { Topic } from './topic.ts';
+
+/** A {@link WatchStream} whose watches each have a user, whom the cluster authorises. */
+export interface UpstreamWatchStream extends Omit<WatchStream, 'create'> {
+  /**
+   * Resolves when {@link create} can be called for this request.
+   * @throws TableError (rejects) `compacted`, `permission_denied` and the errors of the cluster.
+   */
+  prepare(request: WatchRequest, user: UpstreamUser | undefined): Promise<void>;
+  create(watchId: number, request: WatchRequest, user: UpstreamUser | undefined): number;
+}
 
 export interface StreamHost {
   readonly queue: DeliveryQueue;
@@ -20,7 +31,7 @@ export interface StreamHost {
 }
 
 /** The watches of one connection to the gateway. */
-export class GatewayStream implements WatchStream, WatchOwner {
+export class GatewayStream implements UpstreamWatchStream, WatchOwner {
   readonly sink: WatchSink;
   readonly #host: StreamHost;
   readonly #watches = new Map<number, GatewayWatch>();
@@ -43,7 +54,7 @@ export class GatewayStream implements WatchStream, WatchOwner {
     return this.#host.prepare(request, user);
   }
 
-  create(watchId: number, request: WatchRequest, user?: UpstreamUser): number {
+  create(watchId: number, request: WatchRequest, user: UpstreamUser | undefined): number {
     if (this.#watches.has(watchId)) throw new TableError('watch_id_taken');
     const next = request.startRevision || this.#host.latest + 1;
     const topic = this.#host.topicOf(request, user);

@@ -1,5 +1,5 @@
 import type { KeyRange, WatchEnd, WatchRequest, WatchSink } from '../../core/model.ts';
-import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
 import type { RevisionLog } from './revision-log.ts';
 
 /** The stream of a watch. */

@@ -17,7 +17,7 @@ import {
   type WatchEnd,
   type WatchRequest,
 } from '../../core/model.ts';
-import type { WatchStream } from '../../store.ts';
+import type { UpstreamWatchStream } from './gateway-stream.ts';
 
 const names = ['a', 'a/1', 'a/2', 'b', 'c'].map(bytes);
 const ranges: readonly (readonly KeyRange[])[] = [
@@ -90,7 +90,7 @@ class Watcher {
 
 class Connection {
   readonly watchers = new Map<number, Watcher>();
-  readonly stream: WatchStream;
+  readonly stream: UpstreamWatchStream;
   isReady = true;
 
   constructor(rig: UpstreamWatchRig) {
@@ -162,9 +162,9 @@ class Scene {
       progressNotify: oneIn(2),
       credits: oneIn(3) ? random.below(4) : undefined,
     };
-    await connection.stream.prepare?.(request, undefined);
+    await connection.stream.prepare(request, undefined);
     const id = ++this.#lastId;
-    const start = connection.stream.create(id, request);
+    const start = connection.stream.create(id, request, undefined);
     assert.equal(start, request.startRevision || revision + 1);
     connection.watchers.set(id, new Watcher(request, this.history, start));
   }

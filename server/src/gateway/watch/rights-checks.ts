@@ -1,6 +1,6 @@
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
-import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
 import { withoutPassword } from '../new-login.ts';
 import type { GatewayWatch } from './gateway-watch.ts';
 import type { Topic } from './topic.ts';

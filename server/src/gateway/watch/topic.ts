@@ -1,6 +1,6 @@
 import type { WatchEndReason } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
-import type { UpstreamUser } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
 import { Feed, type FeedSetup } from './feed.ts';
 import type { GatewayWatch, WatchTopic } from './gateway-watch.ts';
 import type { TopicPlan } from './watch-call.ts';

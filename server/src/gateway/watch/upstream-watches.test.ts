@@ -4,7 +4,8 @@ import { TableError } from '@lockstep/client/protocol';
 import { bytes } from '../../../test/support/fake-etcd.ts';
 import { UpstreamWatchRig as Rig } from '../../../test/support/upstream-watch-rig.ts';
 import { noLease, type WatchBatch } from '../../core/model.ts';
-import type { UpstreamUser, WatchRequest } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import type { WatchRequest } from '../../store.ts';
 import { receiptPrefix } from '../once/user-keys.ts';
 
 const ada: UpstreamUser = { name: 'ada', token: 'ada.1' };
@@ -39,7 +40,7 @@ class Client {
     request: Partial<WatchRequest> = {},
     user: UpstreamUser | undefined = ada,
   ): Promise<number> {
-    await this.stream.prepare?.({ ...prefix, ...request }, user);
+    await this.stream.prepare({ ...prefix, ...request }, user);
     const start = this.stream.create(id, { ...prefix, ...request }, user);
     await this.rig.clock.settle();
     return start;
@@ -442,7 +443,7 @@ test('a revision with many events is delivered in parts, as fast as the client t
     progress: () => {},
     ended: () => {},
   });
-  await stream.prepare?.(prefix, ada);
+  await stream.prepare(prefix, ada);
   stream.create(1, prefix, ada);
   await rig.pass();
   rig.put(...Array.from({ length: 2_500 }, (_, at) => `a${at}`));

@@ -6,12 +6,13 @@ import { KV } from '../../etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../etcd/messages/scalars.ts';
 import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Cancel, Clock } from '../../ports.ts';
-import type { UpstreamUser, WatchStream } from '../../store.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
 import type { ClusterHistory } from '../cluster-history.ts';
 import { userRange } from '../once/user-keys.ts';
 import { DeliveryQueue } from './delivery-queue.ts';
 import { FreshRevision } from './fresh-revision.ts';
+import type { UpstreamWatchStream } from './gateway-stream.ts';
 import { GatewayStream, type StreamHost } from './gateway-stream.ts';
 import { LogMemory } from './log-memory.ts';
 import { RevisionBatches } from './revision-batches.ts';
@@ -123,7 +124,7 @@ export class UpstreamWatches {
     };
   }
 
-  openWatchStream(sink: WatchSink): WatchStream {
+  openWatchStream(sink: WatchSink): UpstreamWatchStream {
     const stream = new GatewayStream(this.#streamHost, sink);
     this.#streams.add(stream);
     return stream;

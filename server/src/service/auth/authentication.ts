@@ -91,10 +91,6 @@ export class Authentication implements Authenticator, UserSecrets {
     return { name: claims.user, token, expiresInMs };
   }
 
-  get secrets(): UserSecrets {
-    return this;
-  }
-
   get isEnabled(): boolean {
     return this.#store.auth().enabled;
   }

@@ -62,6 +62,4 @@ export interface Authenticator {
   identifyByTicket(ticket: string, purpose: string): Caller;
   /** @throws TableError `auth_not_enabled`. */
   requireEnabled(): void;
-  /** Undefined at a gateway: its cluster checks changes of users, hashes passwords and signs tokens. */
-  readonly secrets: UserSecrets | undefined;
 }

@@ -1,8 +1,7 @@
 import type { ByteString, ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
 import type { PlainMethod } from '../../../plain-methods.ts';
-import type { AuthorisedStore } from '../../../service/authorised-store.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { AnswerRoom } from '../../../store.ts';
+import type { AnswerRoom, CallerStore } from '../../../service/service.ts';
 
 /** `reserveAnswer` is called before a response is built, so that a waiting response takes little memory. */
 export interface CallContext extends AnswerRoom {
@@ -14,7 +13,7 @@ export interface CallContext extends AnswerRoom {
 /** Runs a method of the protocol on the store. Throws, or rejects with, a TableError. */
 export type Method<Name extends UnaryMethodName> = (
   params: ParamsOf<Name>,
-  store: AuthorisedStore,
+  store: CallerStore,
   context: CallContext,
 ) => Promise<ResultOf<Name>> | ResultOf<Name>;
 

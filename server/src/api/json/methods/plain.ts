@@ -1,6 +1,5 @@
 import { type PlainMethod, type PlainRow, plainMethods } from '../../../plain-methods.ts';
-import type { AuthorisedStore } from '../../../service/authorised-store.ts';
-import type { Service } from '../../../service/service.ts';
+import type { CallerStore, Service } from '../../../service/service.ts';
 import type { Methods } from './method.ts';
 
 type Fields = Record<string, unknown>;
@@ -11,7 +10,7 @@ export function methodsFromRows(service: Service): Pick<Methods, PlainMethod> {
 }
 
 function methodOf(service: Service, { name, defaults = {}, result: fields = {} }: PlainRow) {
-  return async (params: Fields, store: AuthorisedStore): Promise<Fields> => {
+  return async (params: Fields, store: CallerStore): Promise<Fields> => {
     const request = { ...params };
     for (const [field, value] of Object.entries(defaults)) request[field] ??= value;
     const reply = await store.run(name, request);

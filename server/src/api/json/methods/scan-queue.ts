@@ -5,7 +5,7 @@ import {
   prefixEnd,
   TableError,
 } from '@lockstep/client/protocol';
-import type { AuthorisedStore } from '../../../service/authorised-store.ts';
+import type { CallerStore } from '../../../service/service.ts';
 import type { ScanReply, ScanRequest, Stamped } from '../../../store.ts';
 import type { readOptions } from '../requests.ts';
 
@@ -18,7 +18,7 @@ const queueEntriesMax = 10_000;
  * each chunk of other keys.
  */
 export async function scanQueue(
-  store: AuthorisedStore,
+  store: CallerStore,
   request: ScanRequest,
   options: ReturnType<typeof readOptions>,
 ): Promise<Stamped<ScanReply>> {

@@ -1,0 +1,125 @@
+import {
+  type ParamsOf,
+  type ResultOf,
+  TableError,
+  type UnaryMethodName,
+} from '@lockstep/client/protocol';
+import type { Authenticator } from '../service/auth/authenticator.ts';
+import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
+import type { RequestLimits } from '../service/checks.ts';
+import type { Counted } from '../service/request-counts.ts';
+import { type Rule, rules, triesMax } from '../service/rules.ts';
+import {
+  type AnswerRoom,
+  type CallerStore,
+  type Forward,
+  Service,
+  type ServiceOptions,
+  type StoreReports,
+} from '../service/service.ts';
+import { Watches, type WatchSource } from '../service/watches.ts';
+import type {
+  ReadOptions,
+  ReplyOf,
+  RequestOf,
+  RunOptions,
+  SnapshotStream,
+  Stamped,
+  Store,
+  StoreMethod,
+  WatchSink,
+} from '../store.ts';
+import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
+
+/** The upstream cluster as one user may use it. All promises reject only with a TableError. */
+export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {
+  /** See {@link Forward}. */
+  forward<Name extends UnaryMethodName>(
+    name: Name,
+    params: ParamsOf<Name>,
+    room: AnswerRoom,
+  ): Promise<ResultOf<Name>> | undefined;
+}
+
+/** What a gateway has instead of a {@link Store}. It runs requests only through {@link forUser}. */
+export interface GatewayStore extends StoreReports, Pick<Store, 'waitForRevision'> {
+  /** @param user undefined for anonymous requests. */
+  forUser(user: UpstreamUser | undefined): UserStore;
+  openWatchStream(sink: WatchSink): UpstreamWatchStream;
+}
+
+export interface GatewayServiceOptions extends ServiceOptions {
+  readonly store: GatewayStore;
+  readonly authentication: Authenticator;
+}
+
+/** Knows no rights: it sends each request and each watch as the user of its caller, whom the cluster authorises. */
+export class GatewayService extends Service {
+  readonly authentication: Authenticator;
+  override readonly ownsReplies = true;
+  readonly #store: GatewayStore;
+
+  constructor(options: GatewayServiceOptions) {
+    super(options.store, options);
+    this.authentication = options.authentication;
+    this.#store = options.store;
+  }
+
+  override readonly forward: Forward = (name, params, { upstreamUser }, room) =>
+    this.#store.forUser(upstreamUser).forward(name, params, room);
+
+  storeFor(_method: Counted, { upstreamUser }: Caller): CallerStore {
+    return new CheckedStore(this.#store.forUser(upstreamUser), this.limits);
+  }
+
+  lastingCaller(caller: Caller): Caller {
+    return withoutExpiry(caller);
+  }
+
+  openWatches(sink: WatchSink): Watches {
+    const store = this.#store;
+    const open = (own: WatchSink): WatchSource => {
+      const stream = store.openWatchStream(own);
+      return {
+        stream,
+        prepare: (request, { upstreamUser }) => stream.prepare(request, upstreamUser),
+        create: (watchId, request, { upstreamUser }) =>
+          stream.create(watchId, request, upstreamUser),
+      };
+    };
+    return new Watches({ store, open, rights: undefined, ends: this.watchEnds }, sink);
+  }
+}
+
+/** Follows the parts of a rule that need no rights. */
+class CheckedStore implements CallerStore {
+  readonly #store: UserStore;
+  readonly #limits: RequestLimits;
+
+  constructor(store: UserStore, limits: RequestLimits) {
+    this.#store = store;
+    this.#limits = limits;
+  }
+
+  async run<Name extends StoreMethod>(
+    name: Name,
+    request: RequestOf<Name>,
+    options: RunOptions = {},
+  ): Promise<Stamped<ReplyOf<Name>>> {
+    const rule: Rule<Name> = rules[name];
+    if (rule.kind === 'confirmed') await this.#store.confirmLeadership();
+    rule.check?.(request, this.#limits);
+    for (let triesLeft = triesMax; ; triesLeft--) {
+      try {
+        return await this.#store.run(name, request, options);
+      } catch (error) {
+        const isOld = error instanceof TableError && error.code === 'auth_revision_old';
+        if (!isOld || triesLeft <= 1) throw error;
+      }
+    }
+  }
+
+  snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
+    return this.#store.snapshot(options, format);
+  }
+}

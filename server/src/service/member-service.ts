@@ -1,0 +1,98 @@
+import { TableError } from '@lockstep/client/protocol';
+import type { Credentials } from '../ports.ts';
+import type { Store, WatchSink } from '../store.ts';
+import { Access } from './access.ts';
+import { Authentication } from './auth/authentication.ts';
+import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
+import { anyone, type Caller, withoutExpiry } from './caller.ts';
+import type { Counted } from './request-counts.ts';
+import { CheckedWrites } from './schemas/checked-writes.ts';
+import type { SchemaJudge } from './schemas/schema-job.ts';
+import { type CallerStore, Service, type ServiceOptions } from './service.ts';
+import { Watches, WatchRights, type WatchSource } from './watches.ts';
+
+export interface MemberServiceOptions extends ServiceOptions {
+  readonly store: Store;
+  /** Checks passwords and signs tokens. Without credentials, logins are refused. */
+  readonly credentials?: Credentials;
+  readonly schemaJudge?: SchemaJudge;
+  /** Refuses all requests until {@link MemberService.enableAuthIfNew} has succeeded. */
+  readonly needsAuth?: boolean;
+}
+
+/** Requests that anonymous callers may make, as in etcd: login and monitoring. */
+const openMethods: ReadonlySet<Counted> = new Set<Counted>([
+  'auth.status',
+  'auth.login',
+  'maintenance.status',
+]);
+
+/** Identifies and authorises callers by the users in the store of a member. Only the service calls a {@link Store}. */
+export class MemberService extends Service {
+  readonly authentication: Authentication;
+  readonly #store: Store;
+  readonly #access: Access;
+  readonly #setup: AuthorisedStoreSetup;
+
+  constructor(options: MemberServiceOptions) {
+    const { store, credentials } = options;
+    super(store, options);
+    this.authentication = new Authentication({ store, credentials, wallMs: this.wallMs });
+    this.#store = store;
+    this.#access = new Access(store, this.wallMs, options.needsAuth);
+    this.#setup = {
+      store,
+      limits: this.limits,
+      access: this.#access,
+      secrets: this.authentication,
+      checkedWrites: new CheckedWrites(store, () => this.requests.now(), options.schemaJudge),
+    };
+  }
+
+  storeFor(method: Counted, caller: Caller): CallerStore {
+    const authenticated = openMethods.has(method) ? caller : this.#access.withCurrentRights(caller);
+    return new AuthorisedStore(this.#setup, authenticated);
+  }
+
+  lastingCaller(caller: Caller): Caller {
+    return withoutExpiry(this.#access.withCurrentRights(caller));
+  }
+
+  openWatches(sink: WatchSink): Watches {
+    const store = this.#store;
+    const open = (own: WatchSink): WatchSource => {
+      const stream = store.openWatchStream(own);
+      return { stream, create: (watchId, request) => stream.create(watchId, request) };
+    };
+    const rights = new WatchRights(store, this.#access);
+    return new Watches({ store, open, rights, ends: this.watchEnds }, sink);
+  }
+
+  /**
+   * Enables authentication in a new store, and creates the user root if it does not exist. A store in use keeps its
+   * setting, because its clients may have no users.
+   * @returns whether authentication is enabled.
+   * @throws TableError (rejects) without a quorum, or if the password is too long.
+   */
+  async enableAuthIfNew(rootPassword: string): Promise<boolean> {
+    const store = new AuthorisedStore(this.#setup, anyone);
+    const { enabled, stamp } = await store.run('auth.status', {});
+    const isNew = stamp.revision === 1;
+    if (!enabled && isNew) {
+      const root = { name: 'root', role: 'root' };
+      const user = { name: root.name, password: { password: rootPassword } };
+      await store.run('auth.userAdd', user).catch((error: unknown) => {
+        if (!(error instanceof TableError && error.code === 'user_exists')) throw error;
+      });
+      await store.run('auth.userGrantRole', root);
+      await store.run('auth.enable', {});
+    }
+    this.#access.needsAuth = false;
+    return enabled || isNew;
+  }
+
+  override startRequestHistory(): () => void {
+    this.#store.shareRequests(() => this.requests.totals());
+    return super.startRequestHistory();
+  }
+}
