@@ -77,6 +77,11 @@ export const jobBugs: readonly PlantedBug[] = [
         find: 'session.waitUntil(served, () => run.isCaller());',
         replace: '',
       },
+      {
+        file: 'recipes/locks/src/held-locks.ts',
+        find: 'this.#session.waitUntil(ended, isCaller);',
+        replace: '',
+      },
     ],
     effect: 'Closing the client takes the leadership from a running task.',
     world: 'elections',

@@ -64,6 +64,11 @@ export const lockBugs: readonly PlantedBug[] = [
         find: 'session.waitUntil(finished, () => run.isCaller());',
         replace: '',
       },
+      {
+        file: 'recipes/locks/src/held-locks.ts',
+        find: 'this.#session.waitUntil(ended, isCaller);',
+        replace: '',
+      },
     ],
     effect: 'Closing the client takes the locks from running tasks.',
     world: 'locks',
