@@ -27,6 +27,7 @@ export class SchemaThread implements SchemaJudge {
   async #run(job: SchemaJob): Promise<Verdict> {
     const stopping = { busy: 'the member is stopping' };
     if (this.#isClosed) return stopping;
+    const isUsed = this.#worker !== undefined;
     this.#worker ??= startWorker();
     const worker = this.#worker;
     const over = new AbortController();
@@ -40,6 +41,8 @@ export class SchemaThread implements SchemaJudge {
     } catch (error) {
       this.#worker = undefined;
       if ((error as NodeJS.ErrnoException).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
+      // Earlier checks may have left the memory full.
+      if (isUsed) return await this.#run(job);
       return {
         refusal: `the check of ${printableText(job.prefix)} needs more than ${limits.schemaHeapMiBMax} MiB of memory: simplify the schema`,
       };
