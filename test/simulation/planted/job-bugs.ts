@@ -85,6 +85,6 @@ export const jobBugs: readonly PlantedBug[] = [
     ],
     effect: 'Closing the client takes the leadership from a running task.',
     world: 'elections',
-    seeds: 300,
+    seeds: 150,
   },
 ];
