@@ -8,7 +8,6 @@ import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
 import type { RequestLimits } from '../service/checks.ts';
 import type { Counted } from '../service/request-counts.ts';
-import { type Rule, rules, triesMax } from '../service/rules.ts';
 import {
   type AnswerRoom,
   type CallerStore,
@@ -18,6 +17,7 @@ import {
   type StoreReports,
 } from '../service/service.ts';
 import { Watches, type WatchSource } from '../service/watches.ts';
+import { type Rule, rules, triesMax } from '../service/who-may-call.ts';
 import type {
   ReadOptions,
   ReplyOf,

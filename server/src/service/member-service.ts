@@ -1,10 +1,10 @@
 import { TableError } from '@lockstep/client/protocol';
 import type { Credentials } from '../ports.ts';
 import type { Store, WatchSink } from '../store.ts';
-import { Access } from './access.ts';
 import { Authentication } from './auth/authentication.ts';
 import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
 import { anyone, type Caller, withoutExpiry } from './caller.ts';
+import { Access } from './caller-permissions.ts';
 import type { Counted } from './request-counts.ts';
 import { CheckedWrites } from './schemas/checked-writes.ts';
 import type { SchemaJudge } from './schemas/schema-job.ts';

@@ -9,8 +9,8 @@ import type {
   WatchSink,
   WatchStream,
 } from '../store.ts';
-import type { Access } from './access.ts';
 import { authorise, type Caller, withoutExpiry } from './caller.ts';
+import type { Access } from './caller-permissions.ts';
 import { checkRange } from './checks.ts';
 
 /** Where the watches of one connection get their events. */

@@ -16,7 +16,7 @@ import { readEnv } from './env.ts';
 import { commentsNote } from './formats.ts';
 import { readJson } from './json.ts';
 import { readDocument } from './read-document.ts';
-import { yamlText } from './yaml-text.ts';
+import { yamlText } from './yaml-writer.ts';
 
 function keys(
   text: string | Buffer,

@@ -3,7 +3,7 @@ import { readEnv } from './env.ts';
 import type { DocumentFormat, ReadDocument } from './formats.ts';
 import { readJson } from './json.ts';
 import { decode } from './text.ts';
-import { readYaml } from './yaml.ts';
+import { readYaml } from './yaml-reader.ts';
 
 /** The parser of YAML takes about a hundred times the size of a file in memory. */
 export const fileBytesMax: Readonly<Record<DocumentFormat, number>> = {

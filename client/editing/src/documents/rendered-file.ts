@@ -11,7 +11,7 @@ import { isInterpreted } from './env.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
-import { yamlString, yamlText } from './yaml-text.ts';
+import { yamlString, yamlText } from './yaml-writer.ts';
 
 export { type ExportedFolder, readFolder, type Shape, shapeOf };
 

@@ -23,9 +23,9 @@ import { trimHistory } from '../store/history.ts';
 import { asksForMember, MemberHealth, memberCheckMs } from '../store/member-health.ts';
 import { AlertRows } from './alert-rows.ts';
 import type { ConditionCheck } from './conditions.ts';
-import { Decisions } from './decisions.ts';
 import { removeHost } from './remove-host.ts';
 import { StoreMark } from './store-mark.ts';
+import { Decisions } from './write-decisions.ts';
 
 export interface CoordinatorOptions {
   /** The fleet's name in the store. Default `reboot`. */

@@ -1,6 +1,6 @@
 import { type DocumentValue, isObject, Word } from '@lockstep/client/internal';
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
-import { isLikeHash } from './yaml.ts';
+import { isLikeHash } from './yaml-reader.ts';
 
 /** Characters that YAML takes for line breaks or does not allow. The library writes them as they are. */
 const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
