@@ -137,7 +137,7 @@ test('every example has at most 60 lines and is listed in the README', () => {
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     const isSource = entry.isFile() && /\.(js|html)$/.test(entry.name);
     const file = join(entry.parentPath, entry.name);
-    if (!isSource || file.includes('node_modules')) continue;
+    if (!isSource || /node_modules|fleet-demo\/dist/.test(file)) continue;
     const lines = readFileSync(file, 'utf8').split('\n').length;
     assert.ok(lines <= 60, `${file} has ${lines} lines`);
   }
