@@ -40,6 +40,8 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
   assertEnds(await at('auth enable'), 1, /root user does not exist\n {2}create the user: /);
   assertPrints(await at('user add root', { input: 'secret\nmore' }), 'User root created\n');
   assertPrints(await at('user add ada:a:b'), 'User ada created\n');
+  assertPrints(await at('user add system:node --no-password'), 'User system:node created\n');
+  await at('user delete system:node');
   assertPrints(await at('user add cert --no-password'), 'User cert created\n');
   assertPrints(await at('role add ops'), 'Role ops created\n');
   for (const grant of ['read config/ --prefix', 'readwrite a', 'write b d']) {
@@ -91,7 +93,11 @@ test('missing credentials and conflicting options are refused before a request i
     ['get a --user ada:a --token t', /--token and --user cannot be used together/, {}],
     ['get a', /the password of ada is missing/, { LOCKSTEP_USER: 'ada' }],
     ['user add ada', /the password of ada is missing: give --new-user-password, or write/, {}],
-    ['user add ada:a --no-password', /--no-password and a password cannot be used together/, {}],
+    [
+      'user add ada --new-user-password a --no-password',
+      /--no-password and a password cannot be used together/,
+      {},
+    ],
     [
       'role grant-permission ops execute a',
       /unknown permission "execute"; valid permissions are read, wri/,

@@ -25,7 +25,8 @@ echo secret | lockstep user add ada
 lockstep user add bob --new-user-password secret`,
       table: 'as text',
       async run(context, { name: given, newUserPassword, password: hasPassword }) {
-        const colon = given.indexOf(':');
+        // Names in certificates have colons, such as system:node.
+        const colon = hasPassword && newUserPassword === undefined ? given.indexOf(':') : -1;
         const name = colon < 0 ? given : given.slice(0, colon);
         const inName = colon < 0 ? undefined : given.slice(colon + 1);
         const known = newUserPassword ?? inName;

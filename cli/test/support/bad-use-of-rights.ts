@@ -25,7 +25,10 @@ export const rightsBadUse: Readonly<Record<string, readonly BadUse[]>> = {
       'ada',
       /the password of ada is missing: give --new-user-password, or write it to standard input/,
     ],
-    ['ada:a --no-password', /--no-password and a password cannot be used together/],
+    [
+      'ada --new-user-password a --no-password',
+      /--no-password and a password cannot be used together/,
+    ],
     ['ada --user bob', /the password of ada is missing/],
     [
       'ada:a --user bob',
