@@ -118,7 +118,7 @@ export const modules: readonly ModuleRule[] = [
       'server/src/service/schemas/judge.ts',
       'server/src/internal.ts',
     ],
-    modules: ['service', 'io', 'protocol', 'editing'],
+    modules: ['service', 'io', 'protocol', 'editing', 'backup'],
     node: ['*'],
   },
   {

@@ -60,6 +60,19 @@ test('snapshot schedule keeps a backup with writes that the store has lost', asy
   );
 });
 
+test('snapshot schedule deletes a backup that was cut off before an older one', async (t) => {
+  const { store, into, schedule } = await prepared(t);
+  const whole = await backupOf(store);
+  writeFileSync(join(into, old[0]), whole);
+  writeFileSync(join(into, old[1]), whole.subarray(0, 100));
+  const { stderr } = await lockstep([...schedule, '--once', '--keep', '2']);
+  assert.match(stderr, /2026-01-02T00-00-00Z.snap was cut off/);
+  assert.deepEqual(
+    old.map((name) => readdirSync(into).includes(name)),
+    [true, false],
+  );
+});
+
 test('snapshot schedule requests no backup that cannot fit', async (t) => {
   const { into, schedule } = await prepared(t);
   const { bavail, bsize } = statfsSync(into);

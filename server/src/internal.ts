@@ -1,3 +1,8 @@
 /** Inner names for the command, and for threads. They may change with any version. */
 export { checkJob, type SchemaJob } from './service/schemas/schema-job.ts';
 export { answerSchemaJobs, SchemaThread } from './service/schemas/schema-thread.ts';
+
+/** Loads the core only when it is needed. */
+export function loadLineage(): Promise<typeof import('./backup/lineage.ts')> {
+  return import('./backup/lineage.ts');
+}

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { http, lockstep, until } from '../support/processes.ts';
+import { http, lockstep, temporaryDirectory, until } from '../support/processes.ts';
 import { type MemberProcess, smallFiles, startCluster } from '../support/real-cluster.ts';
 
 async function run(to: readonly MemberProcess[], ...words: string[]): Promise<string> {
@@ -155,12 +155,13 @@ test('a member with readable files also joins again by itself after it was repla
   const { leader } = await cluster.leader();
   const [member] = cluster.others(leader);
   await put(leader, 'k', 'x');
+  await until(
+    'all members have told their names',
+    async () => !/not started/.test(await run([leader], 'member', 'list')),
+  );
   await member.kill();
   await until('the member is replaced', () =>
-    run(cluster.others(member), 'member', 'replace', member.name).then(
-      () => true,
-      () => false,
-    ),
+    run(cluster.others(member), 'member', 'replace', member.name),
   );
   member.start();
   await member.program.said(/joins as a new member/);
@@ -169,4 +170,44 @@ test('a member with readable files also joins again by itself after it was repla
     async () => (await run([leader], 'member', 'list')).trim().split('\n').length === 3,
   );
   assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
+});
+
+test('the schedule keeps backups with lost writes, however far the store has gone on', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const { leader: member } = await cluster.leader();
+  const { dataDir } = member.plan;
+  const into = temporaryDirectory();
+  let count = 0;
+  const save = async () => {
+    await until('the cluster has raised its version', async () =>
+      /"clusterVersion":[6-9]/.test(await run([member], 'status', '-w', 'json')),
+    );
+    for (let left = 3 * ++count; left > 0; left--) await put(member, 'k', 'x');
+    const { file } = JSON.parse(
+      await run([member], 'snapshot', 'schedule', into, '--once', '--keep', '1', '-w', 'json'),
+    );
+    renameSync(file, join(into, `lockstep-2020-01-0${count}T00-00-00Z.snap`));
+    return readdirSync(into).map((name) => Number(name[18]));
+  };
+  const stopped = async (change) => {
+    await member.kill();
+    change();
+    await member.run();
+  };
+  await save();
+  await stopped(() =>
+    cpSync(dataDir, `${dataDir}.copy`, {
+      recursive: true,
+      filter: (path) => !path.endsWith('.sock'),
+    }),
+  );
+  assert.deepEqual(await save(), [2]);
+  await stopped(() => {
+    rmSync(dataDir, { recursive: true });
+    renameSync(`${dataDir}.copy`, dataDir);
+  });
+  assert.deepEqual(await save(), [2, 3]);
+  await stopped(() => rmSync(dataDir, { recursive: true }));
+  count = 8;
+  assert.deepEqual(await save(), [2, 3, 9]);
 });

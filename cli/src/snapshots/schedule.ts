@@ -2,7 +2,6 @@ import { createReadStream } from 'node:fs';
 import { access, constants, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BackupDecoder } from '@lockstep/server/backup';
 import pRetry from 'p-retry';
 import { answerAlive } from '../shell/alive.ts';
 import { type Context, exitCodes, show, warn, withPassword } from '../shell/index.ts';
@@ -16,6 +15,9 @@ interface BackupSchedule {
   readonly once: boolean;
   readonly serializable: boolean;
 }
+
+/** The size of a whole backup is a multiple of this. */
+const blockBytes = 512;
 
 const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
 
@@ -111,48 +113,39 @@ async function verify({ file, hash }: SavedSnapshot): Promise<void> {
   throw new Error(`${file} has the hash ${hashes}; check the disk`);
 }
 
-/** Keeps the new backup, whatever the clock says, and the newest of the others. Returns the deleted files. */
+/** Keeps the new backup, whatever the clock says, and the newest whole ones of the others. Returns the deleted files. */
 async function deleteOld(
   directory: string,
   keep: number,
   saved: string,
   note: (sentence: string) => void,
 ): Promise<string[]> {
-  const others = (await ownFiles(directory)).filter((name) => name !== basename(saved));
-  // A name from the future says nothing about the age of its file.
-  const isAhead = (name: string): number => Number(name > basename(saved));
-  others.sort((one, other) => isAhead(other) - isAhead(one));
-  const old = others
-    .slice(0, Math.max(0, others.length - keep + 1))
+  const others = (await ownFiles(directory))
+    .filter((name) => name !== basename(saved))
     .map((name) => join(directory, name));
-  const own = await headerOf(saved);
+  const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
+  const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
+  // A name from the future says nothing about the age of its file.
+  const goesFirst = (file: string): number =>
+    Number(file > saved) + 2 * Number(cutOff.includes(file));
+  const old = others
+    .toSorted((one, other) => goesFirst(other) - goesFirst(one))
+    .slice(0, Math.max(0, others.length - keep + 1));
+  const { continues, lineageOf } = await (await import('@lockstep/server/internal')).loadLineage();
+  const own = await lineageOf(saved);
   const deleted: string[] = [];
   for (const file of old) {
-    const { clusterId = own?.clusterId, meta } = (await headerOf(file)) ?? {};
-    if (clusterId !== own?.clusterId || (meta?.index ?? 0) > (own?.meta.index ?? 0)) {
+    const theirs = await lineageOf(file);
+    if (theirs === undefined || (own !== undefined && continues(own, theirs))) {
+      await rm(file, { force: true });
+      deleted.push(file);
+      if (cutOff.includes(file)) note(`${file} was cut off`);
+    } else
       note(
         `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
       );
-    } else {
-      await rm(file, { force: true });
-      deleted.push(file);
-    }
   }
   return deleted;
-}
-
-/** Returns undefined for a damaged file. */
-async function headerOf(file: string): Promise<BackupDecoder['header']> {
-  const decoder = new (await import('@lockstep/server/backup')).BackupDecoder(file);
-  try {
-    for await (const piece of createReadStream(file)) {
-      decoder.push(piece);
-      if (decoder.header !== undefined) break;
-    }
-  } catch {
-    // The header may have come before the damage.
-  }
-  return decoder.header;
 }
 
 /** Returns the names of the backups of this command, the oldest first. */

@@ -31,6 +31,11 @@ export class MachineRestorer {
     this.#machine = machine;
   }
 
+  /** Undefined before the first chunk. */
+  get revision(): number | undefined {
+    return this.#header?.revision;
+  }
+
   /**
    * @throws DecodeError if the chunk is invalid or out of order.
    * @throws ClusterVersionError if this build does not support the cluster version of the state.
