@@ -87,6 +87,11 @@ export class SimNetwork {
   /** Breaks all connections of the process at `address` and refuses new ones. */
   unplug(address: string): void {
     this.#hosts.delete(address);
+    this.reset(address);
+  }
+
+  /** Breaks the connections of a process, as a proxy or a firewall may. New ones work. */
+  reset(address: string): void {
     for (const connection of [...this.#connections]) {
       if (connection.ends.some((end) => end.address === address)) this.#break(connection);
     }

@@ -24,6 +24,7 @@ const weights: Readonly<Record<RandomFault, number>> = {
   partition: 2,
   'one-way partition': 2,
   clog: 2,
+  reset: 2,
   weather: 2,
   pause: 2,
   'stale leader': 3,
@@ -130,6 +131,10 @@ export class FaultInjector {
     partition: () => this.#partition(),
     'one-way partition': () => this.#cutOneWay(),
     clog: () => this.#clog(),
+    reset: ({ name, address }) => {
+      this.#cluster.network.reset(address);
+      this.#cluster.log(`the connections of ${name} are reset`);
+    },
     weather: () => {
       this.#healNetwork();
       this.#setNetworkFaults();

@@ -8,6 +8,7 @@ export const faultKinds = [
   'partition',
   'one-way partition',
   'clog',
+  'reset',
   'weather',
   'pause',
   'stale leader',

@@ -22,6 +22,7 @@ import { ClusterTime, termAt, termStepMax } from './cluster-time.ts';
 import { DiskErasure } from './disk-erasure.ts';
 import { DiskLosses } from './disk-losses.ts';
 import { EventReports } from './event-reports.ts';
+import { Failover } from './failover.ts';
 import { Leadership } from './leadership.ts';
 import { LogConflict } from './log-conflict.ts';
 import { highestForAll } from './membership/cluster-upgrade.ts';
@@ -88,6 +89,7 @@ export class Member {
   #machine: Machine;
   #appliedIndex: number;
   #appliedTerm: number;
+  readonly #failover: Failover;
   #stopTicking: Cancel = () => {};
   #messages: Message[] = [];
   #tick = 0;
@@ -118,6 +120,7 @@ export class Member {
       () => this.#machine.members,
     );
     this.#reports = reports;
+    this.#failover = new Failover(this, this.#clock);
     this.time = new ClusterTime(this.#clock, {
       clockDiffers: (id, aheadMs) => reports.clockDiffers(id, aheadMs),
       voters: () => this.raft.membership.voters,
@@ -218,7 +221,7 @@ export class Member {
     });
     // A sole voter campaigns at once: no other member can be the leader.
     if (this.raft.membership.voters.length === 1 && this.#joining.joined)
-      this.raft.campaign(termAt(this.time.nowMs()));
+      this.raft.campaign(this.termMin());
     this.wakeUp();
   }
 
@@ -285,6 +288,10 @@ export class Member {
     return problems;
   }
 
+  termMin(): number {
+    return termAt(this.time.nowMs());
+  }
+
   /** Calls back in a later turn of the event loop, so that long reads do not block other requests. */
   pause(done: () => void): void {
     this.#paused.add(done);
@@ -339,7 +346,7 @@ export class Member {
     this.blockingWrites.tick();
     this.#reports.logWriteTook(this.wal.takeSlowestMs());
     if (this.#joining.joined) {
-      this.raft.tick(termAt(this.time.nowMs()));
+      this.raft.tick(this.termMin());
     } else {
       this.#joining.tick();
       if (this.#joining.joined) this.#reports.joined(this.raft.term);
@@ -565,24 +572,31 @@ export class Member {
         this.raft.unreachable(peer.id);
         this.snapshots.down(peer);
         this.membership.linkLost(peer.id);
+        this.#failover.linkLost(peer);
       },
+      dialFailed: (peer) => this.#failover.check(peer.id),
       unreachable: (peer) => this.#reports.peerUnreachable(peer.id, peer.address, peer.problem),
-      incomingClosed: (link) => this.snapshots.incomingClosed(link),
+      incomingClosed: (link) => {
+        this.snapshots.incomingClosed(link);
+        this.#failover.check(link.memberId);
+      },
       refusedIncoming: ({ name, memberId, peerAddress: address }, { sentence }) =>
         this.#reports.memberRefused({ name, memberId, address }, sentence),
       outdated: (sentence) => this.fail(new ClusterVersionError(sentence)),
-      refused: (peer, refusal) => {
-        this.#reports.refused(peer.address, refusal.sentence);
-        // A process outside the member table must not stop this member: any process can dial.
-        if (this.machine.members.get(peer.id) === undefined) return;
-        // If two new members have different initial clusters, either configuration may be wrong: both report
-        // the problem and wait.
-        const isMismatch = refusal.kind === 'cluster' && this.#introduce().fresh && !refusal.fresh;
-        if (refusal.kind === 'wiped') this.fail(new ReplaceMemberError(refusal.sentence));
-        else if (isMismatch) this.fail(new Error(refusal.sentence));
-      },
+      refused: (peer, refusal) => this.#refused(peer, refusal),
       drained: (peer) => this.snapshots.drained(peer),
     };
+  }
+
+  #refused(...[peer, refusal]: Parameters<LinksEvents['refused']>): void {
+    this.#reports.refused(peer.address, refusal.sentence);
+    // A process outside the member table must not stop this member: any process can dial.
+    if (this.machine.members.get(peer.id) === undefined) return;
+    // If two new members have different initial clusters, either configuration may be wrong: both report
+    // the problem and wait.
+    const isMismatch = refusal.kind === 'cluster' && this.#introduce().fresh && !refusal.fresh;
+    if (refusal.kind === 'wiped') this.fail(new ReplaceMemberError(refusal.sentence));
+    else if (isMismatch) this.fail(new Error(refusal.sentence));
   }
 
   #snapshotsEvents(): SnapshotsEvents {
@@ -630,6 +644,7 @@ export class Member {
     this.#state = 'stopped';
     this.#reports.close();
     this.#stopTicking();
+    this.#failover.close();
     this.hub.endAll('server_stopped');
     this.proposals.failAll('server_stopped');
     this.reads.failAll('server_stopped');

@@ -1,5 +1,6 @@
 import { InvariantError } from '../base/assert.ts';
 import { Candidate } from './candidate.ts';
+import { EarlyElection } from './early-election.ts';
 import { Follower } from './follower.ts';
 import { Leader } from './leader.ts';
 import { changeMembership, decodeChange, type MembershipChange } from './membership.ts';
@@ -42,6 +43,7 @@ export class Raft {
   readonly #pending: PendingWrite[] = [];
   #lastBatch = 0;
   #written: HardState;
+  #early: EarlyElection | undefined;
 
   constructor(options: RaftOptions, recovery: RaftRecovery) {
     this.#state = new RaftState(options, recovery);
@@ -117,6 +119,26 @@ export class Raft {
     this.#state.termMin = termMin;
     if (this.#role.name === 'leader' || !this.#state.promotable) return;
     this.#campaign(this.#state.options.preVote ? 'preVote' : 'election', false);
+  }
+
+  /**
+   * A hint that the process of the leader has ended; safety does not depend on it. The host then calls {@link earlyStep} at
+   * once, and every few milliseconds.
+   */
+  leaderGone(): void {
+    if (this.#role.name !== 'follower' || !this.#state.options.preVote) return;
+    this.#early = new EarlyElection(this.#state);
+    this.#state.leader = noMember;
+  }
+
+  /** Returns false if no further step is needed. */
+  earlyStep(termMin: number): boolean {
+    if (this.#early?.isOver !== false || this.#state.conflict !== undefined) {
+      this.#early = undefined;
+      return false;
+    }
+    if (this.#early.step()) this.campaign(termMin);
+    return true;
   }
 
   /** Appends proposals, or forwards them to the leader. `batch` identifies them in {@link Ready.droppedProposals}. */
@@ -207,7 +229,8 @@ export class Raft {
     if (!free || !state.log.isUpToDate(request.lastIndex, request.lastTerm)) {
       return this.#reply(request, false, state.term);
     }
-    if (!request.preVote) {
+    if (request.preVote) this.#early?.giveWay();
+    else {
       state.vote = request.from;
       if (this.#role.name === 'follower') this.#role.resetElectionTimeout();
     }

@@ -31,6 +31,7 @@ export interface LinksEvents {
   answer(peer: Peer, frame: PeerFrame): void;
   up(peer: Peer, other: Introduction): void;
   down(peer: Peer): void;
+  dialFailed(peer: Peer): void;
   unreachable(peer: Peer): void;
   incomingClosed(incoming: IncomingLink): void;
   /** Called when this member refused the link of another member. */
@@ -155,6 +156,7 @@ export class Links {
         this.#introductions.delete(peer.id);
         this.#events.down(peer);
       },
+      dialFailed: (peer) => this.#events.dialFailed(peer),
       unreachable: (peer) => this.#events.unreachable(peer),
       answer: (peer, frame) => this.#events.answer(peer, frame),
       drained: (peer) => this.#events.drained(peer),
@@ -271,6 +273,12 @@ export class Links {
   }
 
   /** Returns the peers that were dialed and have no link. */
+  /** Returns true if a member has closed its link to this one, and takes no new one: its process has probably ended. */
+  isGone(memberId: string): boolean {
+    if (this.peer(memberId)?.hasFailedDial !== true) return false;
+    return ![...this.#incoming].some((incoming) => incoming.memberId === memberId);
+  }
+
   down(): Peer[] {
     return [...this.#peers.values()].filter(({ isUp, address }) => !isUp && address !== '');
   }

@@ -27,6 +27,8 @@ export interface PeerEvents {
   timeTold(peer: Peer, wallMs: number): void;
   up(peer: Peer): void;
   down(peer: Peer): void;
+  /** Called when a link has closed before the other member accepted it. */
+  dialFailed(peer: Peer): void;
   /** Called once if the link has been down for long. */
   unreachable(peer: Peer): void;
   /** Called with the reply to a frame that was sent on this link. */
@@ -56,6 +58,8 @@ export class Peer {
   #lastQueued = 0;
   /** Why the last link failed or was refused; '' if the link is up. */
   problem = '';
+  /** True if the latest dial has failed. */
+  hasFailedDial = false;
 
   constructor(id: string, network: PeerNetwork, events: PeerEvents) {
     this.id = id;
@@ -119,6 +123,11 @@ export class Peer {
     this.#redialPause = 1;
   }
 
+  /** Dials without waiting for a tick, unless a link is open. */
+  dialNow(): void {
+    if (this.#link === undefined) this.#dial();
+  }
+
   #dial(): void {
     this.#redialInTicks = this.#redialPause;
     this.#redialPause = Math.min(this.#redialPause * 2, redialTicksMax);
@@ -166,6 +175,7 @@ export class Peer {
     const problem = this.#events.welcomed(this, frame.self);
     if (problem !== undefined) return this.disconnect(problem);
     this.#state = 'up';
+    this.hasFailedDial = false;
     this.#redialPause = 1;
     this.problem = '';
     this.#timeTold(frame.wallMs, this.#greetedAtMs);
@@ -180,7 +190,9 @@ export class Peer {
     this.traffic.sendFailures += this.#messages.length;
     this.#messages = [];
     this.problem = reason;
+    this.hasFailedDial = !wasUp;
     if (wasUp) this.#events.down(this);
+    else this.#events.dialFailed(this);
   }
 
   /** Closes the link. A later tick dials again. */

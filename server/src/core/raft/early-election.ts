@@ -1,0 +1,44 @@
+import type { RaftState } from './state.ts';
+
+/** An election timeout takes over after this many rounds. */
+const roundsMax = 25;
+
+/**
+ * Lets the followers of a leader that is known to be gone campaign in turns, without an election timeout. Each turn is only a
+ * pre-vote, which members that still hear the leader ignore. A member whose log is behind loses it, and the next one has its turn.
+ */
+export class EarlyElection {
+  readonly #state: RaftState;
+  readonly #term: number;
+  readonly #voters: number;
+  #stepsLeft: number;
+  #untilTurn: number;
+
+  constructor(state: RaftState) {
+    const voters = state.membership.voters.filter((id) => id !== state.leader);
+    this.#state = state;
+    this.#term = state.term;
+    this.#voters = Math.max(1, voters.length);
+    this.#stepsLeft = roundsMax * this.#voters;
+    this.#untilTurn = Math.max(0, voters.indexOf(state.id));
+  }
+
+  /** True once a leader is known again, or a real election has begun, which must not be disturbed. */
+  get isOver(): boolean {
+    const { leader, term } = this.#state;
+    return leader !== '' || term !== this.#term || this.#stepsLeft <= 0;
+  }
+
+  /** Returns true if it is the turn of this member. */
+  step(): boolean {
+    this.#stepsLeft--;
+    if (this.#untilTurn-- > 0) return false;
+    this.#untilTurn = this.#voters - 1;
+    return true;
+  }
+
+  /** Leaves time to a member that got the pre-vote of this one. */
+  giveWay(): void {
+    if (this.#untilTurn < 2 * this.#voters) this.#untilTurn += 2 * this.#voters;
+  }
+}

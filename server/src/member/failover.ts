@@ -1,0 +1,57 @@
+import type { Raft } from '../core/raft/raft.ts';
+import type { Cancel, Clock } from '../ports.ts';
+import type { Links } from './peers/links.ts';
+import type { Peer } from './peers/peer.ts';
+
+/** Longer than the round trip of a pre-vote within a data centre. */
+const turnMs = 10;
+
+export interface FailoverHost {
+  readonly raft: Raft;
+  readonly links: Links;
+  readonly running: boolean;
+  termMin(): number;
+  wakeUp(): void;
+}
+
+/**
+ * Starts an election as soon as the process of the leader has ended. A closed connection alone proves nothing, since proxies and
+ * firewalls reset them: the leader must also refuse a new one. A frozen leader or a cut network closes nothing, and is left to the
+ * election timeout.
+ */
+export class Failover {
+  readonly #host: FailoverHost;
+  readonly #clock: Clock;
+  #stop: Cancel = () => {};
+
+  constructor(host: FailoverHost, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  linkLost(peer: Peer): void {
+    // The link may have been closed because this member stops.
+    if (peer.id === this.#host.raft.leader)
+      this.#clock.defer(() => {
+        if (this.#host.running) this.#host.links.peer(peer.id)?.dialNow();
+      });
+  }
+
+  /** Called when a dial has failed, or a member has closed its link. */
+  check(memberId: string): void {
+    const { raft, links, running } = this.#host;
+    if (!running || memberId !== raft.leader || !links.isGone(memberId)) return;
+    raft.leaderGone();
+    const step = (): void => {
+      if (!raft.earlyStep(this.#host.termMin())) this.#stop();
+      this.#host.wakeUp();
+    };
+    this.#stop();
+    this.#stop = this.#clock.every(turnMs, step);
+    step();
+  }
+
+  close(): void {
+    this.#stop();
+  }
+}
