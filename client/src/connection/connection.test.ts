@@ -55,6 +55,20 @@ test('the failure count is reset only after a stable connection', () => {
   assert.equal(machine.nextAttempt(most).waitMs, 99);
 });
 
+test('after a connection has worked, only the first attempt at another member has no delay', () => {
+  const machine = machineOf('a', 'b', 'c');
+  const waitAfter = (lastedMs) => {
+    machine.opened(0);
+    machine.lost(lastedMs, 'reset');
+    return machine.nextAttempt(most).waitMs;
+  };
+  machine.nextAttempt(0);
+  assert.equal(waitAfter(1_000), 0);
+  machine.failed('refused');
+  assert.equal(machine.nextAttempt(most).waitMs, 99);
+  assert.equal(waitAfter(999), 99);
+});
+
 test('a connection is silent after 5 s without data', () => {
   const machine = machineOf('a');
   machine.opened(0);

@@ -9,8 +9,8 @@ import { isDomain } from './transport.ts';
  *                                      -> (failed) idle
  *
  * Delays have full jitter, uniform in [0, ceiling): the ceiling starts at `baseMs` and doubles with each round over
- * all endpoints, up to `capMs`. The first attempt has no delay. The failure count is reset only after a connection
- * has lasted `stableMs`, which limits reconnects to a member that accepts connections and then drops them.
+ * all endpoints, up to `capMs`. The first attempt has no delay, nor has the first one at another member after a
+ * connection has worked. The failure count is reset only after a connection has lasted `stableMs`, which limits reconnects to a member that accepts connections and then drops them.
  */
 export interface ConnectionSettings {
   readonly baseMs: number;
@@ -41,6 +41,9 @@ export interface Attempt {
   readonly waitMs: number;
 }
 
+/** So a client cannot circle among members that drop it, without a pause. */
+const workedMs = 1_000;
+
 export class ConnectionMachine {
   readonly #settings: ConnectionSettings;
   readonly #given: readonly string[];
@@ -49,6 +52,7 @@ export class ConnectionMachine {
   #endpoints: readonly string[];
   #current = -1;
   #failures = 0;
+  #hasWorked = false;
   #openedAt: number | undefined;
   #receivedAt = 0;
   #checkedAt = 0;
@@ -72,7 +76,8 @@ export class ConnectionMachine {
   /** `random` is in [0, 1). */
   nextAttempt(random: number): Attempt {
     this.#current = (this.#current + 1) % this.#endpoints.length;
-    const first = this.#failures === 0;
+    const first = this.#failures === 0 || (this.#hasWorked && this.#endpoints.length > 1);
+    this.#hasWorked = false;
     const round = Math.floor(Math.max(0, this.#failures - 1) / this.#endpoints.length);
     const ceiling = backoffMs(round, this.#settings.baseMs, this.#settings.capMs);
     return {
@@ -95,10 +100,10 @@ export class ConnectionMachine {
   }
 
   lost(now: number, reason: string): void {
-    const stable = this.#openedAt !== undefined && now - this.#openedAt >= this.#settings.stableMs;
-    // Keep one failure even after a stable connection, so that the first reconnect has jitter: a member that stops
-    // disconnects all its clients at once.
-    this.#failures = stable ? 1 : this.#failures + 1;
+    const lastedMs = now - (this.#openedAt ?? now);
+    this.#hasWorked = lastedMs >= workedMs;
+    // Keep one failure even after a stable connection, so that a single member that restarts does not get all clients at once.
+    this.#failures = lastedMs >= this.#settings.stableMs ? 1 : this.#failures + 1;
     this.#openedAt = undefined;
     this.#reasons.set(this.endpoint ?? '', reason);
   }
