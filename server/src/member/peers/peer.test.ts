@@ -21,6 +21,7 @@ test('the problem of a peer is the error of its last dial', () => {
       requestTotals: () => undefined,
     },
     ...{ welcomed: () => undefined, refused: () => {}, up: () => {}, down: () => {} },
+    dialFailed: () => {},
     unreachable: () => {},
     ...{ answer: () => {}, drained: () => {} },
   });
