@@ -73,6 +73,7 @@ export async function startCluster(
     return {
       system: system.name,
       endpoints,
+      servers: endpoints.flatMap((one) => processes[addresses.indexOf(one)] ?? []),
       pids: processes.map((each) => each.program.pid),
       fill: (keys, value) => fill(system, endpoints[0], keys, value),
       revision: async () => (await system.status(endpoints[0])).revision,

@@ -1,3 +1,4 @@
+import type { Server } from '../support/server.ts';
 import type { Shares } from './shares.ts';
 
 export type StoreName = 'lockstep' | 'etcd';
@@ -42,6 +43,8 @@ export interface Cluster {
   readonly endpoints: readonly [Endpoint, ...Endpoint[]];
   /** The started processes. Measurements include their child processes. */
   readonly pids: readonly number[];
+  /** In the order of the endpoints. */
+  readonly servers: readonly Server[];
   /** Writes these keys with one value. */
   fill(keys: readonly string[], value: string): Promise<void>;
   revision(): Promise<number>;

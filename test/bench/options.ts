@@ -4,7 +4,7 @@ import type { MeasuredSystem, SystemName } from './model.ts';
 
 export const usage = `npm run bench -- [options]
 
-  --members 1|3          cluster size to measure (default: both)
+  --members 1|3|5        cluster size to measure (default: 1 and 3; for failover 3 and 5)
   --only PART,...        parts to run (default: all):
                            put, get       as many requests as possible
                            large          puts and gets of 16 KiB, by 100 clients
@@ -14,6 +14,7 @@ export const usage = `npm run bench -- [options]
                            few-locks      20 locks a second for a minute, from the start of a cluster
                            hand-over      from the release of a lock until the waiter has it
                            lock-loss      a holder that loses its connection
+                           failover       a leader that is killed or frozen; restarts in turn
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
                          (default: 1,50); large and tls use the last one
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
@@ -45,6 +46,7 @@ const parts = [
   'few-locks',
   'hand-over',
   'lock-loss',
+  'failover',
 ] as const;
 export type Part = (typeof parts)[number];
 
@@ -52,6 +54,7 @@ const defaultSystems = ['etcd', 'lockstep'] as const;
 
 export interface Options {
   readonly members: readonly number[];
+  readonly failoverMembers: readonly number[];
   readonly parts: readonly Part[];
   readonly quick: boolean;
   readonly clients: readonly number[] | undefined;
@@ -99,9 +102,11 @@ export function parseOptions(args: readonly string[]): Options {
   const quick = values.quick;
   const secondsOr = (usual: string): number =>
     whole('--seconds', values.seconds ?? (quick ? '2' : usual), 1, 600);
+  const sizes = oneOf('--members', values.members, ['1', '3', '5']).map(Number);
   const underWay = values['puts-under-way'];
   return {
-    members: oneOf('--members', values.members, ['1', '3']).map(Number),
+    members: sizes.filter((size) => size < 5 || values.members !== undefined),
+    failoverMembers: sizes.filter((size) => size > 1),
     parts: parts.filter((part) => only.includes(part)),
     clients: values.clients?.split(',').map((count) => whole('--clients', count, 1, 10_000)),
     systems: (values.system?.split(',') ?? defaultSystems).flatMap((system) =>

@@ -1,4 +1,5 @@
 /** The benchmark: `npm run bench -- --help`. See docs/internals/performance.md. */
+
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { arch, cpus, release, tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { join } from 'node:path';
 import { releasedCommand } from '../released/command.ts';
 import { type System, startCluster } from './clusters.ts';
 import { etcd } from './etcd.ts';
+import { benchFailover } from './failover.ts';
 import { asOneCluster, startWithGateway } from './gateway.ts';
 import { goLocks } from './go-locks.ts';
 import { benchLocks } from './locks/bench.ts';
@@ -143,6 +145,8 @@ async function main(): Promise<void> {
   for (const scenario of planScenarios(options))
     rows.push(...(await runScenario(scenario, options)));
   const locks = await benchLocks(options);
+  const failover =
+    options.parts.includes('failover') && !options.profile ? await benchFailover(options) : '';
   const summaries = summarize(rows);
   console.log(machine);
   const { keys, runs, seconds, warmUpSeconds } = options;
@@ -156,6 +160,7 @@ async function main(): Promise<void> {
   }
   if (options.shares) console.log(`\nCPU time per operation\n${formatShares(rows)}`);
   if (locks.text !== '') console.log(`\n${locks.text}`);
+  if (failover !== '') console.log(`\n${failover}`);
   for (const failure of locks.failures) console.error(`FAILED: ${failure}`);
   if (locks.isNoisy || rows.some((row) => row.runs.some((run) => run.isNoisy))) {
     console.log('NOISY: other processes used this machine, so the results are unreliable.');
