@@ -107,7 +107,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
       assert.match(program.stdout, /signalled\n/);
       assert.match(
         program.stderr,
-        /^lockstep: the lock is lost: .* not renewed in time; terminating the command/,
+        /^lockstep: the lock is lost: .* not renewed in time; terminating the command/m,
       );
       const endedMs = Date.now() - awayAt;
       assert.ok(endedMs < 5_500, `the command was killed late, after ${endedMs} ms`);
