@@ -118,14 +118,15 @@ export class DiskFaults {
     });
   }
 
-  /** Returns true if all other voters follow the same leader and have all entries of `host`. */
+  /** Returns true if all other members follow the same leader and have all entries of `host`. */
   #isSpare(host: SimHost): boolean {
     const { hosts, leader } = this.#cluster;
     const { term, lastIndex } = host.member?.raft ?? { term: 0, lastIndex: 0 };
     const lastTerm = host.member?.raft.termAt(lastIndex);
-    const voters = leader?.member?.raft.membership.voters ?? [];
+    // A learner that is behind may still take itself for a voter.
+    const { voters = [], learners = [] } = leader?.member?.raft.membership ?? {};
     return hosts
-      .filter((one) => one !== host && voters.includes(one.memberId))
+      .filter((one) => one !== host && [...voters, ...learners].includes(one.memberId))
       .every(
         ({ member }) => member?.raft.term === term && member.raft.termAt(lastIndex) === lastTerm,
       );
