@@ -61,7 +61,7 @@ export async function fetchSnapshot(
     if (giveUp.signal.aborted) {
       throw new DeadlineError(`${endpoint} did not start a snapshot within ${timeoutMs} ms`);
     }
-    throw new UnavailableError(`no snapshot from ${endpoint} (${reasonOf(error)})`);
+    throw new UnavailableError(`no snapshot from ${endpoint} (${messageOf(error)})`);
   } finally {
     cancel();
   }
@@ -90,7 +90,7 @@ async function* pieces(
     }
   } catch (error) {
     signal?.throwIfAborted();
-    const why = giveUp.signal.aborted ? `no data for ${silenceMsMax} ms` : reasonOf(error);
+    const why = giveUp.signal.aborted ? `no data for ${silenceMsMax} ms` : messageOf(error);
     throw new UnavailableError(`the snapshot broke off after ${bytes} bytes (${why})`);
   } finally {
     cancel();
@@ -115,8 +115,4 @@ async function errorFromResponse({ status, body }: HttpResponse): Promise<Lockst
     // Not a JSON response, for example from a proxy: report the HTTP status.
   }
   return errorFromWire({ message: `the member returned HTTP status ${status}` });
-}
-
-function reasonOf(error: unknown): string {
-  return messageOf(error);
 }
