@@ -77,3 +77,20 @@ export async function startDriver(
     if (child.connected) child.send(message);
   }
 }
+
+/** Combines drivers that run at the same time: their counts are added, and each latency is that of the slowest. */
+export function together(drivers: readonly Driver[]): Driver {
+  return {
+    pids: drivers.flatMap(({ pids }) => pids),
+    async stop(window) {
+      const [first, ...others] = await Promise.all(drivers.map((driver) => driver.stop(window)));
+      if (first === undefined) throw new Error('no driver was started');
+      const all = { ...first };
+      for (const name of Object.keys(all) as (keyof DriverReport)[]) {
+        const values = [first, ...others].map((report) => report[name]);
+        all[name] = name.endsWith('Ms') ? Math.max(...values) : values.reduce((a, b) => a + b);
+      }
+      return all;
+    },
+  };
+}

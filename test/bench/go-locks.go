@@ -1,12 +1,13 @@
 // Measures the locks of etcd's Go client.
 //
 //	go-locks cycles ENDPOINT WORKERS RATE acquires and releases locks until standard input is closed
+//	go-locks contend ENDPOINT WORKERS RATE the same, but all workers use one lock
 //	go-locks hand-over ENDPOINT,... COUNT  passes a lock back and forth between two clients
 //	go-locks hold ENDPOINT TTL NAME       prints "held" and later "lost", until standard input is closed
 //
 // RATE is the number of locks per second and worker, or 0 for as many as possible.
 //
-// The first two print a line for each sample: its end in milliseconds since 1970, and its duration in milliseconds.
+// The first three print a line for each sample: its end in milliseconds since 1970, and its duration in milliseconds.
 package main
 
 import (
@@ -40,15 +41,15 @@ type sample struct {
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) < 4 {
-		log.Fatal("usage: go-locks cycles ENDPOINT WORKERS RATE | hand-over ENDPOINT,... COUNT | hold ENDPOINT TTL NAME")
+		log.Fatal("usage: go-locks cycles|contend ENDPOINT WORKERS RATE | hand-over ENDPOINT,... COUNT | hold ENDPOINT TTL NAME")
 	}
 	endpoints := strings.Split(os.Args[2], ",")
 	count, err := strconv.Atoi(os.Args[3])
 	check(err)
-	if os.Args[1] == "cycles" {
+	if os.Args[1] == "cycles" || os.Args[1] == "contend" {
 		rate, err := strconv.Atoi(os.Args[4])
 		check(err)
-		print(cycles(endpoints[0], count, rate))
+		print(cycles(endpoints[0], count, rate, os.Args[1] == "contend"))
 	} else if os.Args[1] == "hold" {
 		hold(endpoints[0], count, os.Args[4])
 	} else {
@@ -56,7 +57,7 @@ func main() {
 	}
 }
 
-func cycles(endpoint string, workers int, rate int) []sample {
+func cycles(endpoint string, workers int, rate int, isContended bool) []sample {
 	session := open(endpoint, ttlSeconds)
 	var stopping int32
 	var done sync.WaitGroup
@@ -66,6 +67,12 @@ func cycles(endpoint string, workers int, rate int) []sample {
 		go func(worker int) {
 			defer done.Done()
 			mutex := concurrency.NewMutex(session, fmt.Sprintf("bench/lock-%d", worker))
+			if isContended {
+				// A session has only one place in a queue.
+				own, err := concurrency.NewSession(session.Client(), concurrency.WithTTL(ttlSeconds))
+				check(err)
+				mutex = concurrency.NewMutex(own, "bench/lock-all")
+			}
 			for atomic.LoadInt32(&stopping) == 0 {
 				since := time.Now()
 				check(mutex.Lock(context.Background()))

@@ -37,9 +37,10 @@ function build(): string | undefined {
 /** Starts workers that acquire and release their locks repeatedly. */
 export function startGoLocks(
   program: string,
-  { endpoint, workers, rate }: Omit<LockJob, 'kind' | 'style'>,
+  { endpoint, workers, rate, isContended }: Omit<LockJob, 'kind' | 'style'>,
 ): Driver {
-  const child = spawn(program, ['cycles', addressOf(endpoint), String(workers), String(rate)]);
+  const mode = isContended ? 'contend' : 'cycles';
+  const child = spawn(program, [mode, addressOf(endpoint), String(workers), String(rate)]);
   adopt(child);
   const end = finished(child);
   return {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Driver, startDriver } from './driver-process.ts';
+import { type Driver, startDriver, together } from './driver-process.ts';
 import { goLocks, startGoLocks } from './go-locks.ts';
 import {
   type Cluster,
@@ -81,14 +81,18 @@ async function begin(
   const { operation, perConnection, valueBytes, rate } = scenario;
   const endpoints = connectionTargets(scenario, cluster.endpoints);
   if (operation === 'lock') {
-    const locks = { endpoint: cluster.endpoints[0], workers: perConnection, rate };
+    const job = { workers: perConnection, rate, isContended: endpoints.length > 1 };
     const program = style.driver === 'go client' ? goLocks() : undefined;
-    if (program !== undefined) return startGoLocks(program, locks);
+    if (program !== undefined)
+      return together(endpoints.map((endpoint) => startGoLocks(program, { endpoint, ...job })));
     const driver = lockStyles.find((each) => each === style.driver);
     if (driver === undefined) throw new Error(`${style.driver} does not support locks`);
     const profiling =
       options.profile && driver === 'mutex' ? profileInto(driverProfile(scratch)) : [];
-    return startDriver({ kind: 'lock', style: driver, ...locks }, profiling);
+    const drivers = endpoints.map((endpoint) =>
+      startDriver({ kind: 'lock', style: driver, endpoint, ...job }, profiling),
+    );
+    return together(await Promise.all(drivers));
   }
   const system = style.driver === 'grpc' ? 'etcd' : protocolOf(cluster.system);
   if (operation === 'watch') {

@@ -27,7 +27,7 @@ export interface Scenario {
   readonly connections: number;
   /**
    * The load on each connection: the requests in flight; for `watch`, the number of watches; for `lock`, the number
-   * of workers, each with a separate lock.
+   * of workers. With one connection each has a separate lock; with several, all contend for one.
    */
   readonly perConnection: number;
   readonly valueBytes: number;

@@ -11,6 +11,7 @@ export const usage = `npm run bench -- [options]
                            tls            puts and gets over TLS, by 100 clients
                            watch          one writer and 1,000 watches
                            locks          acquire and release uncontended locks
+                           contended      one lock with 20 contenders in four processes
                            few-locks      20 locks a second for a minute, from the start of a cluster
                            hand-over      from the release of a lock until the waiter has it
                            lock-loss      a holder that loses its connection
@@ -43,6 +44,7 @@ const parts = [
   'tls',
   'watch',
   'locks',
+  'contended',
   'few-locks',
   'hand-over',
   'lock-loss',

@@ -49,9 +49,10 @@ function planRows(scenario: Scenario, options: Options): Row[] {
   });
   const rows: Row[] = [];
   if (scenario.operation === 'lock') {
-    if (options.systems.includes('etcd')) {
-      rows.push(plan('etcd', goLocks() === undefined ? 'v3lock' : 'go client'));
-    }
+    const hasGo = options.systems.includes('etcd') && goLocks() !== undefined;
+    // With etcd's lock service, the workers of a process would share one place in the queue.
+    if (hasGo || scenario.connections === 1)
+      rows.push(plan('etcd', hasGo ? 'go client' : 'v3lock'));
     rows.push(plan('lockstep', 'mutex'), plan('released', 'released mutex'));
   } else if (scenario.operation === 'watch') {
     for (const puts of options.putsUnderWay) {

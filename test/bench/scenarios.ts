@@ -53,6 +53,8 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
         connections: 1,
         perConnection: workers,
       }));
+    case 'contended':
+      return [{ operation: 'lock', connections: 4, perConnection: 5 }];
     case 'few-locks':
       return [{ operation: 'lock', connections: 1, perConnection: 1, rate: fewLocksPerSecond }];
     case 'hand-over':
@@ -75,16 +77,14 @@ function shape(clients: number): Pick<Scenario, 'connections' | 'perConnection'>
       };
 }
 
-/** Returns the target of each connection: the leader for puts, and all members in turn for gets and watches. */
+/** Returns the target of each connection: the leader for puts, and otherwise all members in turn, from the leader on. */
 export function connectionTargets(
   scenario: Scenario,
   endpoints: readonly [Endpoint, ...Endpoint[]],
 ): Endpoint[] {
   const [leader] = endpoints;
   return Array.from({ length: scenario.connections }, (_, index) =>
-    scenario.operation === 'put' || scenario.operation === 'lock'
-      ? leader
-      : (endpoints[index % endpoints.length] ?? leader),
+    scenario.operation === 'put' ? leader : (endpoints[index % endpoints.length] ?? leader),
   );
 }
 
@@ -93,6 +93,7 @@ export function describe(scenario: Scenario): string {
   if (operation === 'watch') return `watch ${connections} x ${perConnection}`;
   if (rate > 0) return `lock ${rate} times a second`;
   const clients = connections * perConnection;
+  if (operation === 'lock' && connections > 1) return `one lock, ${clients} contenders`;
   if (operation === 'lock') return `lock ${clients} worker${clients === 1 ? '' : 's'}`;
   const variant = (valueBytes > usualValueBytes ? ', 16 KiB' : '') + (tls ? ', TLS' : '');
   return `${operation} ${clients} client${clients === 1 ? '' : 's'}${variant}`;

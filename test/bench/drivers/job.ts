@@ -35,8 +35,9 @@ export interface LockJob {
   readonly kind: 'lock';
   readonly style: LockStyle;
   readonly endpoint: Endpoint;
-  /** Each worker has a separate lock. */
   readonly workers: number;
+  /** Whether all workers contend for one lock, also those of other processes. Otherwise each has its own. */
+  readonly isContended: boolean;
   /** Locks per second of each worker; 0 for as many as possible. */
   readonly rate: number;
 }

@@ -32,7 +32,9 @@ export class LockCycles implements Task {
     const client = this.#client;
     if (client === undefined) throw new Error('start() needs a connection');
     this.#workers = Array.from({ length: this.#job.workers }, (_, at) =>
-      this.#work(client, `bench/lock-${at}`).catch((error: unknown) => this.#fail(String(error))),
+      this.#work(client, `bench/lock-${this.#job.isContended ? 'all' : at}`).catch(
+        (error: unknown) => this.#fail(String(error)),
+      ),
     );
   }
 
