@@ -31,6 +31,7 @@ import { MembershipKeeper } from './membership/keeper.ts';
 import { Registration } from './membership/registration.ts';
 import type { MemberOptions } from './options.ts';
 import { PausedWork } from './paused-work.ts';
+import { CommitNotices } from './peers/commit-notices.ts';
 import { type Introduction, introductionOf } from './peers/frame.ts';
 import { Links, type LinksEvents, removedSentence, wipedSentence } from './peers/links.ts';
 import { type Outcome, Proposals } from './proposals.ts';
@@ -90,6 +91,7 @@ export class Member {
   #appliedIndex: number;
   #appliedTerm: number;
   readonly #failover: Failover;
+  readonly #notices: CommitNotices;
   #stopTicking: Cancel = () => {};
   #messages: Message[] = [];
   #tick = 0;
@@ -147,6 +149,7 @@ export class Member {
     // Long enough for a round trip between distant sites, short enough to repeat a lost request soon.
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
+    this.#notices = new CommitNotices(this.links, this.#clock);
     const { voters } = this.raft.membership;
     const knowsItself = () => this.#machine.members.get(options.memberId) !== undefined;
     const hasPast = this.raft.term > genesisTerm || this.raft.lastIndex > genesisIndex;
@@ -386,7 +389,7 @@ export class Member {
   }
 
   #execute(ready: Ready): void {
-    for (const message of ready.messagesBeforeWrite) this.links.post(message);
+    for (const message of ready.messagesBeforeWrite) this.#notices.post(message);
     if (ready.install !== undefined) this.#install(ready.install.index, ready.install.term);
     if (ready.write !== undefined) this.#write(ready.write);
     this.applying.add(ready.committed);
@@ -489,6 +492,7 @@ export class Member {
     if (!this.joined) return;
     for (const message of messages) {
       this.blockingWrites.received(message);
+      this.#notices.received(message);
       this.#messages.push(message);
     }
     this.wakeUp();
@@ -645,6 +649,7 @@ export class Member {
     this.#reports.close();
     this.#stopTicking();
     this.#failover.close();
+    this.#notices.close();
     this.hub.endAll('server_stopped');
     this.proposals.failAll('server_stopped');
     this.reads.failAll('server_stopped');

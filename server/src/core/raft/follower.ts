@@ -101,7 +101,7 @@ export class Follower implements Role {
       return this.#mismatch(from, { index: prevIndex, term: prevTerm }, request.prevIndex);
     }
     const at = entries.findIndex((entry) => !log.matches(entry.index, entry.term));
-    const first = entries[at];
+    const first = at < 0 ? undefined : entries[at];
     // Only these entries were compared with those of the leader.
     const last = prevIndex + entries.length;
     if (first !== undefined) {
@@ -230,6 +230,7 @@ function comparable(
   knownFrom: number,
 ): Pick<AppendRequest, 'prevIndex' | 'prevTerm' | 'entries'> {
   const { prevIndex, entries } = request;
+  if (knownFrom <= prevIndex || entries.length === 0) return request;
   const skipped = entries[Math.min(knownFrom - prevIndex, entries.length) - 1];
   if (skipped === undefined) return request;
   const { index, term } = skipped;

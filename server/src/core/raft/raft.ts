@@ -337,7 +337,7 @@ export class Raft {
         return write;
       }
       if (messages.length === 0) return undefined;
-      const last = this.#pending[this.#pending.length - 1];
+      const last = this.#pending.at(-1);
       if (last !== undefined) {
         last.messages.push(...messages);
         return undefined;

@@ -81,12 +81,16 @@ export function writeMessage(writer: Writer, message: Message): void {
 /** @throws DecodeError if the bytes are not a valid message. */
 export function readMessage(reader: Reader): Message {
   const tag = reader.u8();
-  const envelope = { from: reader.text(), to: reader.text(), term: reader.number() };
+  const from = reader.text();
+  const to = reader.text();
+  const term = reader.number();
   switch (tag) {
     case messageTags.voteRequest:
       return {
         type: 'voteRequest',
-        ...envelope,
+        from,
+        to,
+        term,
         preVote: reader.flag(),
         transfer: reader.flag(),
         lastIndex: reader.number(),
@@ -95,7 +99,9 @@ export function readMessage(reader: Reader): Message {
     case messageTags.voteReply:
       return {
         type: 'voteReply',
-        ...envelope,
+        from,
+        to,
+        term,
         preVote: reader.flag(),
         granted: reader.flag(),
         committed: { index: reader.number(), term: reader.number() },
@@ -105,48 +111,52 @@ export function readMessage(reader: Reader): Message {
       const prevTerm = reader.number();
       const commit = reader.number();
       const entries = readEntries(reader, prevIndex + 1);
-      return { type: 'appendRequest', ...envelope, prevIndex, prevTerm, commit, entries };
+      return { type: 'appendRequest', from, to, term, prevIndex, prevTerm, commit, entries };
     }
     case messageTags.appendReply:
       return {
         type: 'appendReply',
-        ...envelope,
+        from,
+        to,
+        term,
         success: reader.flag(),
         index: reader.number(),
         hintIndex: reader.number(),
         hintTerm: reader.number(),
       };
     case messageTags.heartbeat:
-      return { type: 'heartbeat', ...envelope, commit: reader.number(), round: reader.number() };
+      return { type: 'heartbeat', from, to, term, commit: reader.number(), round: reader.number() };
     case messageTags.commitNotice:
-      return { type: 'commitNotice', ...envelope, commit: reader.number() };
+      return { type: 'commitNotice', from, to, term, commit: reader.number() };
     case messageTags.heartbeatReply:
-      return { type: 'heartbeatReply', ...envelope, round: reader.number() };
+      return { type: 'heartbeatReply', from, to, term, round: reader.number() };
     case messageTags.installSnapshot:
-      return { type: 'installSnapshot', ...envelope, snapshot: readMeta(reader) };
+      return { type: 'installSnapshot', from, to, term, snapshot: readMeta(reader) };
     case messageTags.forwardedProposal: {
       const batch = reader.number();
-      return { type: 'forwardedProposal', ...envelope, batch, payloads: readPayloads(reader) };
+      return { type: 'forwardedProposal', from, to, term, batch, payloads: readPayloads(reader) };
     }
     case messageTags.proposalDropped: {
       const batch = reader.number();
       const reason = dropReasons[reader.u8()];
       if (reason === undefined) throw new DecodeError('unknown reason for a dropped proposal');
-      return { type: 'proposalDropped', ...envelope, batch, reason };
+      return { type: 'proposalDropped', from, to, term, batch, reason };
     }
     case messageTags.readIndexRequest:
-      return { type: 'readIndexRequest', ...envelope, context: reader.number() };
+      return { type: 'readIndexRequest', from, to, term, context: reader.number() };
     case messageTags.readIndexReply:
       return {
         type: 'readIndexReply',
-        ...envelope,
+        from,
+        to,
+        term,
         context: reader.number(),
         index: reader.number(),
       };
     case messageTags.transferRequest:
-      return { type: 'transferRequest', ...envelope, target: reader.text() };
+      return { type: 'transferRequest', from, to, term, target: reader.text() };
     case messageTags.timeoutNow:
-      return { type: 'timeoutNow', ...envelope };
+      return { type: 'timeoutNow', from, to, term };
     default:
       throw new DecodeError(`unknown type of peer message: ${tag}`);
   }

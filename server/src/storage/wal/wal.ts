@@ -183,7 +183,7 @@ export class Wal {
       this.#openBatch(frameBytes(entry.payload.length)).addEntry(entry, seed);
       this.#last = { index: entry.index, term: entry.term };
     }
-    const newest = this.#queue[this.#queue.length - 1] ?? this.#inFlight;
+    const newest = this.#queue.at(-1) ?? this.#inFlight;
     if (newest === undefined) {
       durable();
       return;
@@ -252,7 +252,7 @@ export class Wal {
   }
 
   #openBatch(bytes: number): Batch {
-    const open = this.#queue[this.#queue.length - 1];
+    const open = this.#queue.at(-1);
     if (open !== undefined && (open.isEmpty || open.length + bytes <= this.#batchBytesMax)) {
       return open;
     }

@@ -1,0 +1,67 @@
+import type { Message } from '../../core/raft/message.ts';
+import type { Cancel, Clock } from '../../ports.ts';
+import type { Links } from './links.ts';
+
+/** The longest delay of a notice, and so of the watches at a follower. */
+export const holdMs = 2;
+/** For so long after a write or a linearizable read at a follower, its notices are not delayed. */
+const activeMs = 1_000;
+
+/**
+ * Sends the Raft messages of a member, and saves the commit notices that nobody waits for. If one client writes without a pause,
+ * the next append follows each notice within a fraction of a millisecond. Sent together, they wake a follower once instead of twice.
+ */
+export class CommitNotices {
+  readonly #links: Pick<Links, 'post' | 'flush'>;
+  readonly #clock: Pick<Clock, 'monotonicMs' | 'every'>;
+  /** When each follower has last asked for something on behalf of a client. */
+  readonly #activeAtMs = new Map<string, number>();
+  #held: Message[] = [];
+  #noticeAtMs = Number.NEGATIVE_INFINITY;
+  /** True if an append has followed the last notice within {@link holdMs}. */
+  #isSteady = false;
+  #cancel: Cancel | undefined;
+
+  constructor(links: Pick<Links, 'post' | 'flush'>, clock: Pick<Clock, 'monotonicMs' | 'every'>) {
+    this.#links = links;
+    this.#clock = clock;
+  }
+
+  received({ type, from }: Message): void {
+    if (type === 'forwardedProposal' || type === 'readIndexRequest')
+      this.#activeAtMs.set(from, this.#clock.monotonicMs());
+  }
+
+  post(message: Message): void {
+    if (message.type === 'commitNotice') return this.#notice(message);
+    if (message.type === 'appendRequest')
+      this.#isSteady = this.#clock.monotonicMs() - this.#noticeAtMs < holdMs;
+    this.#release();
+    this.#links.post(message);
+  }
+
+  close(): void {
+    this.#cancel?.();
+  }
+
+  #notice(notice: Message): void {
+    this.#noticeAtMs = this.#clock.monotonicMs();
+    const activeAtMs = this.#activeAtMs.get(notice.to) ?? Number.NEGATIVE_INFINITY;
+    if (!this.#isSteady || this.#noticeAtMs - activeAtMs < activeMs)
+      return this.#links.post(notice);
+    this.#held.push(notice);
+    this.#cancel ??= this.#clock.every(holdMs, () => {
+      this.#isSteady = false;
+      this.#release();
+      this.#links.flush();
+    });
+  }
+
+  #release(): void {
+    if (this.#cancel === undefined) return;
+    this.#cancel();
+    this.#cancel = undefined;
+    for (const notice of this.#held) this.#links.post(notice);
+    this.#held = [];
+  }
+}
