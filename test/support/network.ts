@@ -32,6 +32,8 @@ export class Network {
   readonly #ports = new Map<string, Port>();
   readonly #faults = new Set<LinkFault>();
   readonly #pipes = new Set<Pipe>();
+  /** The caller and the server of each connection. */
+  readonly #ends = new Map<Socket, readonly string[]>();
 
   /** Starts a proxy before a port of a server. Returns the address of the proxy. */
   async add(server: string, address: string, callers: Callers): Promise<string> {
@@ -74,6 +76,15 @@ export class Network {
     }
   }
 
+  /** Resets the connections between two servers, in both directions. Returns their number. */
+  reset(one: string, other: string): number {
+    const between = [...this.#ends].filter(
+      ([, ends]) => ends.includes(one) && ends.includes(other),
+    );
+    for (const [socket] of between) socket.resetAndDestroy();
+    return between.length;
+  }
+
   close(): void {
     for (const { proxy } of this.#ports.values()) proxy.close();
   }
@@ -83,7 +94,9 @@ export class Network {
     const forth = new Pipe(near, far, () => this.state(caller, server));
     const back = new Pipe(far, near, () => this.state(server, caller));
     this.#pipes.add(forth).add(back);
+    this.#ends.set(near, [caller, server]);
     near.once('close', () => {
+      this.#ends.delete(near);
       this.#pipes.delete(forth);
       this.#pipes.delete(back);
     });
