@@ -16,6 +16,7 @@ export const modules: readonly ModuleRule[] = [
       `${core}/model.ts`,
       `${core}/key-spans.ts`,
       `${core}/schema-keys.ts`,
+      `${core}/standing.ts`,
       `${core}/messages`,
     ],
     modules: ['core/base'],

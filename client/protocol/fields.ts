@@ -1,6 +1,7 @@
 /** The parameters of each method and their types, used by `params.ts` for validation. */
 import type { MethodName, ParamsOf } from './methods.ts';
 import type { Compare, KeySelector, Once, TxnOperation } from './model.ts';
+import type { TurnRule } from './turn-model.ts';
 
 /** The types of parameters, with their descriptions for error messages. */
 export const kinds = {
@@ -19,6 +20,8 @@ export const kinds = {
   operand: 'a whole number, a string, or {"base64": "..."}',
   alarm: 'nospace or corrupt',
   once: '{"clientId": "...", "sequence": 1, "ackedBelow": 1}',
+  turn: '{"queues": ["nightly/"], "kind": "mutex"}',
+  prefixes: 'a list of one or two prefixes that end with "/"',
   selectors: 'a list of {"key"}, {"key", "rangeEnd"} or {"prefix"}',
   compares: 'a list of {"key", "target", "operator", "operand"}',
   operations: 'a list of {"range"}, {"put"}, {"deleteRange"} or {"txn"}',
@@ -90,6 +93,7 @@ const methods: {
     prevKv: optional('flag'),
     ignoreValue: optional('flag'),
     ignoreLease: optional('flag'),
+    turn: optional('turn'),
     ...once,
   },
   'kv.deleteRange': { ...selector, prevKv: optional('flag'), ...once },
@@ -152,6 +156,11 @@ const methods: {
   'watch.cancel': { watchId: required('count') },
   'watch.credit': { watchId: required('count'), credits: required('count') },
   'watch.progress': {},
+  'watch.turn': {
+    key: required('bytes'),
+    createRevision: required('count'),
+    turn: required('turn'),
+  },
   'cluster.members': { linearizable: optional('flag') },
   'cluster.memberAdd': { peerAddress: required('address'), learner: optional('flag') },
   'cluster.memberRemove': { memberId: required('id') },
@@ -206,6 +215,12 @@ const onceFields: FieldsOf<Once> = {
   ackedBelow: required('count'),
 };
 
+const turnFields: FieldsOf<TurnRule> = {
+  queues: required('prefixes'),
+  kind: required('text'),
+  clearedBy: optional('text'),
+};
+
 const compareFields: FieldsOf<Compare> = {
   ...selector,
   target: required('compareTarget'),
@@ -239,7 +254,7 @@ export const methodTables: ReadonlyMap<string, FieldTable> = new Map(
   Object.entries(methods).map(([method, fields]) => [method, new FieldTable(method, fields)]),
 );
 
-const { once: _once, ...nestedPut } = methods['kv.put'];
+const { once: _once, turn: _turn, ...nestedPut } = methods['kv.put'];
 const { once: _deleteOnce, ...nestedDelete } = methods['kv.deleteRange'];
 const { once: _txnOnce, large: _large, ...nestedTxn } = methods['kv.txn'];
 const { minRevision: _, ...nestedRange } = methods['kv.range'];
@@ -247,6 +262,7 @@ const { minRevision: _, ...nestedRange } = methods['kv.range'];
 /** Nested objects, without the fields that are valid only for a whole call. */
 export const nestedTables = {
   once: new FieldTable('once', onceFields),
+  turn: new FieldTable('turn', turnFields),
   selectors: new FieldTable('a range', selector),
   compares: new FieldTable('a condition', compareFields),
   operations: new FieldTable('an operation', operationFields),

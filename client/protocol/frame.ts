@@ -1,5 +1,6 @@
 import type { WireError } from './errors.ts';
 import type { MethodName, ParamsOf, ResultOf } from './methods.ts';
+import type { TurnNotice } from './turn-model.ts';
 import type {
   HeartbeatParams,
   WatchEndParams,
@@ -34,6 +35,7 @@ export interface Notifications {
   'watch.events': WatchEventsParams;
   'watch.progress': WatchProgressParams;
   'watch.end': WatchEndParams;
+  'watch.turn': TurnNotice;
   heartbeat: HeartbeatParams;
 }
 

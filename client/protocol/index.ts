@@ -16,5 +16,6 @@ export * from './params.ts';
 export * from './parse.ts';
 export type * from './rate-model.ts';
 export * from './request-limits.ts';
+export * from './turn-model.ts';
 export * from './watch-model.ts';
 export { nearest } from './wording.ts';

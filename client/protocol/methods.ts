@@ -64,6 +64,7 @@ import type {
   TxnResult,
 } from './model.ts';
 import type { RequestRatesResult } from './rate-model.ts';
+import type { PutTurn, TurnOption, WatchTurnParams, WatchTurnResult } from './turn-model.ts';
 import type {
   WatchCancelParams,
   WatchCancelResult,
@@ -80,7 +81,11 @@ import type {
  */
 export interface Methods {
   'kv.range': { params: RangeParams; result: RangeResult };
-  'kv.put': { params: PutParams; result: PutResult; changes: true };
+  'kv.put': {
+    params: PutParams & TurnOption;
+    result: PutResult & PutTurn;
+    changes: true;
+  };
   'kv.deleteRange': { params: DeleteRangeParams; result: DeleteRangeResult; changes: true };
   'kv.scan': { params: ScanParams; result: ScanResult };
   'kv.history': { params: HistoryParams; result: HistoryResult };
@@ -97,6 +102,7 @@ export interface Methods {
   'watch.cancel': { params: WatchCancelParams; result: WatchCancelResult };
   'watch.credit': { params: WatchCreditParams; result: WatchCreditResult; changes: true };
   'watch.progress': { params: Record<string, never>; result: WatchProgressResult };
+  'watch.turn': { params: WatchTurnParams; result: WatchTurnResult };
   'cluster.members': { params: MemberListParams; result: MemberListResult };
   'cluster.memberAdd': { params: MemberAddParams; result: MemberAddResult; changes: true };
   'cluster.memberRemove': { params: MemberRemoveParams; result: MemberChangeResult; changes: true };
@@ -149,7 +155,8 @@ export type ConnectionMethodName =
   | 'watch.create'
   | 'watch.cancel'
   | 'watch.credit'
-  | 'watch.progress';
+  | 'watch.progress'
+  | 'watch.turn';
 export type UnaryMethodName = Exclude<MethodName, ConnectionMethodName>;
 
 type ChangingMethodName = {

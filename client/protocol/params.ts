@@ -97,6 +97,9 @@ function checkField(
     case 'leaseId':
       if (typeof value === 'string' && isLeaseId(value)) return;
       break;
+    case 'prefixes':
+      if (Array.isArray(value) && [1, 2].includes(value.length) && value.every(isFolder)) return;
+      break;
     default:
       if (typeof value === 'string') {
         if (choices[kind]?.includes(value)) return;
@@ -113,6 +116,7 @@ function checkField(
 function checkNested(value: unknown, kind: Kind, path: string, depth: number): boolean {
   switch (kind) {
     case 'once':
+    case 'turn':
     case 'range':
     case 'put':
     case 'deleteRange':
@@ -164,6 +168,10 @@ function checkObject(value: unknown, table: FieldTable, path: string, depth: num
   if (!isRecord(value)) return false;
   checkFields(value, table, path, depth);
   return true;
+}
+
+function isFolder(value: unknown): boolean {
+  return typeof value === 'string' && value.endsWith('/');
 }
 
 function isBase64(value: unknown): boolean {

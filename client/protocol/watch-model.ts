@@ -121,4 +121,6 @@ export interface HeartbeatParams {
   readonly epochsUntil?: number | undefined;
   /** True while a gateway cannot tell whether the cluster was replaced. A client must not draw conclusions from the ids. */
   readonly mayBeReplaced?: boolean | undefined;
+  /** True if the member knows the parameter `turn` and the method `watch.turn`. Members of 1.0 do not. */
+  readonly offersTurns?: boolean | undefined;
 }

@@ -7,7 +7,13 @@ import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
 import { invalid, isObject } from './errors.ts';
 
-export { isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/protocol';
+export {
+  isQueueKeyOf,
+  kindInQueueKey,
+  leaseInHex,
+  relationTo,
+  type TurnRule,
+} from '@lockstep/client/protocol';
 export { hasSubscribers, traceBegin, traceSettled } from './connection/trace.ts';
 export {
   checkedOptions,

@@ -6,6 +6,8 @@ export * from './documents/layers.ts';
 export * from './documents/shape.ts';
 export { invalid } from './errors.ts';
 export * from './for-recipes.ts';
+export { toWireBytes } from './key-value.ts';
 export { leaseOptionRules } from './session/session.ts';
 export * from './watch/follow.ts';
 export { RevisionWaiters } from './watch/revision-waiters.ts';
+export { type Turn, Turns } from './watch/turns.ts';

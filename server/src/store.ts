@@ -35,6 +35,7 @@ import type {
   WatchRequest,
   WatchSink,
 } from './core/model.ts';
+import type { Place, Standing } from './core/standing.ts';
 import type { RequestTotals, StoreReadings } from './metrics/readings.ts';
 
 export type {
@@ -425,6 +426,8 @@ export interface Store {
    */
   snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream>;
   openWatchStream(sink: WatchSink): WatchStream;
+  /** Finds the standing of a queue entry in the applied state of this member. */
+  standing(place: Place): Promise<Stamped<Standing>>;
   /** Resolves when the member has applied `revision`. */
   waitForRevision(revision: number): Promise<void>;
   /** Resolves after a linearizable read without keys, which proves that a quorum is available. */

@@ -326,7 +326,12 @@ test('[W-10] the member sends its ids when a client connects', async (t) => {
   await client.roundTrip();
   const ids = { clusterId: '42', memberId: '7', historyId: open.store.status().history?.id };
   assert.equal(client.greeting?.method, 'heartbeat');
-  assert.deepEqual(client.greeting.params, { ...ids, revision: 1, hasLeader: true });
+  assert.deepEqual(client.greeting.params, {
+    ...ids,
+    revision: 1,
+    hasLeader: true,
+    offersTurns: true,
+  });
 });
 
 test('[W-10] the member sends pings and heartbeats with its revision and whether it has a leader', async (t) => {

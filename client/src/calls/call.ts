@@ -27,6 +27,8 @@ export interface Call {
   readonly reject: (reason: unknown) => void;
   attempts: number;
   ticket: Ticket | undefined;
+  /** The parameter `turn` as JSON. A retry at a member of 1.0 is the same put without it, and so runs only once too. */
+  turn: string | undefined;
   /** True if an earlier attempt may have been applied. */
   uncertain: boolean;
   lastError: LockstepError | undefined;
@@ -54,11 +56,20 @@ export function newCall<Name extends MethodName>(
     frame: formatRequest(id, method, params),
     attempts: 0,
     ticket: undefined,
+    turn: undefined,
     uncertain: false,
     lastError: undefined,
     release: undefined,
     cancelRetry: undefined,
   };
+}
+
+/** Returns the request with the params that depend on the time of the attempt and on its member. */
+export function frameOf({ frame, ticket, turn }: Call, offersTurns?: boolean): string {
+  let more = turn !== undefined && offersTurns ? `,"turn":${turn}` : '';
+  if (ticket !== undefined) more += `,"once":${ticket.ledger.once(ticket)}`;
+  // Each of these methods has another parameter.
+  return more === '' ? frame : `${frame.slice(0, -2)}${more}}}`;
 }
 
 export function isTooLarge(frame: string): boolean {

@@ -1,4 +1,4 @@
-import { type Once, requestLimits } from '@lockstep/client/protocol';
+import { requestLimits } from '@lockstep/client/protocol';
 import { TransientMap } from '../transient-map.ts';
 
 /** The request number of a write, for a client id assigned by the cluster. */
@@ -12,12 +12,12 @@ export interface Ticket {
  * limited number of replies.
  */
 export class Ledger {
-  readonly clientId: string;
+  readonly #idJson: string;
   #next = 1;
   readonly #open = new TransientMap<number, true>();
 
   constructor(clientId: string) {
-    this.clientId = clientId;
+    this.#idJson = JSON.stringify(clientId);
   }
 
   /** Returns undefined if too many writes are pending. */
@@ -33,8 +33,9 @@ export class Ledger {
     this.#open.delete(sequence);
   }
 
-  once({ sequence }: Ticket): Once {
-    return { clientId: this.clientId, sequence, ackedBelow: this.#lowestOpen() };
+  /** Returns the parameter `once` as JSON, of less than {@link onceBytesMax} bytes. */
+  once({ sequence }: Ticket): string {
+    return `{"clientId":${this.#idJson},"sequence":${sequence},"ackedBelow":${this.#lowestOpen()}}`;
   }
 
   #lowestOpen(): number {
@@ -44,10 +45,3 @@ export class Ledger {
 }
 
 export const onceBytesMax = 160;
-
-/** Inserts `once` into the params of an encoded request. Adds at most {@link onceBytesMax} bytes. */
-export function withOnce(frame: string, { ledger, sequence }: Ticket): string {
-  const once = JSON.stringify(ledger.once({ ledger, sequence }));
-  const comma = frame.endsWith('{}}') ? '' : ',';
-  return `${frame.slice(0, -2)}${comma}"once":${once}}}`;
-}

@@ -23,8 +23,8 @@ import {
   UnavailableError,
 } from '../errors.ts';
 import { TransientMap } from '../transient-map.ts';
-import { type Call, type CallOptions, isTooLarge, newCall } from './call.ts';
-import { Ledger, type Ticket, withOnce } from './once.ts';
+import { type Call, type CallOptions, frameOf, isTooLarge, newCall } from './call.ts';
+import { Ledger, type Ticket } from './once.ts';
 
 export interface RequestSettings {
   readonly callTimeoutMs: number;
@@ -39,6 +39,7 @@ export interface RequestLink {
   readonly endpoint: string | undefined;
   start(): void;
   send(frames: readonly string[]): void;
+  offersTurns(): boolean | undefined;
   describe(): string;
 }
 
@@ -90,12 +91,16 @@ export class Requests {
     this.#settings = settings;
   }
 
-  /** @param changes false if the params make the call read-only, for a method that can change the store. */
+  /**
+   * @param changes false if the params make the call read-only, for a method that can change the store.
+   * @param turn see {@link Call.turn}.
+   */
   call<Name extends Exclude<MethodName, OperatorChangeName>>(
     method: Name,
     params: ParamsOf<Name>,
     options?: CallOptions,
     changes?: boolean,
+    turn?: string,
   ): Promise<ResultOf<Name>>;
   call<Name extends MethodName>(
     method: Name,
@@ -108,6 +113,7 @@ export class Requests {
     params: ParamsOf<Name>,
     options: CallOptions = {},
     changes = changesStore(method),
+    turn?: string,
   ): Promise<ResultOf<Name>> {
     const { signal, timeoutMs = this.#settings.callTimeoutMs } = options;
     // A lease that is granted while the client closes must still be revoked.
@@ -153,6 +159,7 @@ export class Requests {
         call.reject(errorFromCode('request_too_large', message));
         return;
       }
+      call.turn = turn;
       if (signal !== undefined) this.#cancelOnAbort(call, signal);
       this.#begin(call);
     });
@@ -373,7 +380,7 @@ export class Requests {
       if (this.#inFlight.size >= requestLimits.requestsInFlightMax) break;
       this.#waiting.delete(call.id);
       this.#inFlight.set(call.id, call);
-      frames.push(call.ticket === undefined ? call.frame : withOnce(call.frame, call.ticket));
+      frames.push(frameOf(call, this.#link.offersTurns()));
     }
     if (frames.length > 0) this.#link.send(frames);
   }

@@ -1,5 +1,6 @@
 import type {
   HeartbeatParams,
+  TurnNotice,
   WatchEndParams,
   WatchEventsParams,
   WatchProgressParams,
@@ -12,6 +13,7 @@ export interface Receiver {
   events(params: WatchEventsParams, bytes: number): void;
   progress(params: WatchProgressParams, bytes: number): void;
   ended(params: WatchEndParams): void;
+  turn(notice: Partial<TurnNotice>): void;
   heartbeat(params: HeartbeatParams): void;
 }
 
@@ -49,6 +51,8 @@ function notify(
     if (isWatchProgress(params)) receiver.progress(params, bytes);
   } else if (method === 'watch.end') {
     if (isWatchEnd(params)) receiver.ended(params);
+  } else if (method === 'watch.turn') {
+    receiver.turn(params);
   } else if (method === 'heartbeat') {
     if (isHeartbeat(params)) receiver.heartbeat(params);
   }

@@ -1,4 +1,4 @@
-import type { HeartbeatParams, KeySelector } from '@lockstep/client/protocol';
+import type { HeartbeatParams, KeySelector, TurnNotice } from '@lockstep/client/protocol';
 import {
   checkDomain,
   checkedWatchOptions,
@@ -61,6 +61,10 @@ export class Wire {
   declare hasDrainTime?: boolean;
   /** Called when another history has replaced that of the store. */
   readonly whenReplaced = new Set<() => void>();
+  /** Whether the member of the latest connection tells waiters of their turn [W-43]. */
+  declare offersTurns?: boolean | undefined;
+  /** Called with each notification `watch.turn`, and without one when the connection is lost. */
+  declare onTurn?: (notice?: Partial<TurnNotice>) => void;
   #closingSessions = false;
   readonly store = new StoreIdentity(() => {
     this.watcher.replaced();
@@ -111,6 +115,7 @@ export class Wire {
         },
         start: () => this.start(),
         send: (frames) => link.send(frames),
+        offersTurns: () => this.offersTurns,
         describe: () => machine.describeFailures(),
       },
       clock,
@@ -150,6 +155,7 @@ export class Wire {
         this.watcher.progress(params, bytes);
       },
       ended: (params) => this.watcher.ended(params),
+      turn: (notice) => this.onTurn?.(notice),
       heartbeat: (params) => {
         this.store.check(params);
         if (this.#machine.heartbeat(params.hasLeader)) this.#link.rotate('it has no leader');
@@ -281,6 +287,7 @@ export class Wire {
     this.#closed = true;
     this.watcher.close();
     this.requests.close();
+    this.onTurn?.();
     this.#login?.down();
     this.#link.close();
     this.#setStatus('closed');
@@ -321,6 +328,7 @@ export class Wire {
     if (problem !== undefined) return problem;
     if (typeof greeting?.clusterId !== 'string') return 'its first message has no cluster id';
     this.store.epochsUntil = 0;
+    this.offersTurns = greeting.offersTurns;
     return this.store.check(greeting);
   }
 
@@ -340,6 +348,7 @@ export class Wire {
     this.#login?.down();
     this.watcher.down();
     this.requests.down(end);
+    this.onTurn?.();
   }
 
   /**

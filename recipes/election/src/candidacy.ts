@@ -7,12 +7,13 @@ import {
   type Session,
 } from '@lockstep/client';
 import { processName } from '@lockstep/client/internal';
-import { LockLostError } from '@lockstep/locks';
 import {
+  entryGone,
   noDeadline,
   QueueEntry,
   type QueueRules,
   type TurnOptions,
+  waitsBehind,
 } from '@lockstep/locks/internal';
 import { type CandidateRecord, encodeRecord } from './candidate.ts';
 import type { ElectionKeys } from './keys.ts';
@@ -58,7 +59,7 @@ export async function takeOffice(
     entered(entry);
     await entry.waitForTurn({ signal, onQueued });
     const standing = await standingOf(client, keys, call);
-    if (standing.candidates[0]?.id !== entry.id) throw removed(entry);
+    if (standing.candidates[0]?.id !== entry.id) throw entryGone(entry.key);
     if (isToLead(standing)) break;
     entry = await enqueue(session, rulesOf(keys, proposal, { ...waiting, came }), call, entry);
   }
@@ -68,7 +69,7 @@ export async function takeOffice(
     .if(entry.condition)
     .do(op.put(keys.record(entry.id), record, { lease }), op.delete(keys.successor))
     .commit(call);
-  if (!succeeded) throw removed(entry);
+  if (!succeeded) throw entryGone(entry.key);
   return entry;
 }
 
@@ -77,12 +78,10 @@ type Stage = Pick<CandidateRecord, 'inOffice' | 'since' | 'came'>;
 function rulesOf(keys: ElectionKeys, proposal: Proposal, stage: Stage): QueueRules {
   const value = recordOf(proposal, stage);
   return {
-    kind: keys.kind,
     prefix: keys.candidates,
     scope: keys.candidates,
-    queues: [keys.candidates],
+    ...waitsBehind({ queues: [keys.candidates], kind: keys.kind }),
     value: () => proposal.value,
-    judge: (kv) => (keys.candidateOf(kv) !== undefined ? 'blocks' : 'unrelated'),
     beside: (id) => ({ key: keys.record(id), value }),
   };
 }
@@ -119,8 +118,4 @@ async function removeStaleCandidates(
       .do(...removal)
       .commit(call);
   }
-}
-
-function removed({ key }: QueueEntry): LockLostError {
-  return new LockLostError(`${key} does not exist: its lease has expired, or it was deleted`);
 }

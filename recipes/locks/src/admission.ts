@@ -4,15 +4,15 @@ import type { Claim } from './claim.ts';
 import { runsOf } from './reentry.ts';
 
 /**
- * So many waits of a client are in the queue of one lock. To enter a queue, and to leave it, members look at all its keys, so
- * a burst of thousands would hold up all other clients.
+ * So many waits of a client are in the queue of one lock. When a wait begins, and when it ends, its member looks at all
+ * keys of the queue, so a burst of thousands would hold up all other clients.
  */
 export const queuedWaitsMax = 100;
 
 interface Line {
   queued: number;
   /** Admits the waits that are held back, the oldest first. */
-  readonly held: Set<() => void>;
+  held: Set<() => void> | undefined;
 }
 
 const ofClients = new WeakMap<Client, TransientMap<string, Line>>();
@@ -30,9 +30,8 @@ export function admit(client: Client, name: string, claims: readonly Claim[]): A
   // Only a wait in the queue is found to be part of a deadlock, so those under a lock do not stand behind the others.
   const isOwn = runs.some((run) => claims.some((claim) => run.isUnder(claim)));
   const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
-  const lines = ofClients.get(client) ?? new TransientMap<string, Line>();
-  ofClients.set(client, lines);
-  const line = lines.get(id) ?? { queued: 0, held: new Set() };
+  const lines = linesOf(client);
+  const line = lines.get(id) ?? { queued: 0, held: undefined };
   lines.set(id, line);
   let enter = (): void => {};
   let turn: Promise<void> | undefined;
@@ -41,13 +40,21 @@ export function admit(client: Client, name: string, claims: readonly Claim[]): A
     turn = new Promise((resolve) => {
       enter = resolve;
     });
-    line.held.add(enter);
+    line.held = (line.held ?? new Set<() => void>()).add(enter);
   }
   const leave = (): void => {
-    if (line.held.delete(enter)) return;
-    const [next] = line.held;
-    if (next !== undefined && line.held.delete(next)) next();
+    if (line.held?.delete(enter)) return;
+    const next = line.held?.values().next().value;
+    if (next !== undefined && line.held?.delete(next)) next();
     else if (--line.queued === 0) lines.delete(id);
   };
   return { turn, leave };
+}
+
+function linesOf(client: Client): TransientMap<string, Line> {
+  const known = ofClients.get(client);
+  if (known !== undefined) return known;
+  const made = new TransientMap<string, Line>();
+  ofClients.set(client, made);
+  return made;
 }

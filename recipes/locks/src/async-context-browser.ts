@@ -4,7 +4,11 @@ export class AsyncLocalStorage<Store> {
     return undefined;
   }
 
-  run<Result>(_store: Store, task: () => Result): Result {
-    return task();
+  run<Argument, Result>(
+    _store: Store,
+    task: (argument: Argument) => Result,
+    argument: Argument,
+  ): Result {
+    return task(argument);
   }
 }

@@ -1,5 +1,6 @@
 import type { CallOptions, Compare } from '@lockstep/client';
-import type { QueueEntry, QueueRules } from './queue-entry.ts';
+import type { QueueEntry } from './queue-entry.ts';
+import type { QueueRules } from './queue-rules.ts';
 import type { StaleEntries } from './stale-entry.ts';
 
 /** The rules for acquiring one lock: its queue, and conditions besides the position in the queue. */

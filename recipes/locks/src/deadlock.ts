@@ -33,28 +33,37 @@ interface Wait {
  * Waits for `turns`. Ends the wait with an error if it certainly cannot succeed, because the caller waits for itself, or tasks
  * wait for each other's mutexes. That is only known for tasks that `run` has started. Warns of other long waits under a lock.
  */
-export async function untilTurnOrDeadlock(turns: Promise<void>, wait: Wait): Promise<void> {
+export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): Promise<void> {
   const { client } = wait;
   let isOver = false;
-  let cancel = (): void => {};
   let checked: CheckedWait | undefined;
-  const ended = turns.finally(() => {
+  let failure: { readonly error: unknown } | undefined;
+  let wake = (): void => {};
+  const end = (): void => {
     isOver = true;
-    cancel();
-    checked?.end();
+    wake();
+  };
+  turns.then(end, (error: unknown) => {
+    failure = { error };
+    end();
   });
+  // The checks run in this function, because only it is awaited by the tasks of the caller.
   for (let check = 0; ; check++) {
-    const due = new Promise<void>((resolve) => {
+    let cancel = (): void => {};
+    await new Promise<void>((resolve) => {
+      wake = resolve;
       cancel = client.clock.after(
         [searchAfterMs, longMs - searchAfterMs][check] ?? longMs,
         resolve,
       );
     });
-    await Promise.race([ended, due]);
-    if (isOver) return ended;
+    cancel();
+    if (isOver) break;
     checked ??= new CheckedWait(wait);
     checked.check(awaitingRuns(client), check > 0);
   }
+  checked?.end();
+  if (failure !== undefined) throw failure.error;
 }
 
 interface ClientChecks {

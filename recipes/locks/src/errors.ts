@@ -29,6 +29,10 @@ export class LockLostError extends LockstepError {
   }
 }
 
+export function entryGone(key: string): LockLostError {
+  return new LockLostError(`${key} does not exist: its lease has expired, or it was deleted`);
+}
+
 /** Code that runs under a lock tried to acquire the same lock, which would deadlock. */
 export class ReentryError extends LockstepError {
   override readonly name = 'ReentryError';

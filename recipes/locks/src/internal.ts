@@ -1,4 +1,5 @@
 /** The queue of the locks, for other recipes. It may change with any version. */
+export { entryGone } from './errors.ts';
 export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
 export { measuredWait } from './measured-wait.ts';
 export {
@@ -18,10 +19,9 @@ export {
   abandon,
   leave,
   QueueEntry,
-  type QueueRules,
-  type Relation,
   type TurnOptions,
 } from './queue-entry.ts';
+export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run } from './reentry.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export { onAbort } from './shared-listener.ts';

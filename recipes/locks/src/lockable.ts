@@ -63,6 +63,8 @@ export abstract class Lockable<
 > {
   abstract readonly name: string;
   protected readonly session: SessionSource;
+  #acquireRules: OptionRules | undefined;
+  #what: string | undefined;
 
   /** @param session with a client, its locks share a session that it opens and closes. */
   constructor(session: SessionSource | Client) {
@@ -91,7 +93,8 @@ export abstract class Lockable<
    * wait for each other; ClosedError if the client or the session is closed; any error of a write.
    */
   async acquire(given: AcquireOptions & Options = {} as AcquireOptions & Options): Promise<Held> {
-    const options = checkedOptions('acquire()', given, { ...acquireRules, ...this.ownOptionNames });
+    this.#acquireRules ??= { ...acquireRules, ...this.ownOptionNames };
+    const options = checkedOptions('acquire()', given, this.#acquireRules);
     const claims = this[claimsOf](options);
     const { timeoutMs, signal } = options;
     const beganAt = this.session.client.clock.now();
@@ -111,8 +114,8 @@ export abstract class Lockable<
     beganAt: number,
   ): Promise<Held> {
     const { client } = this.session;
-    const what = `the lock ${JSON.stringify(this.name)}`;
-    const ends = { signal: given, timeoutMs, beganAt, what, outlastsClosing: true };
+    this.#what ??= `the lock ${JSON.stringify(this.name)}`;
+    const ends = { signal: given, timeoutMs, beganAt, what: this.#what, outlastsClosing: true };
     const explain = closedErrorHere(client);
     const deadline = new WaitDeadline({ client }, ends);
     const { turn, leave: leaveLine } = admit(client, this.name, claims);
@@ -120,10 +123,12 @@ export abstract class Lockable<
     try {
       if (turn !== undefined) await Promise.race([turn, deadline.untilEnded()]);
       const { signal } = deadline;
-      const session = await deadline.currentSession(this.session);
+      const session =
+        deadline.openSession(this.session) ?? (await deadline.currentSession(this.session));
       const call = { signal, timeoutMs: noDeadline };
       signal.throwIfAborted();
-      await removeAllStale(session, claims, call);
+      if (claims.some(({ stale }) => stale !== undefined))
+        await removeAllStale(session, claims, call);
       // A semaphore has an additional condition, its limit. Checking it first saves two round trips.
       const triesFirst = claims.some(({ admit }) => admit !== undefined);
       const found = triesFirst ? await takeIfFree(session, claims, call) : 'taken';
@@ -199,11 +204,11 @@ export abstract class Lockable<
     const waited = this.#keepOpen();
     let lock: Held;
     try {
-      lock = await this.acquire({ ...options, maxMs: undefined });
+      lock = await this.acquire(withoutLimit(options));
     } finally {
       waited?.();
     }
-    return runTask(lock, this[claimsOf](), task, limit);
+    return await runTask(lock, this[claimsOf](), task, limit);
   }
 
   /**
@@ -215,7 +220,7 @@ export abstract class Lockable<
     options: RunLimit & Options = {} as RunLimit & Options,
   ): Promise<{ readonly result: Result } | undefined> {
     const limit = checkedRun('tryRun()', task, options);
-    const lock = await this.tryAcquire({ ...options, maxMs: undefined }).finally(this.#keepOpen());
+    const lock = await this.tryAcquire(withoutLimit(options)).finally(this.#keepOpen());
     return lock && { result: await runTask(lock, this[claimsOf](), task, limit) };
   }
 
@@ -278,6 +283,12 @@ function checkedRun(what: string, task: unknown, options: RunLimit): RunLimit {
   throw invalid(`the task is of type ${typeof task}; it must be a function`);
 }
 
+/** Returns the options for the wait, to which `maxMs` is unknown. */
+function withoutLimit<Options extends RunLimit>(options: Options): Options {
+  const isPlain = typeof options === 'object' && options !== null && options.maxMs === undefined;
+  return isPlain ? options : { ...options, maxMs: undefined };
+}
+
 /** Leaves the queues to other clients, and rejects when the closing client has ended. */
 function refuse(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
   abandon(entries);
@@ -325,14 +336,14 @@ async function takeIfNext(
   }
 }
 
-async function waitForTurns(
+function waitForTurns(
   claims: readonly Claim[],
   entries: readonly QueueEntry[],
   waiting: {
     readonly signal: AbortSignal;
     readonly onQueued: ((position: number) => void) | undefined;
   },
-): Promise<void> {
+): Promise<unknown> {
   const { signal, onQueued } = waiting;
   const positions = entries.map(() => 0);
   const report = (at: number, position: number): void => {
@@ -341,7 +352,7 @@ async function waitForTurns(
     const highest = Math.max(...positions);
     if (highest !== reported && highest > 0) onQueued?.(highest);
   };
-  await Promise.all(
+  return Promise.all(
     entries.map(async (entry, at) => {
       const admit = claims[at]?.admit;
       // The first entry in the queue of a semaphore may have to wait for the limit, and then has position 1.
@@ -350,7 +361,7 @@ async function waitForTurns(
         signal,
         onQueued: onQueued && ((before) => report(at, before + head)),
       });
-      await admit?.(entry, signal, () => report(at, head));
+      if (admit !== undefined) await admit(entry, signal, () => report(at, head));
       positions[at] = 0;
     }),
   );

@@ -6,6 +6,7 @@ import { Lock, type Ownership } from './lock.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
 import { conditionsIfFree, readQueues } from './queue.ts';
+import { waitsBehind } from './queue-rules.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 
 const kind = 'mutex';
@@ -31,14 +32,12 @@ export class Mutex extends Lockable {
     const blocks = (kv: KeyValue): boolean => isQueueEntry(kv, prefix, kind);
     this.#claim = {
       name,
-      kind,
       lock: `mutex ${name}`,
       stale: staleEntriesOf(options, kind, prefix),
       prefix,
       scope: prefix,
-      queues,
+      ...waitsBehind({ queues, kind }),
       value: () => JSON.stringify(record(options, client)),
-      judge: (kv) => (blocks(kv) ? 'blocks' : 'unrelated'),
       free: (call) => conditionsIfFree(client, queues, blocks, call),
     };
   }

@@ -27,9 +27,16 @@ export function checkedName(name: string): string {
 /** What a queue entry belongs to. Entries of released versions and of `etcdctl lock` have no kind. */
 export type QueueKind = 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job';
 
-/** Returns the last part of the key of a new queue entry: `<lease in hex>.<kind>-<random id>`. */
+const idStart = nanoid(13);
+let entries = 0;
+
+/**
+ * Returns the last part of the key of a new queue entry: `<lease in hex>.<kind>-<id>`. The ids of a process increase, so that a
+ * member keeps the keys of released locks next to each other in its index.
+ */
 export function newEntryId(lease: LeaseId, kind: QueueKind | undefined): string {
-  return `${leaseInHex(lease)}.${kind === undefined ? '' : `${kind}-`}${nanoid()}`;
+  const id = idStart + (entries++).toString(36).padStart(8, '0');
+  return `${leaseInHex(lease)}.${kind === undefined ? '' : `${kind}-`}${id}`;
 }
 
 /**

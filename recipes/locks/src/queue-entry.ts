@@ -13,35 +13,14 @@ import {
   type Session,
   TooLargeError,
 } from '@lockstep/client';
-import { lockChannel } from '@lockstep/client/internal';
-import { LockLostError } from './errors.ts';
-import { newEntryId, type QueueKind } from './name.ts';
-import { firstFound, type Queues, type QueuesRequest, readQueues } from './queue.ts';
+import { lockChannel, Turns, toWireBytes } from '@lockstep/client/internal';
+import { entryGone, LockLostError } from './errors.ts';
+import { newEntryId } from './name.ts';
+import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
+import type { QueueRules } from './queue-rules.ts';
+import { atTheHead, firstView, lookAhead, type QueueView, toldView } from './queue-view.ts';
 import { onAbort } from './shared-listener.ts';
 import { noDeadline } from './wait-deadline.ts';
-
-/**
- * How an older key affects a queue entry. `blocks`: the entry waits until the key is deleted. `clears`: neither this key nor
- * any older key blocks. `unrelated`: the key is not a queue entry, and the next older key has to be checked. `stranger` is
- * the old name of `unrelated`.
- */
-export type Relation = 'blocks' | 'clears' | 'unrelated' | 'stranger';
-
-export interface QueueRules {
-  /** Part of the keys of entries, so that queues of different kinds can have the same name. */
-  readonly kind?: QueueKind | undefined;
-  /** The prefix of the keys of entries. */
-  readonly prefix: string;
-  /** The prefix of all keys that can block an entry. */
-  readonly scope: string;
-  /** The prefixes of the queues in the scope. Without them, all keys of the scope are read. */
-  readonly queues?: readonly string[] | undefined;
-  /** Returns the value of an entry. @param hasTurn true if the entry does not have to wait any more. */
-  value(hasTurn: boolean): Bytes;
-  judge(older: KeyValue): Relation;
-  /** Returns a second key for the entry with this id, which is written and deleted together with the entry. */
-  beside?(id: string): { readonly key: string; readonly value: string };
-}
 
 export interface TurnOptions {
   readonly signal: AbortSignal;
@@ -51,16 +30,8 @@ export interface TurnOptions {
   readonly onQueued?: ((position: number) => void) | undefined;
 }
 
-interface QueueView {
-  /** The entry directly ahead; undefined if no entry blocks. */
-  readonly before: KeyValue | undefined;
-  /** True if `before` is the only older key. After its deletion, nothing blocks, because new keys are never older. */
-  readonly isOnly: boolean;
-  readonly revision: number;
-}
-
 /**
- * An entry in a queue: a key `<prefix><lease>.<kind>-<random id>`, attached to the lease of the session. Entries are ordered by create
+ * An entry in a queue: a key `<prefix><lease>.<kind>-<id>`, attached to the lease of the session. Entries are ordered by create
  * revision. Each entry only waits for the entry directly ahead, so that a release wakes one client. etcd's concurrency
  * package uses the same layout, so `etcdctl lock` waits in the same queue.
  */
@@ -91,7 +62,7 @@ export class QueueEntry {
 
   /** True if it is already known that no older key blocks this entry. */
   get hasTurn(): boolean {
-    return this.#view !== undefined && this.#view.before === undefined;
+    return this.#view === atTheHead;
   }
 
   /** The operations that delete the entry. Use them in a transaction with {@link condition}. */
@@ -120,11 +91,35 @@ export class QueueEntry {
    * @param insteadOf an entry that the same transaction deletes.
    * @throws LockLostError if `insteadOf` no longer exists.
    */
-  static async take(
+  static take(
     session: Session,
     queues: readonly QueueRules[],
     call: CallOptions,
     insteadOf?: QueueEntry,
+  ): Promise<readonly QueueEntry[]> {
+    const rules = queues[0];
+    const isOnePut = queues.length === 1 && rules?.beside === undefined && insteadOf === undefined;
+    if (!isOnePut || rules?.turn === undefined || !Turns.of(session.client).isOffered)
+      return QueueEntry.#takeInTxn(session, queues, call, insteadOf);
+    const { client, leaseId: lease } = session;
+    const id = newEntryId(lease, rules.kind);
+    const value = rules.value(false);
+    const put = { key: rules.prefix + id, value: toWireBytes(value), lease };
+    return Turns.of(client)
+      .enter(put, rules.turn.json, call)
+      .then(
+        (turn) => [
+          new QueueEntry({ session, rules, id, token: turn.revision, value }, toldView(turn)),
+        ],
+        (error: unknown) => failedToEnter(session, [put.key], error),
+      );
+  }
+
+  static #takeInTxn(
+    session: Session,
+    queues: readonly QueueRules[],
+    call: CallOptions,
+    insteadOf: QueueEntry | undefined,
   ): Promise<readonly QueueEntry[]> {
     return withNewIds(session, queues, async (ids) => {
       const replaced = insteadOf === undefined ? [] : keysOf(insteadOf.rules, insteadOf.id);
@@ -145,10 +140,8 @@ export class QueueEntry {
       return queues.map((rules, at) => {
         const [id = '', value = '', kvs = []] = [ids[at], values[at], reply.results[at]];
         const others = kvs.filter(({ wireKey }) => !replaced.some((key) => key === wireKey));
-        return new QueueEntry(
-          { session, rules, id, token, value },
-          firstView(rules, others, token),
-        );
+        const made = { session, rules, id, token, value };
+        return new QueueEntry(made, firstView(made, others));
       });
     });
   }
@@ -166,12 +159,11 @@ export class QueueEntry {
       const reply = await session.client.txn({ compare: conditions, success: puts }, call);
       if (!reply.succeeded) return undefined;
       const { revision: token } = reply.header;
-      const view = { before: undefined, isOnly: true, revision: token };
       return queues.map(
         (rules, at) =>
           new QueueEntry(
             { session, rules, id: ids[at] ?? '', token, value: values[at] ?? '' },
-            view,
+            atTheHead,
           ),
       );
     });
@@ -184,9 +176,9 @@ export class QueueEntry {
   async waitForTurn({ signal, onQueued }: TurnOptions): Promise<void> {
     let reported = 0;
     for (;;) {
-      this.#view ??= await this.#look(signal);
-      const { before, isOnly, revision } = this.#view;
-      if (before === undefined) return;
+      const view = this.#view ?? (await lookAhead(this, signal));
+      this.#view = view;
+      if (view.ahead === undefined) return;
       if (onQueued !== undefined) {
         const position = (await this.older({ signal })).kvs.filter(
           (kv) => this.rules.judge(kv) === 'blocks',
@@ -194,35 +186,24 @@ export class QueueEntry {
         if (position > 0 && position !== reported) onQueued(position);
         reported = position;
       }
-      const cleared = await this.#untilCleared(before, revision, signal);
-      if (cleared && isOnly) return;
-      this.#view = undefined;
+      const hasTurn = await traceWait(
+        this.rules.prefix,
+        view.ahead,
+        view.untilChange(this, signal),
+      );
+      this.#view = hasTurn ? atTheHead : undefined;
     }
   }
 
   /** Returns whether no older key blocks this entry, without waiting. @throws as {@link waitForTurn}. */
   async isNext(signal: AbortSignal): Promise<boolean> {
-    this.#view ??= await this.#look(signal);
+    this.#view ??= await lookAhead(this, signal);
     return this.hasTurn;
   }
 
   /** The old name of {@link waitForTurn}. */
   turn(options: TurnOptions): Promise<void> {
     return this.waitForTurn(options);
-  }
-
-  /** Finds the entry directly ahead, and checks in the same read that this entry exists. */
-  async #look(signal: AbortSignal): Promise<QueueView> {
-    const { kvs, revision } = await this.older({ signal, limit: 2 });
-    const [newest] = kvs;
-    const isUnclear = newest !== undefined && isUnrelated(this.rules.judge(newest));
-    const { kvs: all, revision: seenAt } = isUnclear
-      ? await this.older({ signal })
-      : { kvs, revision };
-    const deciding = all.find((kv) => !isUnrelated(this.rules.judge(kv)));
-    const blocks = deciding !== undefined && this.rules.judge(deciding) === 'blocks';
-    const before = blocks ? deciding : undefined;
-    return { before, isOnly: all.length === 1, revision: seenAt };
   }
 
   /**
@@ -248,11 +229,7 @@ export class QueueEntry {
         ? await this.#newest(limit, request)
         : await readQueues(this.session.client, queues ?? [scope], { ...request, queueOnly });
     const [own, other] = read.also;
-    if (own?.createRevision !== this.token) {
-      throw new LockLostError(
-        `${this.key} does not exist: its lease has expired, or it was deleted`,
-      );
-    }
+    if (own?.createRevision !== this.token) throw entryGone(this.key);
     return { kvs: read.kvs.toReversed(), also: other, revision: read.revision };
   }
 
@@ -273,24 +250,6 @@ export class QueueEntry {
     const { header, results } = await this.session.client.txn({ success }, call);
     const [kvs = [], ...singles] = results.map((result) => result.kvs);
     return { kvs: kvs.toReversed(), also: singles.map(([kv]) => kv), revision: header.revision };
-  }
-
-  /**
-   * Waits until the entry ahead no longer blocks, or this entry is deleted.
-   * @returns true if this entry still existed when the entry ahead stopped blocking.
-   */
-  async #untilCleared(before: KeyValue, revision: number, signal: AbortSignal): Promise<boolean> {
-    const ranges = [before.key, this.key];
-    const watching = { ranges, startRevision: revision + 1, signal };
-    const wait = firstFound(this.session.client, watching, (events) => {
-      const isGone = events.some(({ type, key }) => type === 'delete' && key === this.key);
-      const isCleared = events.some(
-        ({ type, key, kv }) =>
-          key === before.key && (type === 'delete' || this.rules.judge(kv) === 'clears'),
-      );
-      return isGone || isCleared ? !isGone : undefined;
-    });
-    return (await traceWait(this.rules.prefix, before.key, wait)) === true;
   }
 }
 
@@ -315,23 +274,7 @@ export function abandon(entries: readonly QueueEntry[]): void {
   if (session !== undefined) removeUntilGone(session, () => leave(entries));
 }
 
-function isUnrelated(relation: Relation): boolean {
-  return relation === 'unrelated' || relation === 'stranger';
-}
-
-/** Finds the entry directly ahead from the newest keys. Returns undefined if older keys have to be read. */
-function firstView(
-  rules: QueueRules,
-  [newest, ...more]: readonly KeyValue[],
-  revision: number,
-): QueueView | undefined {
-  const relation = newest === undefined ? 'clears' : rules.judge(newest);
-  if (isUnrelated(relation)) return undefined;
-  const before = relation === 'blocks' ? newest : undefined;
-  return { before, isOnly: more.length === 0, revision };
-}
-
-/** Calls `enter` with an id for each new entry. If the outcome is unknown, deletes their keys in the background. */
+/** Calls `enter` with an id for each new entry. */
 async function withNewIds<Result>(
   session: Session,
   queues: readonly QueueRules[],
@@ -341,17 +284,21 @@ async function withNewIds<Result>(
   try {
     return await enter(ids);
   } catch (error) {
-    if (error instanceof LeaseNotFoundError) {
-      // The next acquisition uses a new session.
-      session.leaseGone();
-      throw new LeaseLostError('the session is lost: its lease has expired or was revoked', error);
-    }
-    if (isWithoutEffect(error)) throw error;
     const keys = queues.flatMap((rules, at) => keysOf(rules, ids[at] ?? ''));
-    const remove = () => session.client.txn({ success: keys.map((key) => op.delete(key)) });
-    removeInDoubt(session, remove);
-    throw error;
+    return failedToEnter(session, keys, error);
   }
+}
+
+/** Throws the error for the caller. If the keys may have been written, deletes them in the background. */
+function failedToEnter(session: Session, keys: readonly string[], error: unknown): never {
+  if (error instanceof LeaseNotFoundError) {
+    // The next acquisition uses a new session.
+    session.leaseGone();
+    throw new LeaseLostError('the session is lost: its lease has expired or was revoked', error);
+  }
+  if (isWithoutEffect(error)) throw error;
+  removeInDoubt(session, () => session.client.txn({ success: keys.map((key) => op.delete(key)) }));
+  throw error;
 }
 
 function isWithoutEffect(error: unknown): boolean {

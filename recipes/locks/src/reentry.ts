@@ -8,7 +8,24 @@ interface LockId {
 }
 
 const runsAround = new AsyncLocalStorage<readonly Run[]>();
-let runs = 0;
+const noRuns: readonly Run[] = [];
+
+/** A function with a name of its own, which shows in the stack traces of the task that it awaits. */
+interface Frame {
+  readonly name: string;
+  readonly call: <Result>(task: () => Promise<Result> | Result) => Promise<Result>;
+}
+
+/** The frames of tasks that have ended. V8 takes longer for a new name than for the rest of a run. */
+const spareFrames: Frame[] = [];
+const spareFramesMax = 1_000;
+let frames = 0;
+
+function newFrame(): Frame {
+  const name = `lockstep-run-${++frames}`;
+  const named: Record<string, Frame['call']> = { [name]: async (task) => await task() };
+  return { name, call: named[name] as Frame['call'] };
+}
 
 /**
  * A task under one or more locks. Code that it has started may continue after its end, and is then no longer under the locks.
@@ -17,8 +34,8 @@ let runs = 0;
 export class Run {
   readonly client: Client;
   readonly keys: readonly string[];
-  /** The name of the function in which the task runs. */
-  readonly id: string;
+  /** The name of the function in which the task runs. Unique among the tasks that are not over. */
+  id = '';
   readonly locks: readonly LockId[];
   #isOver = false;
 
@@ -26,18 +43,18 @@ export class Run {
   constructor(client: Client, claims: readonly LockId[], keys: readonly string[] = []) {
     this.client = client;
     this.keys = keys;
-    this.id = `lockstep-run-${++runs}`;
     this.locks = claims;
   }
 
-  async perform<Result>(task: () => Promise<Result>): Promise<Result> {
-    const { id } = this;
-    const { [id]: named = task } = { [id]: async () => await task() };
+  async perform<Result>(task: () => Promise<Result> | Result): Promise<Result> {
+    const frame = spareFrames.pop() ?? newFrame();
+    this.id = frame.name;
     this.#isOver = false;
     try {
-      return await runsAround.run([...runsOfCaller(), this], named);
+      return await runsAround.run([...runsOfCaller(), this], frame.call<Result>, task);
     } finally {
       this.#isOver = true;
+      if (spareFrames.length < spareFramesMax) spareFrames.push(frame);
     }
   }
 
@@ -67,11 +84,11 @@ export function keysOf(some: readonly Run[]): readonly string[] {
 
 /** Returns the tasks that have started the caller and still run. */
 export function runsOfCaller(): readonly Run[] {
-  return (runsAround.getStore() ?? []).filter((run) => !run.isOver);
+  return runsAround.getStore()?.filter((run) => !run.isOver) ?? noRuns;
 }
 
 export function runsOf(client: Client): readonly Run[] {
-  return runsOfCaller().filter((run) => run.client === client);
+  return runsAround.getStore()?.filter((run) => !run.isOver && run.client === client) ?? noRuns;
 }
 
 /**

@@ -34,7 +34,7 @@ export async function runTask<Held extends Lock, Result>(
   const work = async (): Promise<Result> => {
     // The client may have been closed just after the lock was acquired.
     if (session.endedBy === 'close') session.assertValid();
-    const running = run.perform(async () => task(lock, stop.signal));
+    const running = run.perform(() => task(lock, stop.signal));
     if (maxMs === undefined) return running;
     const late = new DeadlineError(`the task under the lock did not end within ${maxMs} ms`);
     return withLimit(running, { lock, maxMs, stop, late });
@@ -93,9 +93,9 @@ async function release<Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
   details: { readonly cause?: unknown; readonly result?: unknown },
 ): Promise<LockLostError | undefined> {
   const lock = releasing.current();
-  lock.remainingMs(); // Detects an expired lease before the session's timer does.
-  const wasLost = lock.lost.aborted;
-  const reason: unknown = lock.lost.reason;
+  // Detects an expired lease before the session's timer does, and does not create the signal of a lock that is held.
+  const wasLost = lock.remainingMs() <= 0 && lock.lost.aborted;
+  const reason: unknown = wasLost ? lock.lost.reason : undefined;
   await releasing.release(lock);
   if (!wasLost) return undefined;
   const why = reason instanceof Error ? reason.message : 'the lock is lost';

@@ -15,6 +15,7 @@ import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
 import { conditionsIfFree, readQueues } from './queue.ts';
 import { abandon } from './queue-entry.ts';
+import { waitsBehind } from './queue-rules.ts';
 import { sessionSource } from './session-source.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 
@@ -84,16 +85,13 @@ export class ReadLocks extends Lockable {
     const blocks = (kv: KeyValue): boolean => isQueueEntry(kv, writes, kind) && !isDowngraded(kv);
     this.#claim = {
       name,
-      kind,
       lock: `rwlock ${name}`,
       stale: staleEntriesOf(options, kind, reads, writes),
       prefix: reads,
       scope: writes,
-      queues: [writes],
-      value: () => JSON.stringify(record(options, client)),
       // A downgraded writer held the lock, so there are no older writers.
-      judge: (kv) =>
-        !isQueueEntry(kv, writes, kind) ? 'unrelated' : isDowngraded(kv) ? 'clears' : 'blocks',
+      ...waitsBehind({ queues: [writes], kind, clearedBy: downgradedMark }),
+      value: () => JSON.stringify(record(options, client)),
       free: (call) => conditionsIfFree(client, [writes], blocks, call),
     };
   }
@@ -123,14 +121,12 @@ export class WriteLocks extends Lockable<WriteLock> {
       isQueueEntry(kv, reads, kind) || isQueueEntry(kv, writes, kind);
     this.#claim = {
       name,
-      kind,
       lock: `rwlock ${name}`,
       stale: staleEntriesOf(options, kind, reads, writes),
       prefix: writes,
       scope: all,
-      queues: [reads, writes],
+      ...waitsBehind({ queues: [reads, writes], kind }),
       value: () => JSON.stringify(record(options, client)),
-      judge: (kv) => (isOfThisLock(kv) ? 'blocks' : 'unrelated'),
       free: (call) => conditionsIfFree(client, [reads, writes], isOfThisLock, call),
       // `downgrade` writes the key a second time.
       guard: ({ key, token }) => compare.modRevision(key, '=', token),

@@ -28,6 +28,7 @@ import { checkedName, isQueueEntry } from './name.ts';
 import { firstFound, noKeysAfter, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { traceWait } from './queue-entry.ts';
+import { waitsBehind } from './queue-rules.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 import { noDeadline } from './wait-deadline.ts';
 
@@ -107,17 +108,14 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     return [
       {
         name: this.name,
-        kind,
         lock: `semaphore ${this.name}`,
         stale: staleEntriesOf(this.#options, kind, permits),
         prefix: permits,
         scope: permits,
-        queues: [permits],
+        // Permits are granted in order, so all entries ahead of a holder are also holders.
+        ...waitsBehind({ queues: [permits], kind, clearedBy: 'held' }),
         value: (held) =>
           JSON.stringify({ ...record(this.#options, this.session.client), weight, held }),
-        // Permits are granted in order, so all entries ahead of a holder are also holders.
-        judge: (kv) =>
-          !isQueueEntry(kv, permits, kind) ? 'unrelated' : isHeld(kv) ? 'clears' : 'blocks',
         free: async (call) => {
           const isEnough = (newest: readonly KeyValue[]): boolean =>
             newest.some((kv) => isQueueEntry(kv, permits, kind) && !isHeld(kv));

@@ -5,6 +5,8 @@ import { invalid } from '@lockstep/client/internal';
 export interface SessionSource extends Pick<Session, 'client' | 'remainingMs' | 'current'> {
   /** Whether a wait whose session is lost continues with the next one. A session that the caller has opened ends its waits. */
   readonly outlastsLoss?: boolean | undefined;
+  /** The latest result of `current`, if this is no session itself. */
+  readonly latest?: Session | undefined;
 }
 
 const ofClients = new WeakMap<Client, SharedSession>();
@@ -26,6 +28,7 @@ export function sessionSource(given: SessionSource | Client): SessionSource {
 class SharedSession implements SessionSource {
   readonly outlastsLoss = true;
   readonly client: Client;
+  latest: Session | undefined;
   #opened: Promise<Session> | undefined;
 
   constructor(client: Client) {
@@ -41,7 +44,8 @@ class SharedSession implements SessionSource {
     const opened = this.#opened ?? Session.open(this.client);
     this.#opened = opened;
     try {
-      return await (await opened).current();
+      this.latest = await (await opened).current();
+      return this.latest;
     } catch (error) {
       if (this.#opened === opened) this.#opened = undefined;
       throw error;

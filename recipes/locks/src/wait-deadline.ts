@@ -52,8 +52,9 @@ export class WaitDeadline {
     this.#client = client;
     this.#isUnderLock = isUnderLock(client);
     const { signal, timeoutMs, what, outlastsClosing = this.#isUnderLock } = ends;
-    const closing = outlastsClosing ? undefined : client.closing;
-    for (const end of [signal, lost, closing]) this.#endOn(end);
+    this.#endOn(signal);
+    this.#endOn(lost);
+    if (!outlastsClosing) this.#endOn(client.closing);
     if (timeoutMs === undefined || this.signal.aborted) return;
     const late = (): void => {
       const { state, reason } = client.connection;
@@ -75,17 +76,24 @@ export class WaitDeadline {
     return !this.#isUnderLock && isFinishing(this.#client);
   }
 
+  /** Does the work of {@link currentSession} if that needs no wait; otherwise returns undefined. */
+  openSession(source: SessionSource): Session | undefined {
+    const session = source.latest ?? source;
+    // Only an open session lasts for some time.
+    if (session.remainingMs() <= 0 || this.isTooLate) return undefined;
+    this.#endOn((session as Session).lost);
+    return session as Session;
+  }
+
   /**
    * Returns the session, or after a loss the one that replaces it. From then on, its loss ends the wait. If it is
    * {@link isTooLate}, waits for this end.
    * @throws ClosedError if the session was closed; the reason of {@link signal}; any error of a session.
    */
-  async currentSession(session: SessionSource): Promise<Session> {
-    const current =
-      // Only an open session lasts for some time.
-      session.remainingMs() > 0
-        ? (session as Session)
-        : await Promise.race([session.current(), this.untilEnded()]);
+  async currentSession(source: SessionSource): Promise<Session> {
+    const open = this.openSession(source);
+    if (open !== undefined) return open;
+    const current = await Promise.race([source.current(), this.untilEnded()]);
     this.#endOn(current.lost);
     return this.isTooLate ? this.untilEnded() : current;
   }

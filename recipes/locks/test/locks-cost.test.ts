@@ -8,7 +8,7 @@ import { startCluster } from '../../../test/support/contenders.ts';
 
 interface Counted {
   readonly session: Session;
-  /** The number of events received by each watch. */
+  /** The number of notifications of a turn, and of events received by each watch. */
   wakeUps(): number;
   /** The number of requests with this method. */
   requests(method: string): number;
@@ -32,6 +32,7 @@ async function counted(cluster: TestCluster, ttl = 10): Promise<Counted> {
           if (text.includes('"key":')) framesWithKeys++;
           for (const { method, params } of messagesIn(text)) {
             if (method === 'watch.events') wakeUps += params?.watchIds?.length ?? 0;
+            if (method === 'watch.turn') wakeUps++;
           }
           handler.frame(text);
         },
@@ -71,9 +72,25 @@ test('a free lock takes one request and its release another, and no response con
   const { session, requests, framesWithKeys } = await counted(await startCluster(t, 1));
   const lock = await new Mutex(session, 'free').acquire();
   await lock.release();
-  const methods = ['kv.txn', 'kv.deleteRange', 'kv.range', 'watch.create'];
-  assert.deepEqual(methods.map(requests), [1, 1, 0, 0]);
+  const methods = ['kv.put', 'kv.deleteRange', 'kv.txn', 'kv.range', 'watch.create'];
+  assert.deepEqual(methods.map(requests), [1, 1, 0, 0, 0]);
   assert.equal(framesWithKeys(), 0);
+});
+
+test('a lock with a wait takes one request too, with no read and no watch', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const [first, second, third] = [
+    await counted(cluster),
+    await counted(cluster),
+    await counted(cluster),
+  ];
+  const held = await new Mutex(first.session, 'a').acquire();
+  const runs = [second, third].map(({ session }) => new Mutex(session, 'a').run(() => {}));
+  await cluster.advance(1_000);
+  await cluster.advanceUntil(Promise.all([held.release(), ...runs]));
+  const methods = ['kv.put', 'kv.deleteRange', 'kv.txn', 'kv.range', 'watch.create', 'watch.turn'];
+  for (const { requests } of [second, third])
+    assert.deepEqual(methods.map(requests), [1, 1, 0, 0, 0, 0]);
 });
 
 test('a release of a lock sends an event only to the next client in the queue', async (t) => {
@@ -114,7 +131,7 @@ test('a release of a lock sends an event only to the next client in the queue', 
   }
 });
 
-test('a client that leaves the queue causes an event only for the client behind it', async (t) => {
+test('a client that leaves the queue ends its own wait, and wakes only the client behind it', async (t) => {
   const cluster = await startCluster(t, 1);
   const processes = await Promise.all(Array.from({ length: 6 }, () => counted(cluster)));
   const [first, ...others] = processes;
@@ -131,7 +148,7 @@ test('a client that leaves the queue causes an event only for the client behind 
   await cluster.advance(1_000);
   assert.deepEqual(
     processes.map(({ wakeUps }) => wakeUps()),
-    [0, 0, 0, 0, 1, 0],
+    [0, 0, 0, 1, 1, 0],
   );
 });
 

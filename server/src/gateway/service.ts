@@ -4,6 +4,7 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
+import type { Place, Standing } from '../core/standing.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
 import type { RequestLimits } from '../service/checks.ts';
@@ -29,6 +30,7 @@ import type {
   StoreMethod,
   WatchSink,
 } from '../store.ts';
+import { readStanding } from './standing.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
 /** The upstream cluster as one user may use it. All promises reject only with a TableError. */
@@ -74,6 +76,10 @@ export class GatewayService extends Service {
 
   lastingCaller(caller: Caller): Caller {
     return withoutExpiry(caller);
+  }
+
+  standing(place: Place, caller: Caller): Promise<Stamped<Standing>> {
+    return readStanding(this.storeFor('kv.txn', caller), place);
   }
 
   openWatches(sink: WatchSink): Watches {

@@ -1,11 +1,13 @@
 /** Reads of one revision. Long reads take many turns of the event loop, so that they do not block other requests. */
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
-import { type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
+import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
 import { Pace } from '../core/mvcc/pace.ts';
 import { type Past, readChanges, recall } from '../core/mvcc/past.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
+import type { StoreTxn } from '../core/mvcc/store-txn.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
+import { type Place, type Standing, StandingFinder } from '../core/standing.ts';
 import type {
   ChangesReply,
   ChangesRequest,
@@ -69,6 +71,25 @@ export async function readTxn(
   const pin = (): (() => void) => store.pins.pin(store.compactRevision);
   const outcome = await inTurns(member, runTxn(store, txn, request, Infinity), pin);
   return { outcome, revision: txn.revision };
+}
+
+/** Finds the standing of a queue entry. A short queue takes no promise. */
+export function readStanding(member: Reader, place: Place): Standing | Promise<Standing> {
+  const { store } = member.machine;
+  const txn = store.read(paceOf(keysPerTurn));
+  return inTurns(member, standingSteps(txn, place), () => store.pins.pin(txn.revision));
+}
+
+function* standingSteps(txn: StoreTxn, place: Place): Steps<Standing> {
+  const finder = new StandingFinder(place);
+  const take = (kv: KeyValue): boolean => {
+    finder.take(kv);
+    return false;
+  };
+  for (const queue of place.queues) yield* txn.visit(queue, take);
+  // The entry of a reader is not in the queue that it waits for.
+  if (!finder.standing.exists) yield* txn.visit({ key: place.key, rangeEnd: emptyBytes }, take);
+  return finder.standing;
 }
 
 type PastReader = Reader & { readonly machine: Past };

@@ -15,6 +15,7 @@ import { isReadOnly } from '../core/model.ts';
 import { type RequestRefusal, txnKeysReadMax } from '../core/mvcc/txn.ts';
 import { isVoter } from '../core/raft/membership.ts';
 import { noMember } from '../core/raft/types.ts';
+import type { Place, Standing } from '../core/standing.ts';
 import type { RequestTotals, StoreReadings } from '../metrics/readings.ts';
 import type {
   AuthView,
@@ -46,6 +47,7 @@ import {
   readPast,
   readRange,
   readScan,
+  readStanding,
   readTxn,
 } from './sliced-reads.ts';
 import { Backups } from './snapshots/backups.ts';
@@ -257,6 +259,14 @@ export class MemberStore implements Store {
     if ('refused' in outcome) throw this.#refusal(outcome.refused);
     this.#member.machine.counts.txn(outcome.reply);
     return { stamp: { revision, term }, ...outcome.reply };
+  }
+
+  async standing(place: Place): Promise<Stamped<Standing>> {
+    if (this.#member.isCorrupt) throw new TableError('corrupt');
+    const stamp = this.stamp();
+    const found = readStanding(this.#member, place);
+    const { exists, ahead, isOnly } = found instanceof Promise ? await found : found;
+    return { exists, ahead, isOnly, stamp };
   }
 
   leaseKeys(id: LeaseId): readonly ByteString[] {

@@ -7,6 +7,7 @@ import {
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
+import type { Place, Standing } from '../core/standing.ts';
 import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
 import type {
   ReplyOf,
@@ -146,6 +147,17 @@ export abstract class Service {
   }
 
   abstract openWatches(sink: WatchSink): Watches;
+
+  /**
+   * Finds the standing of a queue entry, at a revision that is not older than any that this service has reported.
+   * @param linearizable true if the entry may have been created at another member.
+   * @throws TableError if the caller may not read the entry and its queues.
+   */
+  abstract standing(
+    place: Place,
+    caller: Caller,
+    linearizable: boolean,
+  ): Promise<Stamped<Standing>>;
 
   /**
    * Returns the caller for a long call that consists of several requests: its token does not expire in the

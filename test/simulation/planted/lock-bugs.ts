@@ -2,7 +2,7 @@ import type { PlantedBug } from './planted-bug.ts';
 
 const locks = 'recipes/locks/src';
 
-/** Bugs of locks that only the requests of a whole service reveal. */
+/** Bugs of locks and of the turns of their queues. */
 export const lockBugs: readonly PlantedBug[] = [
   {
     name: 'lock-deadlock-without-a-circle',
@@ -48,8 +48,8 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/wait-deadline.ts`,
-        find: 'const closing = outlastsClosing ? undefined : client.closing;',
-        replace: 'const { closing } = client;',
+        find: 'if (!outlastsClosing) this.#endOn(client.closing);',
+        replace: 'this.#endOn(client.closing);',
       },
     ],
     effect: 'Running work gets a ClosedError for its next lock when the client is being closed.',
@@ -71,6 +71,32 @@ export const lockBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'Closing the client takes the locks from running tasks.',
+    world: 'locks',
+    seeds: 40,
+  },
+  {
+    name: 'lock-turn-after-any-deletion',
+    edits: [
+      {
+        file: 'server/src/service/turns.ts',
+        find: 'const hasTurn = !isGone && wait.isOnly && !more;',
+        replace: 'const hasTurn = !isGone;',
+      },
+    ],
+    effect: 'A waiter gets the lock when the waiter ahead gives up.',
+    world: 'locks',
+    seeds: 40,
+  },
+  {
+    name: 'lock-turn-forgotten-with-the-connection',
+    edits: [
+      {
+        file: 'client/src/watch/turns.ts',
+        find: 'if (notice === undefined) this.#askAllAgain();',
+        replace: 'if (notice === undefined) return;',
+      },
+    ],
+    effect: 'A waiter whose member has failed never learns of its turn.',
     world: 'locks',
     seeds: 40,
   },

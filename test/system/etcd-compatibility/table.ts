@@ -33,7 +33,7 @@ export const exceptions: Readonly<Record<string, Exception>> = {
     'with authentication enabled, it needs a token, which may have expired, of a user with write permission for all keys of the lease; etcd needs none',
   ),
   'Lock.Lock': differs(
-    'a temporary error such as `no leader` keeps its gRPC code; etcd returns `Unknown`',
+    'a waiting call fails as soon as its lease has expired, and in etcd only when it is first; a temporary error such as `no leader` keeps its gRPC code, and etcd returns `Unknown`',
   ),
   'Election.Campaign': differs('as `Lock.Lock`'),
   'Election.Proclaim': differs('as `Lock.Lock`'),

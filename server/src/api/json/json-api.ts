@@ -1,8 +1,9 @@
-import type {
-  HeartbeatParams,
-  ParamsOf,
-  ResultOf,
-  UnaryMethodName,
+import {
+  type HeartbeatParams,
+  type ParamsOf,
+  type ResultOf,
+  TableError,
+  type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Forward, Service } from '../../service/service.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
@@ -29,7 +30,8 @@ export class JsonApi {
       ...maintenanceMethods(service),
       ...authMethods(service),
     };
-    this.#methods = service.forward === undefined ? methods : forwarding(methods, service.forward);
+    const all = service.forward === undefined ? methods : forwarding(methods, service.forward);
+    this.#methods = { ...all, 'kv.put': withTurns(all['kv.put']) };
   }
 
   /** Runs a method with parsed params. @throws TableError (rejects) */
@@ -67,8 +69,23 @@ export class JsonApi {
       formerClusterIds: history?.formerClusterIds.length ? history.formerClusterIds : undefined,
       epochsUntil,
       mayBeReplaced: mayBeReplaced || undefined,
+      offersTurns: true,
     };
   }
+}
+
+/** Returns a `kv.put` that also takes the parameter `turn`. */
+export function withTurns(put: Method<'kv.put'>): Method<'kv.put'> {
+  return (params, store, context) => {
+    const { turn } = params;
+    if (turn === undefined) return put(params, store, context);
+    if (context.turns === undefined) {
+      throw new TableError('invalid_params', 'params.turn requires a WebSocket connection');
+    }
+    // A gateway may forward the params to a member.
+    const plain = Object.assign(params, { turn: undefined });
+    return context.turns.enter(params, turn, context.caller, () => put(plain, store, context));
+  };
 }
 
 /** Returns methods that run only if `forward` has not taken the call. */

@@ -18,6 +18,7 @@ export const samples: Samples = {
     { key: 'a', value: '1' },
     { key: 'b', value: { base64: '/w==' }, lease: '7', prevKv: true },
     { key: 'a', ignoreValue: true, ignoreLease: true },
+    { key: 'q/7.a', value: '', lease: '7', turn: { queues: ['q/'], kind: 'mutex' } },
     { key: 'c', value: '2', once: { clientId: '1', sequence: 1, ackedBelow: 1 } },
   ],
   'kv.deleteRange': [
@@ -77,6 +78,13 @@ export const samples: Samples = {
   'watch.cancel': [{ watchId: 5 }],
   'watch.credit': [{ watchId: 5, credits: 2 }],
   'watch.progress': [{}],
+  'watch.turn': [
+    {
+      key: 'q/7.a',
+      createRevision: 2,
+      turn: { queues: ['q/', 'r/'], kind: 'rwlock', clearedBy: 'held' },
+    },
+  ],
   'cluster.members': [{}, { linearizable: true }],
   'cluster.memberAdd': [{ peerAddress: '10.0.0.4:2380', learner: true }, { peerAddress: 'x' }],
   'cluster.memberRemove': [{ memberId: '42' }],

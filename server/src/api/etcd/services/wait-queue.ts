@@ -6,15 +6,16 @@ import {
   rangeMessage,
   watchMessage,
 } from '../../../core/messages/requests.ts';
+import type { Place } from '../../../core/standing.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
+import { Turns, type Woken } from '../../../service/turns.ts';
 import type {
   Compare,
   KeyRange,
   KeyValue,
   RangeReply,
-  RangeRequest,
   Stamp,
   Stamped,
   TxnOperation,
@@ -99,25 +100,38 @@ export class WaitQueue {
   async wait(entry: QueueEntry, expired: string): Promise<Stamp> {
     // If an existing entry is already first, an earlier call holds the lock, and this call must not delete the entry.
     let isHeld = entry.found !== undefined;
+    const turns = new Turns(this.#service, { staysWithoutLeader: true });
+    const { signal } = this.#call;
+    let woken: Woken = () => {};
+    const aborted = (): void => woken(undefined);
+    signal.addEventListener('abort', aborted, { once: true });
+    const place: Place = {
+      key: entry.key,
+      createRevision: entry.revision,
+      queues: [this.#range],
+      relationTo: () => 'blocks',
+    };
     try {
-      for (;;) {
-        const before = await this.#lastBefore(entry.revision);
-        const [kv] = before.kvs;
-        if (kv === undefined) break;
-        isHeld = false;
-        await this.#untilDeleted(kv, before.stamp.revision + 1);
+      for (let linearizable = false; ; linearizable = true) {
+        const later = new Promise<number | undefined>((resolve) => {
+          woken = resolve;
+        });
+        const question = { place, caller: this.#caller, linearizable, woken };
+        const { exists, ahead, stamp } = await turns.ask(question);
+        if (!exists) throw new GrpcError(grpcCodes.unknown, expired);
+        isHeld &&= ahead === undefined;
+        const revision = ahead === undefined || signal.aborted ? stamp.revision : await later;
+        // The client has disconnected and would not release the lock.
+        if (signal.aborted) throw canceled();
+        if (revision !== undefined) return { revision, term: stamp.term };
       }
-      const own = await this.#read(rangeMessage.of({ key: entry.key }));
-      if (own.kvs[0]?.createRevision !== entry.revision) {
-        throw new GrpcError(grpcCodes.unknown, expired);
-      }
-      // The client has disconnected and would not release the lock.
-      if (this.#call.signal.aborted) throw canceled();
-      return own.stamp;
     } catch (error) {
       // If this fails too, the entry is deleted when its lease expires.
       if (!isHeld) await this.leave(entry.key, entry.revision).catch(() => {});
       throw error;
+    } finally {
+      signal.removeEventListener('abort', aborted);
+      turns.close();
     }
   }
 
@@ -157,36 +171,15 @@ export class WaitQueue {
   }
 
   first(): Promise<RangeReply & { stamp: Stamp }> {
-    const range = rangeMessage.of(this.#range);
-    return this.#read({ ...range, limit: 1, sortOrder: 'ascend', sortTarget: 'create' });
+    const oldest = { limit: 1, sortOrder: 'ascend', sortTarget: 'create' } as const;
+    return this.#service.run('kv.range', this.#caller, rangeMessage.of(oldest, this.#range));
   }
 
-  #lastBefore(revision: number): Promise<RangeReply & { stamp: Stamp }> {
-    return this.#read({
-      ...rangeMessage.of(this.#range),
-      limit: 1,
-      sortOrder: 'descend',
-      sortTarget: 'create',
-      maxCreateRevision: revision - 1,
-    });
-  }
-
-  #read(request: RangeRequest): Promise<RangeReply & { stamp: Stamp }> {
-    return this.#service.run('kv.range', this.#caller, request);
-  }
-
-  /** Resolves when the key is deleted at revision `from` or later. */
-  async #untilDeleted({ key }: KeyValue, from: number): Promise<void> {
-    await this.#changed({ key, rangeEnd: noEnd }, from, true);
-  }
-
-  /** Resolves when an entry changes at revision `from` or later. */
-  changed(from: number): Promise<void> {
-    return this.#changed(this.#range, from, false);
-  }
-
-  /** May also resolve without a change, so the caller must read again. @throws GrpcError `canceled`, or TableError. */
-  #changed(range: KeyRange, startRevision: number, noPut: boolean): Promise<void> {
+  /**
+   * Resolves when an entry changes at `startRevision` or later. May also resolve without a change, so the caller must read again.
+   * @throws GrpcError `canceled`, or TableError.
+   */
+  changed(startRevision: number): Promise<void> {
     const { signal } = this.#call;
     return new Promise((resolve, reject) => {
       let isOver = false;
@@ -212,8 +205,8 @@ export class WaitQueue {
       if (signal.aborted) return aborted();
       signal.addEventListener('abort', aborted, { once: true });
       try {
-        const options = { startRevision, noPut, keysOnly: true, credits: 1 };
-        const request = watchMessage.of(options, { ranges: [range] });
+        const options = { startRevision, keysOnly: true, credits: 1 };
+        const request = watchMessage.of(options, { ranges: [this.#range] });
         this.#service.count('watch.create', () =>
           watches.create(0, request, this.#caller, () => {}),
         );

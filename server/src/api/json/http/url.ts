@@ -41,7 +41,8 @@ export function decodeQuery(text: string): ByteString {
 
 /** Returns the parameters that a query may have: all but those that another part of the request has. */
 export function queryNames(method: MethodName, ...elsewhere: readonly string[]): readonly string[] {
-  return paramNames(method).filter((name) => !elsewhere.includes(name));
+  // `turn` requires a WebSocket.
+  return paramNames(method).filter((name) => name !== 'turn' && !elsewhere.includes(name));
 }
 
 /**

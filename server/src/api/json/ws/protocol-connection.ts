@@ -23,6 +23,7 @@ import { afterLogin, anyone, type Caller } from '../../../service/caller.ts';
 import type { JsonApi } from '../json-api.ts';
 import { longResultJson } from '../long-lists.ts';
 import type { CallContext } from '../methods/method.ts';
+import { ConnectionTurns } from '../turns.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 export interface ProtocolOutlet {
@@ -33,6 +34,8 @@ export interface ProtocolOutlet {
    * @param values makes it a binary message, in which they follow the text.
    */
   send(text: string, values?: readonly ByteString[]): void;
+  /** Sends the queued messages now. */
+  flush?(): void;
   /** False while the connection has too many unsent bytes. */
   isWritable(): boolean;
   /** Starts or stops reading. Frames that are already received may still arrive. */
@@ -66,6 +69,7 @@ export class ProtocolConnection {
   /** Bytes of responses that are being built. */
   #grantedBytes = 0;
   #watches: ConnectionWatches | undefined;
+  readonly #turns: ConnectionTurns;
   #toldEpochs: readonly Epoch[] | undefined;
   #running = 0;
   #starting = false;
@@ -78,6 +82,11 @@ export class ProtocolConnection {
     this.#api = options.api;
     this.#outlet = options.outlet;
     this.#caller = options.caller;
+    this.#turns = new ConnectionTurns(options.api.service, (notice) => {
+      this.#send(formatNotification('watch.turn', notice));
+      // The lock is unused until this arrives, so it does not wait for the responses of the same turn.
+      this.#outlet.flush?.();
+    });
   }
 
   get running(): number {
@@ -133,6 +142,7 @@ export class ProtocolConnection {
     if (this.#stopping || this.#closed) return;
     this.#stopping = true;
     this.#watches?.stop();
+    this.#turns.close();
     this.#waiting.length = 0;
     this.#proceed();
   }
@@ -143,6 +153,7 @@ export class ProtocolConnection {
     this.#waiting.length = 0;
     this.#reservations.length = 0;
     this.#watches?.close();
+    this.#turns.close();
   }
 
   #admit(call: ClientCall): void {
@@ -163,6 +174,7 @@ export class ProtocolConnection {
       const method = parseMethod(call.method);
       if (method === 'auth.login') this.#logIn(call, parseParams(method, call.params));
       else if (isUnaryMethodName(method)) this.#startUnary(call, method);
+      else if (method === 'watch.turn') this.#askTurn(call, parseParams(method, call.params));
       else this.#startWatchCall(call, method);
     } catch (error) {
       this.#refuse(call, error);
@@ -171,7 +183,7 @@ export class ProtocolConnection {
 
   #startUnary(call: ClientCall, method: UnaryMethodName): void {
     const params = parseParams(method, call.params);
-    const scope = new CallScope(this.#caller, this.#reserve, this.#outlet.takesBytes);
+    const scope = new CallScope(this.#caller, this.#turns, this.#reserve, this.#outlet.takesBytes);
     this.#api.call(method, params, scope).then(
       (result) => {
         this.#grantedBytes -= scope.grantedBytes;
@@ -210,7 +222,14 @@ export class ProtocolConnection {
     );
   }
 
-  #startWatchCall(call: ClientCall, method: ConnectionMethodName): void {
+  #askTurn(call: ClientCall, params: ParamsOf<'watch.turn'>): void {
+    this.#turns.ask(params, this.#caller).then(
+      (result) => this.#answer(call, result),
+      (error) => this.#refuse(call, error),
+    );
+  }
+
+  #startWatchCall(call: ClientCall, method: Exclude<ConnectionMethodName, 'watch.turn'>): void {
     const watches = this.#openWatches();
     if (method === 'watch.cancel') {
       this.#answer(call, watches.cancel(parseParams(method, call.params)));
@@ -359,16 +378,19 @@ interface Reservation {
 
 class CallScope implements CallContext {
   readonly caller: Caller;
+  readonly turns: ConnectionTurns;
   readonly values: ByteString[] | undefined;
   readonly #reserve: (scope: CallScope, bytes: number) => Promise<void> | undefined;
   grantedBytes = 0;
 
   constructor(
     caller: Caller,
+    turns: ConnectionTurns,
     reserve: (scope: CallScope, bytes: number) => Promise<void> | undefined,
     takesBytes = false,
   ) {
     this.caller = caller;
+    this.turns = turns;
     this.values = takesBytes ? [] : undefined;
     this.#reserve = reserve;
   }

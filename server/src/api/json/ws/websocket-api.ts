@@ -170,6 +170,7 @@ class Connection {
       outlet: {
         takesBytes: webSocket.protocol === bytesSubprotocol,
         send: (text, values) => this.#outbox.send(text, values),
+        flush: () => this.#outbox.flush(),
         isWritable: () => !this.#outbox.isFull,
         setReading: (reading) => {
           if (reading) webSocket.resume();

@@ -1,0 +1,54 @@
+/** Finds where an entry stands in the queue of a lock or election. */
+import type { ByteString, Relation } from '@lockstep/client/protocol';
+import type { KeyRange, KeyValue } from './model.ts';
+
+/** An entry, and the rule for the keys that it waits for. */
+export interface Place {
+  readonly key: ByteString;
+  readonly createRevision: number;
+  /** The ranges of all keys that can block the entry. */
+  readonly queues: readonly KeyRange[];
+  relationTo(older: KeyValue): Relation;
+}
+
+export interface Standing {
+  readonly exists: boolean;
+  /** The entry directly ahead; undefined if no entry blocks. */
+  readonly ahead: ByteString | undefined;
+  /** True if `ahead` is the only older key. After its deletion nothing blocks, because new keys are never older. */
+  readonly isOnly: boolean;
+}
+
+/** Takes the keys of the queues in any order. */
+export class StandingFinder {
+  readonly #place: Place;
+  #exists = false;
+  #older = 0;
+  #nearest: KeyValue | undefined;
+  #blocks = false;
+
+  constructor(place: Place) {
+    this.#place = place;
+  }
+
+  /** Returns true if the key decides, unless a newer one does. */
+  take(kv: KeyValue): boolean {
+    const { key, createRevision } = this.#place;
+    if (kv.createRevision >= createRevision) {
+      this.#exists ||= kv.key === key && kv.createRevision === createRevision;
+      return false;
+    }
+    this.#older++;
+    if (kv.createRevision < (this.#nearest?.createRevision ?? 0)) return true;
+    const relation = this.#place.relationTo(kv);
+    if (relation === 'unrelated') return false;
+    this.#nearest = kv;
+    this.#blocks = relation === 'blocks';
+    return true;
+  }
+
+  get standing(): Standing {
+    const ahead = this.#exists && this.#blocks ? this.#nearest?.key : undefined;
+    return { exists: this.#exists, ahead, isOnly: this.#older === 1 };
+  }
+}

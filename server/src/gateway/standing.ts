@@ -1,0 +1,52 @@
+import { emptyBytes, limits } from '@lockstep/client/protocol';
+import { rangeMessage } from '../core/messages/requests.ts';
+import { type Place, type Standing, StandingFinder } from '../core/standing.ts';
+import type { CallerStore } from '../service/service.ts';
+import type { KeyRange, Stamped, TxnOperation } from '../store.ts';
+
+/** Reads the entry and the two newest older keys of each queue. Reads a whole queue only if these keys are no entries. */
+export async function readStanding(store: CallerStore, place: Place): Promise<Stamped<Standing>> {
+  const maxCreateRevision = place.createRevision - 1;
+  const newest = {
+    limit: 2,
+    sortOrder: 'descend',
+    sortTarget: 'create',
+    maxCreateRevision,
+  } as const;
+  const reads = [
+    ...place.queues.map((queue) => rangeMessage.of(newest, queue)),
+    rangeMessage.of({ key: place.key }),
+  ];
+  const success = reads.map((request): TxnOperation => ({ type: 'range', request }));
+  const { results, stamp } = await store.run('kv.txn', { compares: [], success, failure: [] });
+  const finder = new StandingFinder(place);
+  for (const [at, { reply }] of results.entries()) {
+    if (!('kvs' in reply)) continue;
+    const isDecided = reply.kvs.map((kv) => finder.take(kv)).includes(true);
+    const queue = place.queues[at];
+    if (!isDecided && reply.more && queue) await scanInto(finder, store, queue, stamp.revision);
+  }
+  return { ...finder.standing, stamp };
+}
+
+async function scanInto(
+  finder: StandingFinder,
+  store: CallerStore,
+  queue: KeyRange,
+  revision: number,
+): Promise<void> {
+  const request = {
+    revision,
+    limit: 0,
+    bytesMax: limits.requestBytesMax,
+    keysOnly: false,
+    ...queue,
+  };
+  for (let after = emptyBytes; ; ) {
+    const { kvs, more } = await store.run('kv.scan', { after, ...request });
+    for (const kv of kvs) finder.take(kv);
+    const last = kvs.at(-1);
+    if (!more || last === undefined) return;
+    after = last.key;
+  }
+}

@@ -1,0 +1,123 @@
+import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import { watchMessage } from '../core/messages/requests.ts';
+import { isTombstone } from '../core/model.ts';
+import type { Place, Standing } from '../core/standing.ts';
+import type { Stamped, WatchBatch, WatchSink } from '../store.ts';
+import type { Caller } from './caller.ts';
+import type { Service } from './service.ts';
+import type { Watches } from './watches.ts';
+
+/** @param revision at which the entry had its turn; undefined if the caller has to ask again. */
+export type Woken = (revision: number | undefined) => void;
+
+export interface Question {
+  readonly place: Place;
+  readonly caller: Caller;
+  /** See {@link Service.standing}. */
+  readonly linearizable: boolean;
+  readonly woken: Woken;
+}
+
+interface Wait extends Pick<Question, 'place' | 'caller' | 'woken'> {
+  readonly isOnly: boolean;
+}
+
+const resolved = Promise.resolve();
+
+/**
+ * The queue entries of one connection that wait for their turn. Each follows only the entry directly ahead, so that a release
+ * wakes one of them. Whatever else happens, such as a lost leader or a revoked permission, makes the caller ask again, and
+ * that call reports the error.
+ */
+export class Turns {
+  readonly #service: Service;
+  readonly #staysWithoutLeader: boolean;
+  /** By watch id. */
+  readonly #waits = new Map<number, Wait>();
+  #watches: Watches | undefined;
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor(service: Service, options: Pick<WatchSink, 'staysWithoutLeader'> = {}) {
+    this.#service = service;
+    this.#staysWithoutLeader = options.staysWithoutLeader ?? false;
+  }
+
+  /**
+   * Returns the standing of an entry. If another entry is ahead, calls `woken` once, unless {@link close} is called before.
+   * @throws TableError (rejects) the errors of a read and of a watch.
+   */
+  async ask({ place, caller, linearizable, woken }: Question): Promise<Stamped<Standing>> {
+    const standing = await this.#service.standing(place, caller, linearizable);
+    const { ahead, isOnly, stamp } = standing;
+    if (ahead === undefined || this.#isClosed) return standing;
+    const ranges = [ahead, place.key].map((key: ByteString) => ({ key, rangeEnd: emptyBytes }));
+    const request = watchMessage.of({ startRevision: stamp.revision + 1 }, { ranges });
+    const watches = this.#openWatches();
+    const lasting = this.#service.lastingCaller(caller);
+    const prepared = watches.prepare(request, lasting);
+    if (prepared !== undefined) await prepared;
+    if (this.#isClosed) return standing;
+    const id = ++this.#lastId;
+    const wait = { place, caller: lasting, woken, isOnly };
+    watches.create(id, request, lasting, () => this.#waits.set(id, wait));
+    return standing;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#waits.clear();
+    this.#watches?.close();
+  }
+
+  #openWatches(): Watches {
+    this.#watches ??= this.#service.openWatches({
+      staysWithoutLeader: this.#staysWithoutLeader,
+      ready: () => true,
+      events: (ids, batch) => {
+        for (const id of ids) this.#changed(id, batch);
+      },
+      progress: () => {},
+      ended: (id) => this.#take(id)?.woken(undefined),
+    });
+    return this.#watches;
+  }
+
+  #changed(id: number, { revision, events, more }: WatchBatch): void {
+    const wait = this.#waits.get(id);
+    if (wait === undefined) return;
+    const { place, woken } = wait;
+    let [isCleared, isGone] = [false, false];
+    for (const { kv } of events) {
+      if (kv.key === place.key) isGone ||= isTombstone(kv);
+      else isCleared ||= isTombstone(kv) || place.relationTo(kv) !== 'blocks';
+    }
+    if (!isCleared && !isGone) return;
+    this.#take(id);
+    // The rest of the revision may delete the entry itself.
+    const hasTurn = !isGone && wait.isOnly && !more;
+    if (hasTurn) woken(revision);
+    // A sink must not call the store.
+    void resolved.then(() => {
+      this.#watches?.cancel(id);
+      if (!hasTurn) void this.#lookAgain(wait);
+    });
+  }
+
+  async #lookAgain({ place, caller, woken }: Wait): Promise<void> {
+    let revision: number | undefined;
+    try {
+      const { exists, ahead, stamp } = await this.#service.standing(place, caller, false);
+      if (exists && ahead === undefined) revision = stamp.revision;
+    } catch {
+      // The caller learns of the error when it asks again.
+    }
+    if (!this.#isClosed) woken(revision);
+  }
+
+  #take(id: number): Wait | undefined {
+    const wait = this.#waits.get(id);
+    this.#waits.delete(id);
+    return wait;
+  }
+}
