@@ -10,11 +10,11 @@ const skip =
   spawnSync(python, ['-c', 'import etcd3']).status !== 0 &&
   "install Debian's package python3-etcd3";
 
-test('the Python program of the README prints a change', { skip }, async (t) => {
+test('the Python program of the manual prints a change', { skip }, async (t) => {
   const shell = await Shell.open(t);
   await shell.serve();
   const [, port = ''] = shell.translate('127.0.0.1:2379').split(':');
-  const [program] = codeOf('README.md: Use it', 'python');
+  const [program] = codeOf('docs/guide/connect.md: Python, Go and other languages', 'python');
   writeFileSync(`${shell.folder}/watch.py`, program.replace('port=2379', `port=${port}`));
   await shell
     .start(`${python} -u watch.py`)

@@ -88,12 +88,11 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'runs the jobs of crontabs, and recovers from the last member',
     [
-      'README.md: Use it',
       'docs/guide/scheduled-jobs.md: With cron',
       'docs/operate/backup.md: Save snapshots on a schedule',
       `${clusters}: Two of three members are lost`,
     ],
-    async (shell, readme, jobs, backups, recovery) => {
+    async (shell, jobs, backups, recovery) => {
       const members = await startThree(shell);
       const cron = (section: string): Promise<string> => {
         const [crontab] = codeOf(section, 'crontab');
@@ -101,7 +100,7 @@ describe('the manual', { concurrency: 2 }, () => {
         return shell.run(command, { LOCKSTEP_ENDPOINTS: '', ...variablesIn(crontab) });
       };
       writeFile(shell, '/opt/jobs/backup.sh', '#!/bin/sh\necho ran >> runs\n');
-      await Promise.all([readme, jobs, jobs].map(cron));
+      await Promise.all([jobs, jobs, jobs].map(cron));
       assert.equal(readFileSync(`${shell.folder}/runs`, 'utf8'), 'ran\n');
 
       mkdirSync(`${shell.folder}/srv/backups`, { recursive: true });
@@ -290,6 +289,7 @@ describe('the manual', { concurrency: 2 }, () => {
 /** Sections whose commands no scene types. `cli/test/suggestions.test.ts` still checks their options. */
 const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [/^docs\/operate\/install\.md/, 'installs packages'],
+  [/^docs\/operate\/production\.md/, 'production.test.ts types them'],
   [/^docs\/reboots\/(agent|kubernetes)\.md/, 'needs systemd or Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
   [/Find the members by DNS/, 'needs a domain; see discovery.test.ts'],

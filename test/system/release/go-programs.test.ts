@@ -21,9 +21,9 @@ async function build(shell: Shell, source: string): Promise<void> {
   await shell.run('go build program.go', { GO111MODULE: 'off', GOPATH: goPath, HOME: homedir() });
 }
 
-test('the Go lines of the README print a change', { skip }, async (t) => {
+test('the Go lines of the manual print a change', { skip }, async (t) => {
   const shell = await Shell.open(t);
-  const [lines] = codeOf('README.md: Use it', 'go');
+  const [lines] = codeOf('docs/guide/connect.md: Python, Go and other languages', 'go');
   const imports = 'import ("context"; "fmt"; "log"; clientv3 "go.etcd.io/etcd/client/v3")';
   await build(shell, `package main\n${imports}\nfunc main() {\n${lines}}\n`);
   await shell.serve();
@@ -34,7 +34,7 @@ test('the Go lines of the README print a change', { skip }, async (t) => {
 
 test('the Go program of the guide waits for a lock of the command', { skip }, async (t) => {
   const shell = await Shell.open(t);
-  await build(shell, codeOf('docs/guide/other-languages.md: A lock in Go', 'go')[0]);
+  await build(shell, codeOf('docs/guide/connect.md: A lock in Go', 'go')[0]);
   await shell.serve();
   const holder = shell.start('lockstep lock nightly');
   await holder.said(/^nightly\//);
