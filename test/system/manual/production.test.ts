@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { freePortRun, http, temporaryDirectory, until } from '../../support/processes.ts';
+import { blocksOf } from './blocks.ts';
+import { Machine } from './machine.ts';
+
+const blocks = blocksOf('docs/operate/production.md');
+
+/** Types each block on the machines that its first line names. Returns the output of the last block. */
+async function typePage(admin: Machine, hosts: readonly Machine[]): Promise<string> {
+  const places = new Map([
+    ['# On all four machines', [...hosts, admin]],
+    ['# On the admin host', [admin]],
+    ['# On a, b and c', hosts],
+    ['# On a', hosts.slice(0, 1)],
+  ]);
+  let output = '';
+  for (const { code } of blocks.filter(({ language }) => language === 'console')) {
+    const machines = places.get(code.split('\n')[0]) ?? assert.fail(`no machine for ${code}`);
+    const type = () =>
+      Promise.all(
+        machines.map((machine, at) => {
+          const own = `name=${'abc'[at]} address=10.0.0.${at + 1}`;
+          return machine.type(code.replace('name=a address=10.0.0.1', own));
+        }),
+      );
+    // A reader repeats a look at the cluster until its members have found each other.
+    const isLook = /lockstep (status|health)/.test(code);
+    const isReady = (text: string) => /(│ (leader|follower) .*){3}|blue/s.test(text) && text;
+    output = isLook
+      ? await until(code, async () => isReady((await type()).join('')))
+      : (await type()).join('');
+  }
+  return output;
+}
+
+/** Runs the job of the crontab as cron does: with the variables of that file alone. */
+async function assertCronSavesBackup(admin: Machine): Promise<void> {
+  const file = join(admin.folder, 'etc/cron.d/lockstep-backup');
+  assert.equal(statSync(file).mode & 0o777, 0o600);
+  const backups = () => readdirSync(join(admin.folder, 'srv/backups')).sort();
+  const before = backups();
+  assert.equal(before.length, 1);
+  const job = readFileSync(file, 'utf8').replace(/^0 \* \* \* \* +root +/m, '');
+  const cron = admin.start(`set -a\n${job}`);
+  assert.equal(await cron.exit, '0', cron.describe());
+  assert.equal(backups().length, 2);
+}
+
+async function assertPrometheusFindsMembers(admin: Machine): Promise<void> {
+  const config = blocks.find(({ language }) => language === 'yaml')?.code ?? '';
+  const { rule_files, scrape_configs } = parse(admin.translate(config));
+  assert.ok(existsSync(rule_files[0]), rule_files[0]);
+  const { targets } = scrape_configs[0].static_configs[0];
+  assert.equal(new Set(targets).size, 3);
+  for (const target of targets) {
+    assert.match((await http(target, '/metrics')).body, /^etcd_server_has_leader 1$/m);
+  }
+}
+
+test('the page for production leads to three members with TLS, users, backups and metrics', async (t) => {
+  const [network, firstPort] = [temporaryDirectory(), await freePortRun(3)];
+  const machine = (number: number) => new Machine(t, network, `10.0.0.${number}`, firstPort);
+  const admin = machine(4);
+  assert.match(await typePage(admin, [1, 2, 3].map(machine)), /shop\/color\nblue\n$/);
+
+  const get = (variables: string) => admin.type(`${variables} lockstep get secret`);
+  await get('');
+  await assert.rejects(get('LOCKSTEP_CACERT='), /TLS/);
+  await assert.rejects(get('LOCKSTEP_USER= LOCKSTEP_PASSWORD='), /user name is empty/);
+  await assert.rejects(
+    get('LOCKSTEP_USER=shop LOCKSTEP_PASSWORD=$(cat shop.password)'),
+    /permission denied/,
+  );
+  await assertCronSavesBackup(admin);
+  await assertPrometheusFindsMembers(admin);
+});
