@@ -5,8 +5,8 @@ import { getHeapStatistics } from 'node:v8';
 const heapPart = 0.75;
 
 /**
- * Returns the memory that this process can use for its heap. By default Node limits the heap to half of the memory of the
- * host or container; with `--max-old-space-size`, the limit may be more than there is.
+ * Returns the memory that this process can use for its heap. By default Node limits the heap to at most half of the memory of
+ * the host or container, and to 4 GiB; with `--max-old-space-size`, the limit may be more than there is.
  */
 export function heapBytesMax(): number {
   // 0, or more than any host has, if the container has no limit.
