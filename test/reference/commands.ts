@@ -26,7 +26,7 @@ export async function commandsPage(): Promise<string> {
   });
   return page(
     '# Commands',
-    `${code('lockstep COMMAND --help')} prints the same text. See also the [exit codes](errors.md#exit-codes).`,
+    `This page has the help text of every command, as ${code('lockstep COMMAND --help')} prints it. See also the [exit codes](errors.md#exit-codes).`,
     table(['Command', 'Purpose'], index),
     '## Options of all commands',
     textBlock(globalOptionsOf(program)),

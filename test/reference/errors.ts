@@ -24,8 +24,8 @@ export async function errorsPage(clientErrors: string): Promise<string> {
       '- **Ambiguous**: the request may have been applied although it failed. Read the keys before you repeat a write.',
     ].join('\n'),
     [
-      'The client retries by itself where this is safe. If the outcome of a write stays unknown, it throws an `AmbiguousError`.',
-      'Handle errors by class, `code`, `retryable` or `ambiguous`, not by message.',
+      'The client repeats a failed request automatically when that is safe. If the client cannot find out whether a write was applied, it throws an `AmbiguousError`.',
+      'To handle an error, check its class or its fields `code`, `retryable` and `ambiguous`. Do not rely on the text of the message.',
     ].join('\n'),
     '## Errors of a member',
     table(
@@ -47,7 +47,7 @@ export async function errorsPage(clientErrors: string): Promise<string> {
       }),
     ),
     '## Errors of the client',
-    'The client throws these errors in addition to those of a member.',
+    'Besides the errors that it receives from a member, the client can throw these errors of its own.',
     table(['Code', 'Class', 'Meaning'], clientRows(clientErrors)),
     '## Exit codes',
     textBlock(stdout.toString().replace(/^.*\n\n/, '')),

@@ -7,9 +7,9 @@ export function metricsPage(): string {
   return page(
     '# Metrics',
     [
-      '`GET /metrics` on the client port, or on a port of `--metrics-listen`, returns these metrics in the text format of',
-      'Prometheus. Metrics with the prefix `etcd_` or `grpc_` have the meaning that they have in etcd.',
-      '[Monitoring](../operate/monitoring.md) shows which ones to watch; there is also a list of [log events](log-events.md).',
+      '`GET /metrics` returns the metrics below in the text format of Prometheus. A member serves this path on its client port,',
+      'and on each port that you set with `--metrics-listen`. Metrics that begin with `etcd_` or `grpc_` mean the same as in etcd.',
+      '[Monitoring](../operate/monitoring.md) explains which metrics to watch. [Log events](log-events.md) describes the log.',
     ].join('\n'),
     table(
       ['Name', 'Type', 'Meaning'],
@@ -23,9 +23,13 @@ export function logEventsPage(): string {
   return page(
     '# Log events',
     [
-      'A member writes a line of JSON to standard output for each event. Each line has `time`, `level`, `member` (the name),',
-      '`event` and `msg` (a sentence); the other fields are in the table. `--log-level` sets the lowest level that is written.',
-      'Requests are not logged. A terminal shows only the time and the sentence; `lockstep serve | cat` shows the JSON.',
+      'For each event, a member writes one line of JSON to standard output. Every line has the fields `time`, `level`,',
+      '`member` (the name of the member), `event` and `msg` (a sentence for people). The table lists the additional fields of',
+      'each event. The fields `of`, `to`, `peer` and `leader` hold the name of a member. `ofId`, `toId`, `peerId` and `leaderId`',
+      "hold that member's id.",
+      '',
+      '`--log-level` sets the lowest level that the member writes. The member does not log requests. If standard output is a',
+      'terminal, the member prints only the time and the sentence. To see the JSON in a terminal, run `lockstep serve | cat`.',
     ].join('\n'),
     table(
       ['Event', 'Level', 'Meaning and fields'],

@@ -10,107 +10,112 @@ export interface EventKind<Level> {
 export const memberEventKinds = {
   joined: {
     level: 'info',
-    meaning: 'A new member takes part in the cluster: `term`.',
+    meaning: 'This member is new, and now takes part in the cluster. Fields: `term`.',
   },
   leader_elected: {
     level: 'info',
-    meaning: 'Another member became the leader: `leader`, `leaderId`, `term`.',
+    meaning: 'Another member became the leader. Fields: `leader`, `leaderId`, `term`.',
   },
   leader_lost: {
     level: 'warn',
-    meaning: 'There is no known leader: `leader`, `leaderId` (the previous leader), `term`.',
+    meaning:
+      'This member no longer knows of a leader. `leader` and `leaderId` name the previous leader. Other fields: `term`.',
   },
   no_leader: {
     level: 'warn',
     meaning:
-      'The cluster has had no leader for `seconds`, because of `reason`. Logged after a few seconds, and then once a minute.',
+      'The cluster still has no leader. `seconds` says for how long, and `reason` says why. Logged after a few seconds, and then once a minute.',
   },
   became_leader: {
     level: 'info',
-    meaning: 'This member became the leader: `term`.',
+    meaning: 'This member became the leader. Fields: `term`.',
   },
   stepped_down: {
     level: 'info',
-    meaning: 'This member is no longer the leader: `term`.',
+    meaning: 'This member is no longer the leader. Fields: `term`.',
   },
   proposed_again: {
     level: 'debug',
-    meaning: 'Proposals that were lost in a leader change were sent again: `count`.',
+    meaning:
+      'Proposed writes were lost during a change of leader, and this member sent them again. `count` is their number.',
   },
   entries_lost: {
     level: 'error',
     meaning:
-      'A member no longer has entries that it had confirmed to this leader, and gets them again: `of`, `ofId`, `confirmed` and `present` (the last entry before and now). Its disk was set back to an earlier state, or has lost synced writes.',
+      'Another member has lost log entries that it had confirmed to this leader, so the leader sends the entries again. The disk of that member was set back to an earlier state, or has lost synced writes. `of` and `ofId` name the member. `confirmed` is the last entry that it had confirmed, and `present` is the last entry that it has now.',
   },
   snapshot_saved: {
     level: 'info',
-    meaning: 'A snapshot was written to disk: `index`, `term`, `bytes`, `ms`.',
+    meaning: 'A snapshot was written to disk. Fields: `index`, `term`, `bytes`, `ms`.',
   },
   snapshot_sent: {
     level: 'info',
-    meaning: 'A member that was too far behind received a snapshot: `to`, `toId`, `index`.',
+    meaning: 'A member that was too far behind received a snapshot. Fields: `to`, `toId`, `index`.',
   },
   snapshot_installed: {
     level: 'info',
-    meaning: 'This member installed a snapshot of the leader: `index`, `term`, `revision`.',
+    meaning:
+      'This member installed a snapshot that it received from the leader. Fields: `index`, `term`, `revision`.',
   },
   compacted: {
     level: 'info',
-    meaning: 'The history below `revision` was discarded.',
+    meaning: 'The history before `revision` was discarded.',
   },
   alarm_raised: {
     level: 'warn',
     meaning:
-      'An alarm was raised: `alarm`, `of`, `ofId`. With `nospace`, writes that add data are refused.',
+      'An alarm was raised. Fields: `alarm`, `of`, `ofId`. During the alarm `nospace`, the cluster refuses writes that add data.',
   },
   alarm_cleared: {
     level: 'info',
-    meaning: 'An alarm was cleared: `alarm`, `of`, `ofId`.',
+    meaning: 'An alarm was cleared. Fields: `alarm`, `of`, `ofId`.',
   },
   hash_mismatch: {
     level: 'error',
     meaning:
-      'The state of a member differs from the others, and it stops serving requests: `alarm`, `of`, `ofId`.',
+      'The state of one member differs from the state of the other members. That member stops serving requests. Fields: `alarm`, `of`, `ofId`.',
   },
   clock_differs: {
     level: 'warn',
     meaning:
-      'The clock of another member is more than 10 s ahead or behind: `of`, `ofId`, `seconds`.',
+      'The clock of another member is more than 10 s ahead of or behind the clock of this member. Fields: `of`, `ofId`, `seconds`.',
   },
   peer_up: {
     level: 'info',
-    meaning: 'Connected to another member: `peer`, `peerId`, `address`.',
+    meaning: 'This member connected to another member. Fields: `peer`, `peerId`, `address`.',
   },
   peer_down: {
     level: 'warn',
-    meaning: 'The connection to another member was lost: `peer`, `peerId`, `address`, `reason`.',
+    meaning:
+      'The connection to another member was lost. Fields: `peer`, `peerId`, `address`, `reason`.',
   },
   peer_unreachable: {
     level: 'warn',
     meaning:
-      'Another member could not be connected to for 10 s: `peer`, `peerId`, `address`, `reason`. Logged once until it is connected.',
+      'This member has been unable to connect to another member for 10 s. Fields: `peer`, `peerId`, `address`, `reason`. Not logged again until a connection has succeeded.',
   },
   member_refused: {
     level: 'warn',
     meaning:
-      'This member refused the connection of another one: `peer`, `peerId`, `address`, `reason`.',
+      'This member refused a connection from another member. Fields: `peer`, `peerId`, `address`, `reason`.',
   },
   refused: {
     level: 'warn',
-    meaning: 'Another member refused the connection of this one: `address`, `reason`.',
+    meaning: 'Another member refused a connection from this member. Fields: `address`, `reason`.',
   },
   slow_disk: {
     level: 'warn',
-    meaning: 'A write to the log took 500 ms or more: `ms`. Logged at most once in 100 heartbeats.',
+    meaning:
+      'A write to the Raft log on disk took 500 ms or more. Fields: `ms`. Logged at most once in 100 heartbeats.',
   },
   cluster_version_raised: {
     level: 'info',
     meaning:
-      'All members support a newer cluster version, which is now in use: `version`, `before`. A new cluster begins at 1.',
+      'All members support a newer cluster version, so the cluster now uses that version. `version` is the new version, and `before` is the previous version. A new cluster begins at version 1.',
   },
   members_changed: {
     level: 'info',
-    meaning: 'The membership changed: `voters`, `learners`.',
+    meaning: 'The membership changed. Fields: `voters`, `learners`.',
   },
 } as const satisfies Record<string, EventKind<'debug' | 'info' | 'warn' | 'error'>>;
 

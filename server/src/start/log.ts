@@ -25,26 +25,26 @@ export const processEventKinds = {
   },
   joining: {
     level: 'info',
-    meaning: 'The member joins a running cluster.',
+    meaning: 'The member is joining a running cluster.',
   },
   dns_failed: {
     level: 'warn',
     meaning:
-      'The DNS does not answer the query for the members of the cluster. The member asks again.',
+      'The member asked the DNS for the members of the cluster, and got no answer. The member will ask again.',
   },
   dns_answered: {
     level: 'info',
-    meaning: 'The member found the members of the cluster by `--discovery-srv`.',
+    meaning: 'The member found the members of the cluster in the DNS, using `--discovery-srv`.',
   },
   started: {
     level: 'info',
     meaning:
-      'The member accepts clients: `memberId`, `clusterId`, `clientAddress`, `peerAddress`, `version`, `index`, `term`, `revision`.',
+      'The member now accepts clients. Fields: `memberId`, `clusterId`, `clientAddress`, `peerAddress`, `version`, `index`, `term`, `revision`.',
   },
   ready: {
     level: 'info',
     meaning:
-      'The cluster has a leader, so the member can answer all requests. The sentence is that of etcd.',
+      'The cluster has a leader, so the member can answer all requests. `msg` is the same sentence that etcd logs when it is ready.',
   },
   recovered: {
     level: 'warn',
@@ -52,12 +52,12 @@ export const processEventKinds = {
   },
   certificate_reloaded: {
     level: 'info',
-    meaning: 'Certificate files changed; new connections use them.',
+    meaning: 'The certificate files have changed. New connections use the new files.',
   },
   certificate_problem: {
     level: 'warn',
     meaning:
-      'Changed certificate files are invalid and the previous ones stay in use, or a certificate expires soon.',
+      'Either a certificate expires soon, or the certificate files have changed and are now invalid. If the files are invalid, the member keeps using the previous certificates.',
   },
   handshake_refused: {
     level: 'warn',
@@ -65,32 +65,32 @@ export const processEventKinds = {
   },
   internal_error: {
     level: 'error',
-    meaning: 'A request failed with an unexpected error: `err` has the stack trace.',
+    meaning: 'A request failed with an unexpected error. `err` has the stack trace.',
   },
   log_lines_lost: {
     level: 'warn',
     meaning:
-      'Lines before this one are missing, because standard output could not be written: `count` since the start, `reason` of the last one.',
+      'Earlier log lines are missing, because the member could not write to standard output. `count` is the number of lines lost since the member started. `reason` says why the last of these lines was lost.',
   },
   upstream_found: {
     level: 'info',
     meaning:
-      'A member of the upstream cluster answers the gateway: `endpoint`, `clusterId`, `version`.',
+      'The gateway has reached a member of the upstream cluster, which is the cluster behind the gateway. Fields: `endpoint`, `clusterId`, `version`.',
   },
   upstream_lost: {
     level: 'warn',
     meaning:
-      'No member of the upstream cluster answers the gateway. The sentence has the reason for each endpoint. Logged at first and then once a minute.',
+      'No member of the upstream cluster answers the gateway. `msg` gives the reason for each endpoint. Logged when the problem begins, and then once a minute.',
   },
   upstream_foreign: {
     level: 'warn',
     meaning:
-      'An endpoint in `--upstream` belongs to another cluster than the first one that answered, and is not used: `endpoint`, `clusterId`.',
+      'An endpoint in `--upstream` belongs to a different cluster than the endpoint that answered first. The gateway does not use the endpoint of the different cluster. Fields: `endpoint`, `clusterId`.',
   },
   upstream_replaced: {
     level: 'warn',
     meaning:
-      'The upstream cluster was restored from a backup or has lost its data. The gateway begins anew, and clients read their keys again.',
+      'The upstream cluster was restored from a backup or has lost its data. The gateway starts over, and its clients read their keys again.',
   },
   stopping: {
     level: 'info',

@@ -28,8 +28,8 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     name: 'a first compaction at revision 0',
     reason:
-      'etcd accepts it once, on a store without a compaction, and does nothing. Lockstep refuses it ' +
-      'like every compaction at a compacted revision: there is no revision 0.',
+      'On a store that was never compacted, etcd accepts this request once and does nothing. ' +
+      'Lockstep has no revision 0, so it refuses the request as it does for any compacted revision.',
     onlyIn34: false,
     allows: ({ request, outcomes, compacted }) =>
       request.kind === 'call' &&
@@ -42,35 +42,35 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     name: openDeleteRow,
     reason:
-      'etcd 3.4 treats a delete with an open-ended range as empty when it checks a transaction for ' +
-      'duplicate keys, runs it, and can crash. The request is sent to Lockstep only, which must refuse it.',
+      'When etcd 3.4 checks a transaction for duplicate keys, it treats an open-ended range as empty. ' +
+      'So etcd runs the transaction, and can crash. The comparison sends this request only to Lockstep, which must refuse it.',
     onlyIn34: true,
   },
   {
     name: 'an unknown sort order or target',
     reason:
-      'etcd 3.4 does not sort, or crashes. The request is sent to Lockstep only, which must refuse it like etcd 3.5.',
+      'etcd 3.4 either does not sort or crashes. The comparison sends this request only to Lockstep, which must refuse it as etcd 3.5 does.',
     onlyIn34: true,
   },
   {
     name: lostDeleteRow,
     reason:
-      'etcd 3.4 removes the tombstone of a delete at the compacted revision, so that a watch ' +
-      'from there misses the event. Lockstep keeps it, like etcd 3.6.',
+      'If a key was deleted exactly at the compacted revision, etcd 3.4 removes the record of that delete. A watch ' +
+      'that starts at this revision then misses the event. Lockstep keeps the record, as etcd 3.6 does.',
     onlyIn34: true,
   },
   {
     name: negativeStartRow,
     reason:
-      'etcd 3.4 creates the watch and cancels it as compacted. The request is sent to Lockstep only, which must refuse it ' +
-      'without an id, like etcd 3.6.',
+      'etcd 3.4 creates the watch and then cancels it as compacted. The comparison sends this request only to Lockstep. ' +
+      'Lockstep must refuse the watch without giving it an id, as etcd 3.6 does.',
     onlyIn34: true,
   },
   {
     name: 'a limited range sorted by another target than the key, without a sort order',
     reason:
-      'etcd first fetches the pairs up to the limit ' +
-      'and one more, and sorts only these. Lockstep sorts all pairs before it applies the limit, as with a sort order.',
+      'etcd fetches one pair more than the limit, and sorts only the fetched pairs. ' +
+      'Lockstep sorts all pairs and then applies the limit, just as it does for a request with a sort order.',
     onlyIn34: false,
     allows: (difference) => {
       const range = rangeAt(difference);
@@ -86,8 +86,8 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     name: 'the order of more than twelve pairs with equal sort values',
     reason:
-      'etcd uses a sort that is not stable for more than ' +
-      'twelve pairs. Lockstep sorts pairs with equal values by key.',
+      'With more than twelve pairs, etcd may return pairs with equal sort values in any order. ' +
+      'Lockstep orders such pairs by key.',
     onlyIn34: false,
     allows: (difference) => {
       const range = rangeAt(difference);
@@ -97,7 +97,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   },
   {
     name: 'the header of an Alarm response',
-    reason: 'etcd 3.4 sends no header. Lockstep sends a header, like etcd 3.5.',
+    reason: 'etcd 3.4 sends no header. Lockstep sends a header, as etcd 3.5 does.',
     onlyIn34: true,
     allows: ({ request, path, etcd }) =>
       request.kind === 'call' &&

@@ -11,73 +11,76 @@ const absent = (how: string): Exception => ({ status: 'absent', how });
 /** By `Service.Method`, or `Service.Method field` for an option. Everything else works as in etcd. */
 export const exceptions: Readonly<Record<string, Exception>> = {
   'KV.RangeStream': differs(
-    'a call of etcd 3.7: sends chunks of 256 KiB of one revision, the last with `header`, `count` and `more`. Other orders than ascending keys, and revision bounds, are `Unimplemented`',
+    'this call comes from etcd 3.7. Lockstep sends the pairs in chunks of 256 KiB, all read at the same revision. The last chunk has `header`, `count` and `more`. A request fails with `Unimplemented` if it has revision bounds, or any order other than ascending keys',
   ),
   'KV.Range sort_target': differs(
-    'with a limit and without a sort order, all pairs are sorted before the limit applies; etcd applies the limit first',
+    'if a request has a limit but no sort order, Lockstep sorts all pairs and then applies the limit. etcd applies the limit first',
   ),
   'KV.Txn compare': differs(
-    'an unknown target or result is `InvalidArgument`; in etcd the outcome is undefined',
+    'Lockstep refuses a comparison with an unknown target or result as `InvalidArgument`. In etcd, the outcome is undefined',
   ),
   'KV.Txn success': differs(
-    'an open-ended delete that covers the key of a put is refused as a duplicate key; etcd does not detect it',
+    'if a transaction puts a key and also deletes an open-ended range that contains the key, Lockstep refuses the transaction because of a duplicate key. etcd does not detect this conflict',
   ),
   'KV.Compact revision': differs(
-    'revision 0 is refused as compacted; etcd accepts it once, on a store without a compaction, and does nothing',
+    'Lockstep refuses revision 0 as already compacted. On a store that was never compacted, etcd accepts revision 0 once and does nothing',
   ),
-  'KV.Compact physical': differs('the response does not wait until memory is freed'),
   'KV.Put value': differs(
-    'the limit of 1.5 MiB applies to key and value, or to all keys and values of a transaction; etcd counts the size of its log entry, which is slightly larger',
+    'Lockstep applies the limit of 1.5 MiB to the key and value together, or to all keys and values of a transaction. etcd applies the limit to its log entry, which is slightly larger',
   ),
   'Lease.LeaseKeepAlive': differs(
-    'with authentication enabled, it needs a token, which may have expired, of a user with write permission for all keys of the lease; etcd needs none',
+    'if authentication is enabled, the call needs the token of a user who may write all keys of the lease. An expired token is accepted. etcd needs no token',
   ),
   'Lock.Lock': differs(
-    'a waiting call fails as soon as its lease has expired, and in etcd only when it is first; a temporary error such as `no leader` keeps its gRPC code, and etcd returns `Unknown`',
+    'a waiting call fails as soon as its lease has expired. In etcd, the call fails only when it reaches the front of the queue. Also, a temporary error such as `no leader` keeps its gRPC code, whereas etcd returns `Unknown`',
   ),
-  'Election.Campaign': differs('as `Lock.Lock`'),
-  'Election.Proclaim': differs('as `Lock.Lock`'),
-  'Election.Leader': differs('as `Lock.Lock`'),
-  'Election.Resign': differs('as `Lock.Lock`'),
+  'Election.Campaign': differs('in the same way as `Lock.Lock`'),
+  'Election.Proclaim': differs('in the same way as `Lock.Lock`'),
+  'Election.Leader': differs('in the same way as `Lock.Lock`'),
+  'Election.Resign': differs('in the same way as `Lock.Lock`'),
   'Cluster.MemberAdd': differs(
-    'a new member starts as a learner and is promoted automatically once it has caught up, so the response shows a learner',
+    'the response shows the new member as a learner. Every new member starts as a learner, and is promoted automatically once it has caught up',
   ),
-  'Cluster.MemberAdd peerURLs': differs('one URL: a member has one peer address'),
+  'Cluster.MemberAdd peerURLs': differs(
+    'only one URL is allowed, because a member has one peer address',
+  ),
   'Cluster.MemberAdd isLearner': differs('the member stays a learner until `MemberPromote`'),
-  'Cluster.MemberUpdate peerURLs': differs('one URL'),
-  'Cluster.MemberList': differs('needs a user if authentication is enabled'),
+  'Cluster.MemberUpdate peerURLs': differs('only one URL is allowed'),
+  'Cluster.MemberList': differs('the call needs a user if authentication is enabled'),
   'Maintenance.Alarm action': differs(
-    'a CORRUPT alarm that was activated by a call affects only the member that it names; etcd stops the cluster',
+    'if this call activates a CORRUPT alarm, only the member named in the alarm is affected. etcd stops the whole cluster',
   ),
   'Maintenance.Status': differs(
-    '`version` is the API version, 3.6.2; sizes refer to the state in memory, to which the quota applies',
+    '`version` is 3.6.2, the version of the etcd API. The sizes describe the state in memory, because the quota applies to that state',
   ),
-  'Maintenance.Defragment': differs('returns at once: memory is freed continuously'),
+  'Maintenance.Defragment': differs(
+    'the call returns at once, because Lockstep frees memory continuously',
+  ),
   'Maintenance.Hash': differs(
-    "hashes Lockstep's own state format: compare only members of one cluster",
+    "the hash covers the state in Lockstep's own format, so compare hashes only between members of one cluster",
   ),
   'Maintenance.HashKV': differs(
-    "hashes Lockstep's own format of revisions: compare only members of one cluster",
+    "the hash covers the revisions in Lockstep's own format, so compare hashes only between members of one cluster",
   ),
   'Maintenance.Downgrade': absent('a cluster cannot be downgraded'),
   'Auth.UserAdd hashedPassword': differs(
-    'accepted with a bcrypt cost from 10 to 14; etcd ignores it and sets an empty password',
+    'Lockstep accepts a hash with a bcrypt cost from 10 to 14. etcd ignores the hash and sets an empty password',
   ),
   'Auth.UserChangePassword hashedPassword': differs('the bcrypt cost must be from 10 to 14'),
   'Auth.Authenticate': differs(
-    'a simple token is valid on all members, and expires after 300 s even if it is in use',
+    'a token of the type `simple` is valid on all members. The token expires after 300 s, even while a client is using it',
   ),
 };
 
 export const generalBehaviour: readonly (readonly [what: string, status: string])[] = [
   [
     'numbers beyond 2^53-1',
-    'differs (revisions, limits and operands are capped there; ids of leases and members are exact)',
+    'differs (a larger revision, limit or operand is treated as 2^53-1. The ids of leases and members stay exact)',
   ],
   ['negative lease ids', 'same'],
   [
     'compressed messages',
-    'absent (answered with `Unimplemented`; clients compress only if configured to)',
+    'absent (Lockstep answers a compressed message with `Unimplemented`. Clients compress messages only if they are configured to do so)',
   ],
 ];
 
@@ -97,14 +100,15 @@ export const clients: readonly TestedClient[] = [
     version: '3.4.23',
     api: 'gRPC',
     features:
-      'all commands for a running cluster, with one member and with three; snapshots restored into an etcd',
+      'All commands for a running cluster, with one member and with three members. The tests also restore snapshots into an etcd.',
     differences: none,
   },
   {
     name: '`clientv3` for Go, Debian',
     version: '3.4.23',
     api: 'gRPC',
-    features: 'before a release: a watch, a lock and a transaction under it',
+    features:
+      'A watch, a lock, and a transaction under that lock. This test runs only before a release.',
     differences: none,
   },
   {
@@ -112,8 +116,8 @@ export const clients: readonly TestedClient[] = [
     version: '1.1.2',
     api: 'gRPC',
     features:
-      'keys, ranges, namespaces, transactions, leases, watches, locks, elections, users; three members, each killed in turn during a ' +
-      'watch, a lease and a lock',
+      'Keys, ranges, namespaces, transactions, leases, watches, locks, elections and users. One test kills each of three members in turn ' +
+      'while the client uses a watch, a lease and a lock.',
     differences: none,
   },
   {
@@ -121,14 +125,14 @@ export const clients: readonly TestedClient[] = [
     version: '0.12.0',
     api: 'gRPC',
     features:
-      'keys, ranges, transactions, leases, watches, locks, members, maintenance; a user over TLS',
+      'Keys, ranges, transactions, leases, watches, locks, members, maintenance, and a login over TLS.',
     differences: none,
   },
   {
     name: '`python3-etcd3gw`, Debian',
     version: '2.0.0',
     api: 'JSON',
-    features: 'keys, ranges, transactions, leases, watches, locks, members',
+    features: 'Keys, ranges, transactions, leases, watches, locks and members.',
     differences: none,
   },
   {
@@ -136,16 +140,16 @@ export const clients: readonly TestedClient[] = [
     version: '3.0.2',
     api: 'JSON',
     features:
-      "two nodes of PostgreSQL 15 with three members: the leader is killed, once together with the store's leader; a replica takes over " +
-      'with all data, and the old leader follows it',
+      "Two nodes of PostgreSQL 15 use a cluster of three members. The test kills the PostgreSQL leader, in one case together with Lockstep's leader. A replica takes over " +
+      'with all data, and the old PostgreSQL leader then follows that replica.',
     differences: none,
   },
 ];
 
 /** Limits that these clients also have with etcd. */
 export const clientNotes: readonly string[] = [
-  "Debian's `python3-etcd3` cannot wait for a lock that another client holds (`TypeError`: its `tenacity` is too new), and cannot log in without TLS. " +
-    'Both also fail with etcd.',
-  "`python3-etcd3gw` uses the path `/v3alpha/` by default, which neither etcd since 3.4 nor Lockstep serves: set `api_path='/v3/'`.",
-  '`etcd3` keeps reconnecting a watcher that was not cancelled before its client was closed, so that the process does not exit. This also happens with etcd.',
+  "Debian's `python3-etcd3` cannot wait for a lock that another client holds. It raises a `TypeError`, because Debian's version of the library `tenacity` is too new. " +
+    'This client also cannot log in without TLS. Both problems occur with etcd too.',
+  "`python3-etcd3gw` uses the path `/v3alpha/` by default. Lockstep does not serve this path, and neither does etcd 3.4 or later. Set `api_path='/v3/'` instead.",
+  'With the npm package `etcd3`, cancel each watcher before you close the client. Otherwise the watcher keeps reconnecting, and the process does not exit. This also happens with etcd.',
 ];
