@@ -99,13 +99,10 @@ export abstract class Lockable<
     const { timeoutMs, signal } = options;
     const beganAt = this.session.client.clock.now();
     const wait = (): Promise<Held> => this.#wait(claims, options, beganAt);
-    const hasTime = (): boolean =>
-      timeoutMs !== undefined &&
+    const outlastsOutage = (hasWaited: boolean): boolean =>
       signal?.aborted !== true &&
-      this.session.client.clock.now() - beganAt < timeoutMs;
-    return await this.#measured(claims, signal, () =>
-      this.#persist(wait, timeoutMs === undefined ? undefined : hasTime),
-    );
+      (timeoutMs === undefined ? hasWaited : this.session.client.clock.now() - beganAt < timeoutMs);
+    return await this.#measured(claims, signal, () => this.#persist(wait, outlastsOutage));
   }
 
   async #wait(
@@ -245,21 +242,24 @@ export abstract class Lockable<
   }
 
   /**
-   * Repeats an attempt whose session was lost, unless the caller has opened the session: nothing was held. With a time limit,
-   * also repeats it while no member answers, because the caller has said how long to wait.
+   * Repeats an attempt whose session was lost, unless the caller has opened the session: nothing was held.
+   * @param outlastsOutage returns whether to repeat it also while no member answers. A first attempt without a time limit is not,
+   * because its endpoints may be wrong.
    */
-  async #persist<Result>(attempt: () => Promise<Result>, hasTime?: () => boolean): Promise<Result> {
-    for (;;) {
+  async #persist<Result>(
+    attempt: () => Promise<Result>,
+    outlastsOutage?: (hasWaited: boolean) => boolean,
+  ): Promise<Result> {
+    for (let hasWaited = false; ; hasWaited = true) {
       try {
         return await attempt();
       } catch (error) {
         // An AmbiguousError comes from the grant of a lease that may exist, and then expires. An early DeadlineError is of a call.
-        const isOutage =
-          error instanceof UnavailableError ||
-          error instanceof AmbiguousError ||
-          (error instanceof DeadlineError && hasTime?.());
-        const isOver = !(isOutage && hasTime !== undefined) && !(error instanceof LeaseLostError);
-        if (isOver || this.session.outlastsLoss !== true) throw error;
+        const isOutage = [UnavailableError, AmbiguousError, DeadlineError].some(
+          (kind) => error instanceof kind,
+        );
+        const goesOn = error instanceof LeaseLostError || (isOutage && outlastsOutage?.(hasWaited));
+        if (!goesOn || this.session.outlastsLoss !== true) throw error;
       }
     }
   }

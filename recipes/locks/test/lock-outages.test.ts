@@ -66,6 +66,19 @@ test('a lock that was made with a client waits for as long as its time limit dur
   assert.equal(cluster.now, since, 'the release waits for the store');
 });
 
+test('a wait without a time limit outlasts an outage in which its lease expires', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const holder = await contender(cluster);
+  await new Mutex(holder.session, 'a').acquire();
+  const waiting = new Mutex(cluster.client(), 'a').acquire();
+  waiting.catch(() => {});
+  await cluster.advance(100);
+  cluster.pause('a');
+  await cluster.advance(40_000);
+  cluster.resume('a');
+  (await cluster.advanceUntil(waiting)).assertHeld();
+});
+
 test('a wait with a time limit outlasts a lost majority, also before the client has a lease', async (t) => {
   const cluster = await startCluster(t, 3);
   for (const name of ['b', 'c']) cluster.kill(name);
