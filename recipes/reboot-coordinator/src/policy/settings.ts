@@ -257,7 +257,7 @@ export const groupRows = {
   },
   checks: {
     kind: 'checks',
-    help: 'check that must pass after a reboot',
+    help: 'health check of each host; a host that fails it counts as down',
     unset: 'none beside those of the agents',
     remove: 'remove the checks of the group',
   },
