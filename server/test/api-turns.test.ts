@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { TurnRule } from '@lockstep/client/protocol';
+import type { ByteString, Relation, TurnRule } from '@lockstep/client/protocol';
 import { connect, http, openApis } from '../../test/support/apis.ts';
+import { requestRange } from '../src/api/json/keys.ts';
 import { ConnectionTurns } from '../src/api/json/turns.ts';
+import { Random } from '../src/core/base/random.ts';
+import { putMessage } from '../src/core/messages/requests.ts';
+import { readStanding } from '../src/gateway/standing.ts';
+import { anyone } from '../src/service/caller.ts';
 import { AuthRig } from './support/auth-rig.ts';
 
 const mutex: TurnRule = { queues: ['q/'], kind: 'mutex' };
@@ -167,4 +172,29 @@ test('[W-46] a turn needs the right to read the queue, also while the entry wait
   rig.revoke('ada', 'q/', 'q0');
   assert.deepEqual(notices, [{ key: 'q/1.mutex-a', revision: undefined }]);
   await assert.rejects(waiting.ask(), { code: 'permission_denied' });
+});
+
+test('a gateway and a member find the entry ahead in random queues', async () => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const random = new Random(seed);
+    const { service } = new AuthRig();
+    const store = service.storeFor('kv.put', anyone);
+    const kinds = ['blocks', 'clears', ...Array<Relation>(seed % 12).fill('unrelated')] as const;
+    const queues = ['q/read/', 'q/write/'].map((prefix) => requestRange({ prefix }));
+    const older: { key: string; relation: Relation }[] = [];
+    for (let at = 0; at < 20; at++) {
+      const relation = kinds[random.below(kinds.length)] ?? 'blocks';
+      const key =
+        `q/${random.below(2) === 0 ? 'read' : 'write'}/${random.below(1e6)}.${relation}` as ByteString;
+      const { stamp } = await store.run('kv.put', putMessage.of({ key }));
+      const relationTo = (kv: { key: string }) => kv.key.split('.')[1] as Relation;
+      const place = { key, createRevision: stamp.revision, queues, relationTo };
+      const nearest = older.findLast((one) => one.relation !== 'unrelated');
+      const ahead = nearest?.relation === 'blocks' ? nearest.key : undefined;
+      const expected = { exists: true, ahead, isOnly: older.length === 1, stamp };
+      assert.deepEqual(await service.standing(place, anyone, false), expected);
+      assert.deepEqual(await readStanding(store, place), expected);
+      older.push({ key, relation });
+    }
+  }
 });

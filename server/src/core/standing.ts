@@ -1,6 +1,6 @@
 /** Finds where an entry stands in the queue of a lock or election. */
 import type { ByteString, Relation } from '@lockstep/client/protocol';
-import type { KeyRange, KeyValue } from './model.ts';
+import { type KeyRange, type KeyValue, withoutValue } from './model.ts';
 
 /** An entry, and the rule for the keys that it waits for. */
 export interface Place {
@@ -25,7 +25,6 @@ export class StandingFinder {
   #exists = false;
   #older = 0;
   #nearest: KeyValue | undefined;
-  #blocks = false;
 
   constructor(place: Place) {
     this.#place = place;
@@ -40,15 +39,19 @@ export class StandingFinder {
     }
     this.#older++;
     if (kv.createRevision < (this.#nearest?.createRevision ?? 0)) return true;
-    const relation = this.#place.relationTo(kv);
-    if (relation === 'unrelated') return false;
+    // Only the value of the nearest entry matters, and values may be large.
+    if (this.#place.relationTo(withoutValue(kv)) === 'unrelated') return false;
     this.#nearest = kv;
-    this.#blocks = relation === 'blocks';
     return true;
   }
 
+  get exists(): boolean {
+    return this.#exists;
+  }
+
   get standing(): Standing {
-    const ahead = this.#exists && this.#blocks ? this.#nearest?.key : undefined;
+    const nearest = this.#exists ? this.#nearest : undefined;
+    const ahead = nearest && this.#place.relationTo(nearest) === 'blocks' ? nearest.key : undefined;
     return { exists: this.#exists, ahead, isOnly: this.#older === 1 };
   }
 }

@@ -6,7 +6,8 @@ import type { KeyRange, Stamped, TxnOperation } from '../store.ts';
 
 /** Reads the entry and the two newest older keys of each queue. Reads a whole queue only if these keys are no entries. */
 export async function readStanding(store: CallerStore, place: Place): Promise<Stamped<Standing>> {
-  const maxCreateRevision = place.createRevision - 1;
+  // 0 would be no bound.
+  const maxCreateRevision = Math.max(1, place.createRevision - 1);
   const newest = {
     limit: 2,
     sortOrder: 'descend',

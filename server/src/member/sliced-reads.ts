@@ -88,7 +88,7 @@ function* standingSteps(txn: StoreTxn, place: Place): Steps<Standing> {
   };
   for (const queue of place.queues) yield* txn.visit(queue, take);
   // The entry of a reader is not in the queue that it waits for.
-  if (!finder.standing.exists) yield* txn.visit({ key: place.key, rangeEnd: emptyBytes }, take);
+  if (!finder.exists) yield* txn.visit({ key: place.key, rangeEnd: emptyBytes }, take);
   return finder.standing;
 }
 
