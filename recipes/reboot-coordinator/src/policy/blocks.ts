@@ -294,7 +294,8 @@ export function hostBlocks(fleet: Fleet, host: FleetHost, now: number): Block[] 
   const notBefore = notBeforeOf(host);
   if (notBefore !== undefined && notBefore > now) {
     const { gaveBack = 'it gave its slot back' } = record.request ?? {};
-    blocks.push({ kind: 'later', message: `it waits after ${gaveBack}`, until: notBefore });
+    const message = `it waits${gaveBack.startsWith('after ') ? ', because' : ' after'} ${gaveBack}`;
+    blocks.push({ kind: 'later', message, until: notBefore });
   }
   return blocks;
 }
