@@ -7,7 +7,7 @@ import { ElectionKeys } from './keys.ts';
 import { type Standing, shownStanding, standingOf } from './standing.ts';
 
 export interface JobPause {
-  /** The host and the id of the process that has paused the job. */
+  /** Who has paused the job: by default the host and the id of the process. */
   readonly by: string;
   /** By the wall clock of that process. Undefined if another program has written the key. */
   readonly at: Date | undefined;
@@ -21,16 +21,18 @@ export const pauseSuffix = '.job-pause';
 /**
  * Lets no scheduled run or retry of the job start on any replica, until {@link resumeJob}. A run in progress continues, and
  * `runNow` still works. Keeps an earlier pause.
+ * @param options `by` names who pauses the job. Default: the host and the id of this process.
  * @throws InvalidError if there is no such job; any error of a write.
  */
 export async function pauseJob(
   client: Client,
   name: string,
-  call: CallOptions = {},
+  options: CallOptions & { readonly by?: string | undefined } = {},
 ): Promise<JobPause> {
+  const { by = processName(), ...call } = options;
   const standing = await existing(client, name, call);
   const key = name + pauseSuffix;
-  const value = JSON.stringify({ pausedBy: processName(), pausedAt: client.clock.wall() });
+  const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall() });
   const { results } = await client.txn(
     {
       success: [
