@@ -1,34 +1,53 @@
 // Bundles the console, which members serve, into server/dist/console. Written in plain JavaScript, because `npm ci`
 // runs it before anything is compiled.
-import { copyFile, mkdir, rm } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
 const from = new URL('./src/', import.meta.url);
 const to = new URL('../server/dist/console/', import.meta.url);
 
+function bundle(entries, options) {
+  return build({
+    entryPoints: Object.entries(entries).map(([source, out]) => ({
+      in: fileURLToPath(new URL(source, from)),
+      out,
+    })),
+    outdir: fileURLToPath(to),
+    bundle: true,
+    minify: true,
+    target: 'es2022',
+    platform: 'browser',
+    // Use the client's sources, so that the client need not be built first.
+    conditions: ['lockstep-source'],
+    // Keep license comments, as the licenses require.
+    legalComments: 'eof',
+    logLevel: 'warning',
+    ...options,
+  });
+}
+
 await rm(to, { recursive: true, force: true });
 await mkdir(to, { recursive: true });
-await build({
-  entryPoints: [
-    { in: fileURLToPath(new URL('main.ts', from)), out: 'console' },
-    { in: fileURLToPath(new URL('console.css', from)), out: 'console' },
-  ],
-  outdir: fileURLToPath(to),
-  bundle: true,
-  minify: true,
-  format: 'esm',
-  target: 'es2022',
-  platform: 'browser',
-  // on-demand.ts becomes a file of its own, and so does the code that it shares with main.ts.
-  splitting: true,
-  chunkNames: 'console-[name]',
-  // Use the client's sources, so that the client need not be built first.
-  conditions: ['lockstep-source'],
-  // Keep license comments, as the licenses require.
-  legalComments: 'eof',
-  logLevel: 'warning',
-});
-for (const name of ['console.html', 'console.svg']) {
-  await copyFile(new URL(name, from), new URL(name, to));
-}
+const { metafile } = await bundle(
+  { 'main.ts': 'console', 'console.css': 'console' },
+  // Each module that is imported with `import()` becomes a file of its own, and so does the code that several share.
+  { format: 'esm', splitting: true, chunkNames: 'console-[name]-[hash]', metafile: true },
+);
+await bundle(
+  { 'start.ts': 'console-start', 'editor/schema-worker.ts': 'console-schema-worker' },
+  { format: 'iife' },
+);
+
+// The page names the files of the first load, so that the browser requests them all at once.
+const [, main] = Object.entries(metafile.outputs).find(([path]) => basename(path) === 'console.js');
+const links = main.imports
+  .filter(({ kind }) => kind === 'import-statement')
+  .map(({ path }) => `  <link rel="modulepreload" href="${basename(path)}">\n  `);
+const page = await readFile(new URL('console.html', from), 'utf8');
+await writeFile(new URL('console.html', to), page.replace('</head>', `${links.join('')}</head>`));
+await copyFile(new URL('console.svg', from), new URL('console.svg', to));
+
+const list = 'console-files.json';
+await writeFile(new URL(list, to), JSON.stringify([...(await readdir(to)).sort(), list]));

@@ -1,44 +1,54 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
 import { pause, systemClock } from '@lockstep/client/internal';
-import { emptyBytes } from '@lockstep/client/protocol';
-import { FleetBoard } from '../../recipes/reboot-coordinator/console/fleet-board.ts';
+import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import type { FleetBoard } from '../../recipes/reboot-coordinator/console/fleet-board.ts';
+import { ActionLog, actionKey } from './actions/action-log.ts';
 import { KeyWriter } from './editor/key-writer.ts';
 import { NewKey } from './editor/new-key.ts';
 import { OpenKey } from './editor/open-key.ts';
+import { SchemaCheck } from './editor/schema-check.ts';
 import { RecentChanges } from './history/recent-changes.ts';
 import { KeyBrowser } from './keys/key-browser.ts';
 import { KeyFeed } from './keys/key-feed.ts';
 import { LeaseBoard } from './leases/lease-board.ts';
 import { LockBoard } from './locks/lock-board.ts';
 import { CurrentUser } from './login/current-user.ts';
-import { LoginForm } from './login/login-form.ts';
+import type { Credentials } from './login/handover.ts';
+import { LoginForm, type User } from './login/login-form.ts';
 import { ClusterBoard } from './members/cluster-board.ts';
 import { RateBoard } from './members/rate-board.ts';
 import { type Address, fragmentOf, type View, viewAddress } from './page/address.ts';
+import type { Dialog } from './page/dialog.ts';
+import { OnDemand } from './page/on-demand.ts';
+import { isBelowPath, pageBase } from './page/site.ts';
 import { Toast } from './page/toast.ts';
-import type { Export } from './transfer/export.ts';
-import type { Transfer } from './transfer/transfer.ts';
+import { failureText, textPreview } from './page/wording.ts';
+import { maskedText } from './values/secrets.ts';
 
 /** Longer than in a program, for phones and busy browsers. */
 const connectTimeoutMs = 6_000;
 const pollMs = 2_000;
 /** Redraw interval for views that show durations. */
 const tickMs = 1_000;
+const fleetRoot = 'reboot/' as ByteString;
+
+export const fleetBoard = new OnDemand(
+  () => import('../../recipes/reboot-coordinator/console/fleet-board.ts'),
+);
+
+/** @param auth undefined before a login. */
+export function connect(endpoints: readonly string[], auth?: Credentials): Client {
+  return new Client({ endpoints, connectTimeoutMs, learnEndpoints: !isBelowPath, auth });
+}
 
 export interface ConsoleOptions {
-  /** The origin of the page comes first. The client learns the other members, and uses them when this one is gone. */
+  /** The address of the page comes first. The client learns the other members, and uses them when this one is gone. */
   readonly endpoints: readonly string[];
   /** Called when the page must be redrawn. */
   readonly changed: () => void;
   /** Called after a login or a logout. The caller creates a new console for the new user. */
   readonly userChanged: (user: User | undefined) => void;
   readonly user?: User | undefined;
-}
-
-/** A logged-in user. Only the client stores the password, so it is lost when the page is closed. */
-export interface User {
-  readonly name: string;
-  readonly client: Client;
 }
 
 /** The state of the page. Each user gets a new instance. */
@@ -51,7 +61,9 @@ export class Console {
   readonly locks: LockBoard;
   readonly cluster: ClusterBoard;
   readonly rates: RateBoard;
-  readonly fleet: FleetBoard;
+  readonly actionLog: ActionLog;
+  readonly schemaCheck: SchemaCheck;
+  readonly user: User | undefined;
   readonly currentUser: CurrentUser;
   readonly login: LoginForm;
   readonly toast: Toast;
@@ -59,7 +71,10 @@ export class Console {
   #address = viewAddress('keys');
   #open: OpenKey | undefined;
   #creating: NewKey | undefined;
-  #dialog: Transfer | Export | undefined;
+  #dialog: Dialog | undefined;
+  #fleet: FleetBoard | undefined;
+  #needsFleet = false;
+  #attempts = 0;
   #lostAt: Date | undefined;
   #wasConnected = false;
   readonly #userChanged: ConsoleOptions['userChanged'];
@@ -67,18 +82,13 @@ export class Console {
   #wake: () => void = () => {};
 
   constructor({ endpoints, changed, userChanged, user }: ConsoleOptions) {
-    const client = user?.client ?? new Client({ endpoints, connectTimeoutMs });
+    const client = user?.client ?? connect(endpoints);
+    this.user = user;
     this.client = client;
     this.changed = changed;
     this.#userChanged = userChanged;
     this.currentUser = new CurrentUser(client, user?.name);
-    const connect = (name: string, password: string) =>
-      new Client({
-        endpoints: [this.origin, ...endpoints],
-        connectTimeoutMs,
-        auth: { name, password },
-      });
-    this.login = new LoginForm(connect, changed);
+    this.login = new LoginForm((auth) => connect([this.base, ...endpoints], auth), changed);
     this.login.name = user?.name ?? '';
     this.toast = new Toast(changed);
     this.writer = new KeyWriter(client, this.toast);
@@ -87,25 +97,23 @@ export class Console {
       client,
       user: this.currentUser,
       changed,
-      wasRead: () => this.recent.read(),
-      applied: (change) => this.recent.add(change),
+      wasRead: () => {
+        this.recent.read();
+        this.#followPrograms();
+      },
+      applied: (change) => {
+        this.recent.add(change);
+        if (change.kv.wireKey === actionKey) this.#followPrograms();
+      },
     });
     this.keys = new KeyBrowser(feed, changed);
     this.leases = new LeaseBoard(client, changed);
-    const isVisible = () => this.view === 'locks' && !document.hidden;
-    this.locks = new LockBoard({
-      client,
-      user: this.currentUser,
-      isVisible,
-      changed: () => {
-        if (isVisible()) changed();
-      },
-    });
+    const isVisible = () => this.#showsLocks && !document.hidden;
+    this.locks = new LockBoard({ client, user: this.currentUser, isVisible, changed });
     this.cluster = new ClusterBoard(client, changed);
     this.rates = new RateBoard(client, changed);
-    this.fleet = new FleetBoard(client, this.cluster, () => {
-      if (this.view === 'fleet') changed();
-    });
+    this.actionLog = new ActionLog(client, changed);
+    this.schemaCheck = new SchemaCheck(client, changed);
   }
 
   get connection(): ConnectionStatus {
@@ -116,11 +124,31 @@ export class Console {
     return this.connection.state === 'connected';
   }
 
-  /** The origin of the connected member. It is not that of the page after the page has moved to another member. */
-  get origin(): string {
+  /** The address of the connected member's page. It is not that of this page after it has moved to another member. */
+  get base(): string {
     const { endpoint } = this.connection;
-    if (!this.isConnected || endpoint === undefined) return location.origin;
-    return `${location.protocol}//${endpoint.replace(/^\w+:\/\//, '')}`;
+    if (!this.isConnected || endpoint === undefined || isBelowPath) return pageBase;
+    return `${location.protocol}//${endpoint.replace(/^\w+:\/\/|\/.*$/g, '')}/`;
+  }
+
+  /** Undefined until its code has loaded, which it does only if the cluster has a fleet or the user opens the view. */
+  get fleet(): FleetBoard | undefined {
+    return this.#fleet;
+  }
+
+  get fleetFault(): string | undefined {
+    return this.#needsFleet ? fleetBoard.fault : undefined;
+  }
+
+  /** True until the members, the fleet, the jobs and the locks have been read, or their read has failed. */
+  get isChecking(): boolean {
+    const { cluster, locks, fleet, keys } = this;
+    return [
+      cluster.status ?? cluster.fault,
+      locks.locks ?? locks.fault,
+      keys.feed.isLive || keys.feed.fault,
+      !this.#needsFleet || (fleet?.picture ?? fleet?.fault ?? this.fleetFault),
+    ].includes(undefined);
   }
 
   /** Undefined while connected and before the first connection. */
@@ -150,7 +178,7 @@ export class Console {
     return this.#creating;
   }
 
-  get dialog(): Transfer | Export | undefined {
+  get dialog(): Dialog | undefined {
     return this.#dialog;
   }
 
@@ -158,13 +186,61 @@ export class Console {
     return (this.#creating ?? this.#open)?.isDirty === true;
   }
 
+  /** True while leaving the page would lose input, or leave an action half done. */
+  get isBusy(): boolean {
+    return this.isDirty || this.#attempts > 0;
+  }
+
+  get isEditing(): boolean {
+    return this.#creating !== undefined || this.#open?.draft !== undefined;
+  }
+
+  get #showsLocks(): boolean {
+    return this.view === 'overview' || this.view === 'locks' || this.view === 'jobs';
+  }
+
+  hidesSecretsOf(open: OpenKey): boolean {
+    return !this.keys.showsSecrets && !open.showsSecrets;
+  }
+
+  showSecrets(areShown: boolean): void {
+    if (this.#open !== undefined) this.#open.showsSecrets = false;
+    this.keys.showSecrets(areShown);
+  }
+
+  /** Returns a message of another program as one line, without secrets unless they are shown. */
+  shownText(text: string): string {
+    return textPreview(this.keys.showsSecrets ? text : maskedText(text).text, 600);
+  }
+
+  /** Runs a task, and tells the user if it fails. */
+  attempt(task: () => Promise<void>): void {
+    this.#attempts++;
+    task()
+      .catch((error: unknown) =>
+        this.toast.show({ text: failureText(error, 'do this'), isFault: true }),
+      )
+      .finally(() => this.#attempts--);
+  }
+
+  /** Continues the unsaved input of the console that the same user had before a new login. */
+  resume({ open, creating, keys }: Console): void {
+    if (creating === undefined && open?.draft === undefined) return;
+    this.go(keys.address, 'replace');
+    this.#open?.resume(open?.draft);
+    if (creating === undefined) return;
+    const { key, text, chosenForm } = creating;
+    this.create();
+    this.#creating?.type({ key, text, chosenForm });
+  }
+
   start(address: Address): void {
     this.#show(address);
     this.#followConnection().catch(() => {});
     this.#poll().catch(() => {});
     const ticks = setInterval(() => {
-      if (this.view === 'leases' || this.view === 'locks') this.changed();
-      if (this.view === 'fleet' && !document.hidden) this.fleet.refresh();
+      if (this.view === 'leases' || this.#showsLocks) this.changed();
+      if (!document.hidden) this.#fleet?.refresh();
     }, tickMs);
     this.#closing.signal.addEventListener('abort', () => clearInterval(ticks));
   }
@@ -173,23 +249,17 @@ export class Console {
   close(): void {
     this.#closing.abort();
     this.#wake();
-    for (const part of [
-      this.#open,
-      this.#dialog,
-      this.keys.feed,
-      this.recent,
-      this.fleet,
-      this.locks,
-    ]) {
+    for (const part of [this.#open, this.keys.feed, this.recent, this.#fleet, this.locks]) {
       part?.close();
     }
+    this.#dialog?.close?.();
+    this.schemaCheck.stop();
     this.client.close().catch(() => {});
   }
 
   async logIn(): Promise<void> {
-    const { name } = this.login;
-    const client = await this.login.submit();
-    if (client !== undefined) this.#userChanged({ name, client });
+    const user = await this.login.submit();
+    if (user !== undefined) this.#userChanged(user);
   }
 
   /** Does nothing if there is unsaved input, except for a reminder. */
@@ -227,11 +297,13 @@ export class Console {
     if (this.#creating?.isDirty) this.#remind();
     else this.closeKey();
     if (this.isDirty) return;
-    this.#creating = new NewKey(this.client, this.keys.address.folder, this.changed);
+    this.#creating = new NewKey(this.writer, this.keys.address.folder, this.changed);
   }
 
-  showDialog(dialog: Transfer | Export | undefined): void {
-    this.#dialog?.close();
+  showDialog(dialog: Dialog | undefined): void {
+    // The browser then returns the focus to the button that has opened the dialog.
+    if (this.#dialog !== undefined) document.querySelector('dialog')?.close();
+    this.#dialog?.close?.();
     this.#dialog = dialog;
     this.changed();
   }
@@ -252,13 +324,41 @@ export class Console {
         key === undefined ? undefined : new OpenKey(this.client, this.writer, key, this.changed);
     }
     if (view === 'keys') this.keys.show(address);
-    if (view === 'events') this.keys.feed.need(emptyBytes);
-    if (view === 'keys' || view === 'events') this.recent.follow(folder, internal);
-    if (view === 'fleet' && isOtherView) this.fleet.open();
-    if (view === 'fleet') this.fleet.choose(name);
-    if (view === 'locks') this.locks.open(name);
+    const showsAllChanges = view === 'events' || view === 'overview';
+    if (showsAllChanges) this.keys.feed.need(emptyBytes);
+    if (showsAllChanges || view === 'keys') this.recent.follow(folder, internal);
+    if (view === 'fleet') this.#followFleet();
+    this.#showFleet();
+    if (this.#showsLocks) this.locks.open(name);
     if (isOtherView || view === 'leases') this.#wake();
     this.changed();
+  }
+
+  /** Follows the fleet, the jobs and the locks once the keys show that there are any, for the count in the header. */
+  #followPrograms(): void {
+    const { index, isPartial } = this.keys.feed;
+    if (index.hasPrefix(fleetRoot) || (isPartial && this.view === 'overview')) this.#followFleet();
+    if (!this.#showsLocks && index.entries.some(({ isInternal }) => isInternal))
+      this.locks.open(undefined);
+    if (this.view === 'overview') this.actionLog.refresh(index.get(actionKey as ByteString)?.kv);
+  }
+
+  #followFleet(): void {
+    if (this.#needsFleet) return;
+    this.#needsFleet = true;
+    fleetBoard.load().then(({ FleetBoard }) => {
+      if (this.#closing.signal.aborted) return;
+      this.#fleet = new FleetBoard(this.client, this.cluster, this.changed);
+      this.#showFleet();
+    }, this.changed);
+  }
+
+  #showFleet(): void {
+    const { view, name } = this.#address;
+    this.#fleet?.show(
+      view === 'fleet' ? 'hosts' : view === 'overview' ? 'concerns' : 'count',
+      name,
+    );
   }
 
   async #followConnection(): Promise<void> {
@@ -280,9 +380,10 @@ export class Console {
       if (!document.hidden) {
         await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
         this.keys.feed.checkRights();
+        this.#followPrograms();
         this.changed();
         if (this.view === 'leases') await this.leases.refresh(this.#address.name);
-        if (this.view === 'locks') await this.locks.refresh();
+        await this.locks.refresh();
         if (this.view === 'members') await this.rates.refresh();
       }
       await pause(systemClock, pollMs, woken.signal);

@@ -1,13 +1,21 @@
 import { render } from 'lit-html';
-import { Console, type User } from './console.ts';
+import { Console, connect, fleetBoard } from './console.ts';
+import { recipes } from './locks/lock-state.ts';
+import { handOver, takeOver } from './login/handover.ts';
+import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
 import { addressOf } from './page/address.ts';
 import { drawWith, redraw } from './page/drawing.ts';
 import { handleKeys } from './page/keyboard.ts';
-import { afterDrawing, page, titleOf } from './page/page-view.ts';
+import { afterDrawing, fleetView, page, titleOf } from './page/page-view.ts';
+import { clusterLabel, isBelowPath, pageBase } from './page/site.ts';
+import { transferDialogs } from './transfer/start-view.ts';
 
 const root = document.getElementById('console');
 if (root === null) throw new Error('the document has no place for the console');
+root.replaceChildren();
+if (clusterLabel !== undefined)
+  document.body.style.setProperty('--cluster', `var(--${clusterLabel.colour})`);
 
 let wasLoggingIn = false;
 drawWith(() => {
@@ -16,16 +24,19 @@ drawWith(() => {
   const { mustLogIn } = console_.currentUser;
   if (mustLogIn && !wasLoggingIn) focusLogin();
   wasLoggingIn = mustLogIn;
+  if (!console_.isEditing) console_.schemaCheck.stop();
   document.title = titleOf(console_);
   document.body.classList.toggle('stale', console_.lostAt !== undefined);
+  prepareToMove();
 });
 
-let console_ = open(undefined);
+const credentials = takeOver();
+let console_ = open(credentials && { ...credentials, client: connect([pageBase], credentials) });
 
 /** Each user gets a new console, so that no data of the previous user is visible. */
 function open(user: User | undefined, endpoints: readonly string[] = []): Console {
   const opened = new Console({
-    endpoints: [location.origin, ...endpoints],
+    endpoints: [pageBase, ...endpoints],
     changed: redraw,
     userChanged,
     user,
@@ -35,14 +46,37 @@ function open(user: User | undefined, endpoints: readonly string[] = []): Consol
 }
 
 function userChanged(user: User | undefined): void {
-  const { origin } = console_;
-  console_.close();
-  console_ = open(user, [origin]);
+  const before = console_;
+  const { base } = before;
+  before.close();
+  console_ = open(user, [base]);
+  if (user !== undefined && user.name === before.user?.name) console_.resume(before);
+}
+
+let isPrepared = false;
+
+/** A page that can move to another member loads its other parts after the first view, because only its own member has them. */
+function prepareToMove(): void {
+  if (isPrepared || isBelowPath || console_.cluster.members.length < 2) return;
+  isPrepared = true;
+  setTimeout(() => {
+    for (const part of [transferDialogs, recipes, fleetBoard, fleetView])
+      part.load().catch(() => {});
+  }, 1_000);
 }
 
 addEventListener('hashchange', () => console_.arrive(addressOf(location.hash)));
 addEventListener('resize', redraw);
 addEventListener('beforeunload', (event) => {
-  if (console_.isDirty) event.preventDefault();
+  if (console_.isBusy) event.preventDefault();
 });
+addEventListener('pagehide', () => {
+  if (console_.user !== undefined && !console_.currentUser.mustLogIn) handOver(console_.user);
+});
+// A page that the browser has kept for Back still has its login.
+addEventListener('pageshow', takeOver);
 document.addEventListener('keydown', (event) => handleKeys(event, console_));
+document.addEventListener('click', ({ target }) => {
+  const menu = document.querySelector('.menu[open]');
+  if (target instanceof Node && !menu?.contains(target)) menu?.removeAttribute('open');
+});

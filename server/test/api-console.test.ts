@@ -133,3 +133,15 @@ test('a member without a built console page explains how to build the page', asy
   assert.match(text, /npm run build/);
   assert.equal((await http(apis, '/console.js')).status, 404);
 });
+
+test('only the worker for schemas may compile code, and it may load nothing', () => {
+  const path = '/console-schema-worker.js';
+  const page = consolePage(
+    files.map((file) => ({ ...file, path })),
+    'ws',
+  );
+  assert.equal(
+    page(path, {}, ['b:2379'])?.headers['content-security-policy'],
+    "default-src 'none'; script-src 'unsafe-eval'",
+  );
+});

@@ -24,6 +24,7 @@ export type ClusterSettings = Omit<
   | 'discoverySrvName'
   | 'allowOrigins'
   | 'hostWhitelist'
+  | 'consoleLabel'
   | 'logLevel'
 >;
 

@@ -53,7 +53,7 @@ async function measure(page: Page, origin: string): Promise<Times> {
     const { metrics } = await session.send('Performance.getMetrics');
     return 1000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Number.NaN);
   };
-  await page.goto(origin);
+  await page.goto(`${origin}/#keys`);
   await page.evaluate('allRead');
   const loadCpu = await cpuMs();
   await page.keyboard.press('/');

@@ -2,10 +2,21 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { op } from '@lockstep/client';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { lockstep, temporaryDirectory } from '../support/processes.ts';
-import { button, ConsoleSuite, keyPanel, row, shows } from './support/console-page.ts';
+import { lockstep, temporaryDirectory, until } from '../support/processes.ts';
+import {
+  button,
+  ConsoleSuite,
+  confirm,
+  editor,
+  inFolderMenu,
+  keyPanel,
+  row,
+  shows,
+  textIn,
+} from './support/console-page.ts';
 
 describe('changing keys in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -14,7 +25,9 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
 
   async function type(page: Page, text: string): Promise<void> {
     await button(page, 'Edit').click();
-    await page.locator('#draft').fill(text);
+    // The editor draws only the visible lines, so `fill` would not select all.
+    await editor(page).press('Control+A');
+    await page.keyboard.insertText(text);
   }
 
   async function save(page: Page): Promise<void> {
@@ -22,21 +35,19 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await page.locator('#draft').waitFor({ state: 'detached' });
   }
 
-  async function confirm(page: Page, verb: string): Promise<void> {
-    await button(dialog(page), verb).click();
-    await dialog(page).waitFor({ state: 'detached' });
-  }
-
   test('keeps the lease, the long numbers and the layout of JSON, and refuses invalid JSON', async (t) => {
     const { id } = await suite.client.leases.grant({ ttl: 600 });
     await suite.client.put('edit/a', '{"n":12345678901234567890}', { lease: id });
     const page = await suite.open(t, 'keys/edit/a');
     await button(page, 'Edit').click();
-    const draft = page.locator('#draft');
-    assert.equal(await draft.inputValue(), '{\n  "n": 12345678901234567890\n}');
+    const draft = editor(page);
+    assert.equal(await textIn(page), '{\n  "n": 12345678901234567890\n}');
     await draft.fill('{"n": 1');
     await button(page, 'Save').click();
-    await page.getByText(/This is not JSON/).waitFor();
+    await page
+      .locator('#draft-fault')
+      .getByText(/This is not JSON/)
+      .waitFor();
     assert.equal((await suite.client.get('edit/a'))?.version, 1);
     await draft.fill('{"n": 12345678901234567891}');
     await save(page);
@@ -61,7 +72,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await type(page, 'mine');
     await page.goBack();
     await page.getByText('This value is not saved yet').waitFor();
-    await page.locator('#draft').pressSequentially('!');
+    await editor(page).pressSequentially('!');
     await page.getByText('This value is not saved yet').waitFor({ state: 'detached' });
     await row(page, 'b').click();
     await page.getByText('This value is not saved yet').waitFor();
@@ -69,7 +80,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await page.getByRole('link', { name: 'Members' }).click();
     await page.locator('.columns').waitFor();
     await page.getByRole('link', { name: 'Keys', exact: true }).click();
-    assert.equal(await page.locator('#draft').inputValue(), 'mine!');
+    assert.equal(await textIn(page), 'mine!');
   });
 
   test('shows a conflict and overwrites the other value only after a confirmation', async (t) => {
@@ -79,13 +90,113 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.client.put('conflict/a', 'theirs');
     await page.locator('#conflict').getByText('theirs', { exact: true }).waitFor();
     assert.equal(await button(page, 'Save').isDisabled(), true);
-    await page.locator('#draft').press('Control+Enter');
+    await editor(page).press('Control+Enter');
     assert.deepEqual(await suite.values('conflict/'), { a: 'theirs' });
     await page.getByRole('button', { name: /Keep my text/ }).click();
     await suite.client.delete('conflict/a');
     await page.getByRole('button', { name: /creates the key again/ }).click();
     await save(page);
     assert.deepEqual(await suite.values('conflict/'), { a: 'mine' });
+  });
+
+  test('shows the other change of a long value as a difference, and merges it', async (t) => {
+    const limits = (changes: object) =>
+      JSON.stringify({
+        ...Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`limit${at}`, at])),
+        ...changes,
+      });
+    await suite.client.put('merge/a', limits({}));
+    const page = await suite.open(t, 'keys/merge/a');
+    await type(page, JSON.stringify(JSON.parse(limits({ limit3: 300, limit50: 1 })), null, 2));
+    await suite.client.put('merge/a', limits({ limit51: 5100 }));
+    await shows(page.locator('#conflict :is(del, ins)'), ['"limit51": 51,', '"limit51": 5100,']);
+    await button(page, 'Merge both changes').click();
+    await suite.client.put('merge/a', limits({ limit51: 5100, limit3: 7, limit9: 900 }));
+    await shows(page.locator('#conflict .lost'), ['"limit3": 7,']);
+    await button(page, 'Merge the rest').click();
+    await save(page);
+    assert.deepEqual(await suite.values('merge/'), {
+      a: limits({ limit3: 300, limit9: 900, limit50: 1, limit51: 5100 }),
+    });
+  });
+
+  test('loads the editor only for an edit, and edits without it if it cannot be loaded', async (t) => {
+    await suite.client.put('plain/a', 'old');
+    const page = await suite.open(t, 'keys/plain/a', { complaints: [/ERR_FAILED/] });
+    await button(page, 'Edit').waitFor();
+    const loaded = await page.evaluate(() => performance.getEntries().map(({ name }) => name));
+    assert.doesNotMatch(loaded.join(), /code-editor|schema-worker/);
+    await page.route(/code-editor/, (route) => route.abort());
+    await Promise.all([page.waitForEvent('requestfailed'), button(page, 'Edit').click()]);
+    await page.locator('#draft textarea').fill('new');
+    await save(page);
+    assert.deepEqual(await suite.values('plain/'), { a: 'new' });
+  });
+
+  test('shows the schema of a folder, and checks a value against it while it is typed', async (t) => {
+    await suite.put({ 'shop/db/pool': '5', 'shop/name': 'a' });
+    const pool = { type: 'integer', maximum: 50 };
+    const schema = { properties: { db: { properties: { pool }, additionalProperties: false } } };
+    await suite.put({ '.lockstep-schema/shop/': JSON.stringify(schema) });
+    const page = await suite.open(t, 'keys/shop/db/pool');
+    await page.getByRole('link', { name: 'schema', exact: true }).waitFor();
+    await type(page, '500');
+    await shows(page.locator('#verdict'), ['shop/db/pool must be <= 50.']);
+    await shows(page.locator('.schema pre'), ['{ "type": "integer", "maximum": 50 }']);
+    await editor(page).press('Backspace');
+    await shows(page.locator('#verdict'), ['The value matches the schema.']);
+    await save(page);
+    await button(page, 'New key').click();
+    await page.getByRole('textbox', { name: 'Key' }).fill('shop/db/pol');
+    await shows(page.locator('#verdict'), ['shop/db/pol is not allowed (did you mean pool?).']);
+  });
+
+  test('takes a new value that begins like JSON for JSON, warns of a space, and undoes the key', async (t) => {
+    const page = await suite.open(t, 'keys/fresh/');
+    await button(page, 'New key').click();
+    await page.getByRole('textbox', { name: 'Key' }).fill('fresh/a ');
+    await editor(page, 'new-value').fill('{"a":1,}');
+    await button(page, 'Create').click();
+    await shows(page.locator('#new-key-fault, #new-value-fault'), [
+      /ends with a space/,
+      /^This is not JSON/,
+    ]);
+    await editor(page, 'new-value').fill('db-1 ');
+    await button(page, 'Create').click();
+    await shows(page.locator('.canvas :is(.name, .content)'), ['a␣', 'db-1␣']);
+    await button(page, 'Undo').click();
+    await page.getByText('The change of fresh/a␣ is undone.').waitFor();
+    assert.deepEqual(await suite.values('fresh/'), {});
+  });
+
+  test('restores a deleted folder to a time, without the records of programs', async (t) => {
+    await suite.put({ 'lost/a': '1', 'lost/in/b': '2' });
+    const { writtenAt } =
+      (await suite.client
+        .put('lost/mail.last-run', '{"number":1,"startedAt":1}')
+        .then(() => suite.client.get('lost/mail.last-run'))) ?? {};
+    await until('the next second has begun', async () => Date.now() > Number(writtenAt) + 1_100);
+    await suite.client.delete({ prefix: 'lost/' });
+    const page = await suite.open(t, 'keys/lost/');
+    await inFolderMenu(page, 'Restore to a time…');
+    await page.getByLabel(/^\s*Before .* 2 keys deleted/).check();
+    await shows(plan(page), ['add lost/a 1', 'add lost/in/b 2']);
+    await confirm(page, 'Restore');
+    assert.deepEqual(await suite.values('lost/'), { a: '1', 'in/b': '2' });
+  });
+
+  test('undoes one change of several keys and keeps later ones, unless they touch its keys', async (t) => {
+    await suite.put({ 'undo/a': '1', 'undo/c': '1' });
+    await suite.client.txn({ success: [op.put('undo/a', '2'), op.put('undo/b', '2')] });
+    for (const value of ['2', '3']) await suite.client.put('undo/c', value);
+    const page = await suite.open(t, 'keys/undo/');
+    await button(page, 'Undo this change of c').nth(1).click();
+    await page.getByText('these keys were changed again: undo/c').waitFor();
+    await button(dialog(page), 'Cancel').click();
+    await button(page, 'Undo this change of b').click();
+    await shows(plan(page), ['change undo/a 2 1', 'delete undo/b 2']);
+    await confirm(page, 'Undo');
+    assert.deepEqual(await suite.values('undo/'), { a: '1', c: '3' });
   });
 
   test('does not overwrite a change that its watch has not reported yet', async (t) => {
@@ -121,10 +232,13 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     }
     await key.fill('new/bytes');
     await page.getByText('Hex', { exact: true }).click();
-    await page.locator('#new-value').fill('ff 0');
+    await editor(page, 'new-value').fill('ff 0');
     await button(page, 'Create').click();
-    await page.getByText(/the number of digits here is odd/).waitFor();
-    await page.locator('#new-value').fill('ff 00');
+    await page
+      .locator('#new-value-fault')
+      .getByText(/the number of digits here is odd/)
+      .waitFor();
+    await editor(page, 'new-value').fill('ff 00');
     await button(page, 'Create').click();
     await page.locator('#value').getByText('ff 00').waitFor();
     await button(keyPanel(page), 'Delete').click();
@@ -178,7 +292,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
   test('copies a folder only as it was shown, and undoes the copy', async (t) => {
     await suite.put({ 'test/a': '1', 'test/b': '2', 'live/a': '0', 'live/c': '3' });
     const page = await suite.open(t, 'keys/test/');
-    await button(page, 'Copy').click();
+    await inFolderMenu(page, 'Copy folder…');
     await page.getByLabel('To the folder').fill('test/inner');
     await page.getByText('One of these folders is inside the other').waitFor();
     await page.getByLabel('To the folder').fill('live');
@@ -202,7 +316,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.client.put('move/old/alive', 'x', { lease: id });
     await suite.client.put('move/old/a', '1');
     const page = await suite.open(t, 'keys/move/old/');
-    await button(page, 'Rename').click();
+    await inFolderMenu(page, 'Rename folder…');
     await page.getByLabel('New name').fill('move/new');
     await page.getByText('Left out move/new/alive').waitFor();
     await confirm(page, 'Rename');
@@ -212,7 +326,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
       .getByRole('link', { name: 'move' })
       .click();
     await row(page, 'new').waitFor();
-    await button(page, 'Delete').click();
+    await inFolderMenu(page, 'Delete folder…');
     await shows(plan(page), ['delete move/new/a 1']);
     await confirm(page, 'Delete');
     assert.deepEqual(await suite.values('move/'), { 'old/alive': 'x' });
@@ -226,7 +340,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await type(page, '54x');
     await button(page, 'Save').click();
     await shows(page.locator('#draft-fault'), [refusal]);
-    assert.equal(await page.locator('#draft').inputValue(), '54x');
+    assert.equal(await textIn(page), '54x');
     await button(page, 'Cancel').click();
     await button(page, 'Import').click();
     await page.getByLabel('Text of the file').fill('{"port": "many"}');
@@ -247,6 +361,8 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Import').click();
     await page.getByLabel('Text of the file').fill('{\n"a": }');
     await page.getByText(/Line 2: this is not JSON/).waitFor();
+    for (const _ of [1, 2, 3]) await page.keyboard.press('Escape');
+    assert.equal(await page.getByLabel('Text of the file').inputValue(), '{\n"a": }');
     await page.getByLabel('Choose a file').setInputFiles(path);
     await shows(page.locator('#summary'), ['3 keys to add']);
     assert.deepEqual(await suite.values('page/'), {});

@@ -4,7 +4,15 @@ import { op, Session } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, keyPanel, row, shows } from './support/console-page.ts';
+import {
+  button,
+  ConsoleSuite,
+  inFolderMenu,
+  keyPanel,
+  row,
+  shows,
+  textIn,
+} from './support/console-page.ts';
 
 describe('finding keys in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -138,6 +146,55 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await shows(events, [/^b new → missed/, /^b new/, ...earlier]);
   });
 
+  test('reads older changes on request', async (t) => {
+    await suite.client.put('older/first', '1');
+    await suite.client.txn({
+      success: Array.from({ length: 40 }, (_, at) => op.put(`older/${at}`, '')),
+    });
+    const page = await suite.open(t, 'keys/older/');
+    const first = page.locator('.log').getByRole('link', { name: 'first' });
+    await button(page, 'Older changes').waitFor();
+    assert.equal(await first.count(), 0);
+    await button(page, 'Older changes').click();
+    await first.waitFor();
+    await button(page, 'Older changes').waitFor({ state: 'detached' });
+  });
+
+  test('hides secrets in the table, the search, the history and the differences until they are asked for', async (t) => {
+    for (const secret of ['hunter1', 'hunter2']) {
+      await suite.put({
+        'vault/password': secret,
+        'vault/db': `{"url":"pg://app:${secret}@db","pool":5}`,
+      });
+    }
+    const page = await suite.open(t, 'keys/vault/');
+    const showsNone = async () => assert.doesNotMatch(await page.content(), /hunter/);
+    await shows(page.locator('.canvas .content'), [
+      '{"url":"pg://app:••••••••@db","pool":5}',
+      '••••••••',
+    ]);
+    await page.locator('.log li').nth(3).waitFor();
+    await showsNone();
+    await button(page, 'Export').click();
+    await page.getByText('The file has 2 values with secrets').waitFor();
+    await showsNone();
+    await page.keyboard.press('Escape');
+    await inFolderMenu(page, 'Delete folder…');
+    await page.getByText('2 keys to delete').waitFor();
+    await showsNone();
+    await page.keyboard.press('Escape');
+    await row(page, 'password').click();
+    await page.locator('.history').getByText('A hidden secret differs.').waitFor();
+    await showsNone();
+    await button(page, 'Show the secret').click();
+    await shows(page.locator('#value, .history del'), ['hunter2', 'hunter1']);
+    await button(page, 'Close').click();
+    await page.getByRole('searchbox').fill('hunter2');
+    await shows(page.locator('#key-count'), ['0 keys']);
+    await button(page, 'Show secrets').click();
+    await shows(page.locator('.canvas .content'), [/:hunter2@db/, 'hunter2']);
+  });
+
   test('keeps the rows in their places while the pointer moves over them', async (t) => {
     await suite.put({ 'still/m': 'false' });
     const page = await suite.open(t, 'keys/still/');
@@ -182,7 +239,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await page.keyboard.press('Control+A');
     await page.keyboard.type('typed');
     await page.keyboard.press('Escape');
-    assert.equal(await page.locator('#draft').inputValue(), 'typed', 'Escape keeps the text');
+    assert.equal(await textIn(page), 'typed', 'Escape keeps the text');
     await page.keyboard.press('Control+Enter');
     await page.locator('#value').getByText('typed').waitFor();
     await page.keyboard.press('Escape');
@@ -208,7 +265,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await row(page, markup).click();
     await shows(page.locator('#value, .history ins'), [markup, markup]);
     const counts = await page.evaluate(() => [document.scripts.length, document.images.length]);
-    assert.deepEqual(counts, [1, 1]);
+    assert.deepEqual(counts, [2, 1], 'only the scripts and the image of the page itself');
   });
 
   test('follows the colour scheme, fits a phone, and has named targets of 40 pixels there', async (t) => {
@@ -230,7 +287,8 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
       'keys/look/a': '.history button',
       events: '.log li',
       leases: '.lease',
-      locks: '.holders a',
+      locks: '.holder a',
+      overview: '.tile',
       members: '.columns',
     };
     for (const [place, selector] of Object.entries(ready)) {
@@ -266,6 +324,12 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     const bytes = await page.evaluate(() =>
       performance
         .getEntries()
+        // What the script of the page imports later depends on the keys in the store.
+        .filter(
+          ({ name }) =>
+            name === location.href ||
+            document.head.innerHTML.includes(`"${name.split('/').at(-1)}"`),
+        )
         .reduce((sum, one) => sum + ((one as PerformanceResourceTiming).encodedBodySize ?? 0), 0),
     );
     assert.ok(bytes > 50_000 && bytes < 100_000, `${bytes} bytes`);

@@ -5,7 +5,7 @@ import { Election, PeriodicJob } from '@lockstep/election';
 import { Mutex, resizeSemaphore, Semaphore } from '@lockstep/locks';
 import type { Locator, Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, shows } from './support/console-page.ts';
+import { button, ConsoleSuite, confirm, shows } from './support/console-page.ts';
 
 describe('the locks and leases in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -21,9 +21,9 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
   });
 
   const card = (page: Page, name: string) =>
-    page.locator('.card', { has: page.getByRole('heading', { name, exact: true }) });
-  const holders = (lock: Locator) => lock.getByRole('list', { name: 'Holders' });
-  const waiting = (lock: Locator) => lock.getByRole('list', { name: 'Waiting' });
+    page.locator('tbody', { has: page.getByRole('link', { name, exact: true }) });
+  const holders = (lock: Locator) => lock.locator('.holder');
+  const waiting = (lock: Locator) => lock.locator('.waiter');
 
   test('shows the holder of a lock, its lease and the queue, and follows changes', async (t) => {
     const page = await suite.open(t, 'locks');
@@ -32,20 +32,20 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     const lock = card(page, 'jobs/nightly');
     await holders(lock).getByText('build-1').waitFor();
     await holders(lock)
-      .getByText(/asked \d+ s ago/)
+      .getByText(/for up to \d+ s/)
       .waitFor();
     await holders(lock)
-      .getByText(/lease ends in \d min of 5 min/)
+      .getByText(/\d min left of 5 min/)
       .waitFor();
     const second = new Mutex(two, 'jobs/nightly', { identity: 'build-2' }).acquire();
     await waiting(lock).getByText('build-2').waitFor();
     await waiting(lock)
-      .getByText(/waiting for \d+ s/)
+      .getByText(/waiting\s+for \d+ s/)
       .waitFor();
     await lock.getByRole('link', { name: 'jobs/nightly' }).click();
     await page.reload();
     assert.equal(new URL(page.url()).hash, '#locks/jobs/nightly');
-    await page.locator('.card[data-reveal]', { hasText: 'build-1' }).waitFor();
+    await page.locator('tbody[data-reveal]', { hasText: 'build-1' }).waitFor();
     await held.release();
     await holders(lock).getByText('build-2').waitFor();
     await waiting(lock).waitFor({ state: 'detached' });
@@ -59,11 +59,20 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     const lock = card(await suite.open(t, 'locks'), 'stuck');
     await holders(lock).getByText(`pid ${process.pid}`).waitFor();
     await lock.getByRole('button', { name: 'Release…' }).click();
-    await lock.getByText('It may still work when the next holder starts.').waitFor();
+    await lock.page().getByText('may still work when the next holder starts.').waitFor();
     assert.equal(held.lost.aborted, false);
-    await lock.getByRole('button', { name: 'Release', exact: true }).click();
+    await confirm(lock.page(), 'Release');
     await lock.waitFor({ state: 'detached' });
-    assert.match(String(held.lost.reason), /a page of .* has freed it/);
+    assert.match(String(held.lost.reason), /somebody in the console has freed it/);
+  });
+
+  test('warns of two holders before the key of a lock is deleted', async (t) => {
+    const held = await new Mutex(one, 'raw', { identity: 'worker-1' }).acquire();
+    t.after(() => held.release());
+    const page = await suite.open(t, 'locks');
+    await card(page, 'raw').getByRole('link', { name: 'worker-1' }).click();
+    await button(page, 'Delete').click();
+    await page.getByText('two may work at the same time').waitFor();
   });
 
   test('shows the failed run of a job, and keeps its record out of the keys', async (t) => {
@@ -71,10 +80,12 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     const job = new PeriodicJob(client, 'mail', { everyMs: 3_600_000, task });
     const running = job.run({ onError: () => {} });
     t.after(() => Promise.all([job.stop(), running]));
-    const page = await suite.open(t, 'locks');
-    await card(page, 'mail').locator('.fault', { hasText: 'failed: SMTP refused' }).waitFor();
+    const page = await suite.open(t, 'jobs');
+    await shows(card(page, 'mail'), [
+      /^mail failed just now SMTP refused run 1 .* in (59|60) min /,
+    ]);
     await client.put('mail.sender', 'shop');
-    const keys = await suite.open(t, '');
+    const keys = await suite.open(t, 'keys');
     await keys.getByText('mail.sender').first().waitFor();
     assert.equal(await keys.getByText('mail.last-run').count(), 0);
   });
@@ -97,7 +108,7 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     await client.put(`scheduler/${BigInt(id).toString(16)}`, 'node-2', { lease: id });
     const page = await suite.open(t, 'locks');
     await card(page, 'billing')
-      .getByText(/leading for \d+ s/)
+      .getByText(/leading\s+for \d+ s/)
       .waitFor();
     await holders(card(page, 'billing')).getByText('node-1').waitFor();
     await card(page, 'scheduler').getByText('lock or election').waitFor();
@@ -118,7 +129,7 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     await lease('lease/a', 500);
     await lease('lease/b', 100);
     const page = await suite.open(t, 'leases');
-    const names = page.locator('.lease h3', { hasNotText: /^lease …/ });
+    const names = page.locator('.lease th', { hasNotText: /^lease …/ });
     await shows(names, ['build · worker-1', 'lease/a', 'lease/b']);
     await lease('added', 60);
     await shows(names, ['build · worker-1', 'lease/a', 'lease/b', 'added']);

@@ -4,7 +4,16 @@ import { Auth, Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
-import { button, ConsoleSuite, row, shows } from './support/console-page.ts';
+import {
+  button,
+  ConsoleSuite,
+  editor,
+  keyPanel,
+  logIn,
+  row,
+  shows,
+  textIn,
+} from './support/console-page.ts';
 
 const rootUser = { name: 'root', password: 'a root password' };
 
@@ -27,6 +36,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await auth.grantRole('ada', 'ops');
     await root.put('config/colour', 'blue');
     await root.put('public/size', '42');
+    await root.put('public/open', 'true');
     await root.put('motto', 'onwards');
     await root.put('secret/key', 'hidden');
     await auth.enable();
@@ -36,13 +46,9 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
   async function openPage(t: TestContext, fragment = 'keys'): Promise<Page> {
     const page = await suite.open(t, fragment);
     await page.getByRole('heading', { name: 'Log in' }).waitFor();
+    // The tab of the test before has left its cookie.
+    await page.context().clearCookies();
     return page;
-  }
-
-  async function logIn(page: Page, name: string, password: string): Promise<void> {
-    await page.getByLabel('User').fill(name);
-    await page.getByLabel('Password').fill(password);
-    await page.keyboard.press('Enter');
   }
 
   test('shows nothing before the login, and refuses a wrong password', async (t) => {
@@ -67,17 +73,21 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await shows(page.locator('.canvas .name'), ['config', 'public', 'motto']);
     await row(page, 'motto').click();
     await page.locator('#value').getByText('onwards').waitFor();
-    await page.getByRole('button', { name: 'Edit' }).click();
-    await page.locator('#draft').fill('backwards');
-    await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByText('You may not change this key: none of your roles permits it.').waitFor();
-    assert.equal((await root.get('motto'))?.value, 'onwards');
-    await page.getByRole('button', { name: 'Cancel' }).click();
+    await keyPanel(page).getByText('read only').waitFor();
+    for (const name of ['Edit', 'Rename', 'Delete'])
+      assert.equal(await button(page, name).isDisabled(), true, name);
+    await shows(page.locator('.canvas .name:has(.locked)'), ['public', 'motto']);
+    await row(page, 'public').click();
+    await row(page, 'size').waitFor();
+    assert.equal(await page.getByRole('switch', { name: 'public/open' }).isDisabled(), true);
+    for (const name of ['New key', 'Import'])
+      assert.equal(await button(page, name).isDisabled(), true, name);
+    await page.goBack();
 
     await row(page, 'config').click();
     await row(page, 'colour').click();
     await page.getByRole('button', { name: 'Edit' }).click();
-    await page.locator('#draft').fill('green');
+    await editor(page).fill('green');
     await page.getByRole('button', { name: 'Save' }).click();
     await page.locator('#draft').waitFor({ state: 'detached' });
     assert.equal((await root.get('config/colour'))?.value, 'green');
@@ -106,7 +116,10 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await shows(page.locator('.history .change'), [by('ada'), by('root')]);
     await shows(page.locator('.row[aria-selected="true"] .change'), [/ by ada$/]);
     await button(page, 'Close').click();
-    await shows(page.locator('.log li', { hasText: 'beta' }), [by('ada'), by('root')]);
+    await shows(page.locator('.log li', { hasText: 'beta' }).locator('.change'), [
+      by('ada'),
+      by('root'),
+    ]);
   });
 
   test('lists only the locks that the user may read', async (t) => {
@@ -116,13 +129,13 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await new Mutex(session, 'secret/write', { identity: 'agent' }).acquire();
     const page = await openPage(t);
     await logIn(page, 'ada', 'a password of hers');
-    await page.getByRole('link', { name: 'Locks' }).click();
-    await page.locator('.card', { hasText: 'config/write' }).getByText('editor').waitFor();
+    await page.getByRole('link', { name: 'Locks', exact: true }).click();
+    await page.locator('tbody', { hasText: 'config/write' }).getByText('editor').waitFor();
     await page.getByText('Your roles permit you to read some keys only').waitFor();
     assert.equal(await page.getByText('secret/write').count(), 0);
   });
 
-  test('discards the login at logout and on reload', async (t) => {
+  test('keeps the login over a reload without storing it, and discards it at logout', async (t) => {
     const page = await openPage(t);
     await logIn(page, 'root', rootUser.password);
     await row(page, 'motto').click();
@@ -137,8 +150,48 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
       document.cookie,
     ]);
     assert.deepEqual(kept, [0, 0, '']);
+    for (const _ of [1, 2]) {
+      await page.reload();
+      await row(page, 'motto').waitFor();
+    }
+    await button(page, 'Log out').click();
     await page.reload();
     await page.getByRole('heading', { name: 'Log in' }).waitFor();
+  });
+
+  test('leaves no password in a tab that has gone elsewhere, and no login once the cookie has expired', async (t) => {
+    const page = await openPage(t);
+    await logIn(page, 'root', rootUser.password);
+    await row(page, 'motto').waitFor();
+    await page.goto(`http://${suite.address}/console.svg`);
+    const [, stored = ''] = await page.evaluate(() =>
+      String(Object.values(sessionStorage)).split(' '),
+    );
+    const [cookie, other] = await page.context().cookies();
+    assert.ok(
+      cookie !== undefined && other === undefined && cookie.expires < Date.now() / 1000 + 61,
+    );
+    for (const part of [stored, cookie.value]) {
+      assert.equal(atob(part).length, 256);
+      assert.doesNotMatch(atob(part), /root/);
+    }
+    await page.context().clearCookies();
+    await page.goto(`http://${suite.address}/`);
+    await page.getByRole('heading', { name: 'Log in' }).waitFor();
+  });
+
+  test('keeps unsaved text over the new login after a password change', async (t) => {
+    await auth.addUser('cy', 'the first');
+    await auth.grantRole('cy', 'ops');
+    const page = await openPage(t, 'keys/config/colour');
+    await logIn(page, 'cy', 'the first');
+    await button(page, 'Edit').click();
+    await editor(page).fill('mauve');
+    await auth.changePassword('cy', 'the second');
+    await logIn(page, 'cy', 'the second');
+    assert.equal(await textIn(page), 'mauve');
+    await button(page, 'Save').click();
+    await page.locator('#value').getByText('mauve').waitFor();
   });
 
   test('requires a new login after a password change, and no login while authentication is disabled', async (t) => {

@@ -4,7 +4,7 @@ import { Client, Maintenance, Members } from '@lockstep/client';
 import { noBrowser } from '../support/browser.ts';
 import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
-import { button, ConsoleSuite, row, shows } from './support/console-page.ts';
+import { button, ConsoleSuite, editor, row, shows } from './support/console-page.ts';
 
 describe('the members in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -59,7 +59,12 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await cluster.caughtUp();
     const page = await suite.open(t, 'keys/a', { complaints, addresses: cluster.endpoints });
     await button(page, 'Edit').click();
-    await page.locator('#draft').fill('mine');
+    await editor(page).fill('mine');
+    // The page loads its other parts by itself, in case it has to move.
+    await page.waitForFunction(() =>
+      performance.getEntries().some(({ name }) => name.includes('dialog-view')),
+    );
+    await page.waitForLoadState('networkidle');
     await cluster.member(0).kill();
     await shows(page.locator('.notices .notice'), [
       /^Member a is down\. 2 of 3 members are left: one more loss stops writes\. This page has moved to [bc]\.$/,
@@ -68,7 +73,14 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await button(page, 'Save').click();
     await page.locator('#value').getByText('mine').waitFor();
     assert.equal((await client.get('a'))?.value, 'mine');
-    await page.getByRole('link', { name: 'Members' }).click();
+    await button(page, 'Export').click();
+    await shows(page.locator('.plan'), ['{ "a": "mine" }']);
+    await page.keyboard.press('Escape');
+    await page.getByRole('link', { name: /^Overview/ }).click();
+    await page
+      .locator('.concern', { hasText: 'Member a is down' })
+      .getByRole('link', { name: 'Show' })
+      .click();
     const down = page.locator('.card.down');
     await shows(down, [/^a down .* Not reachable from [bc] since \w{3} \d+ \w+, \d\d:\d\d /]);
     const colour = await down

@@ -27,6 +27,10 @@ export const serveFlags: readonly (readonly [flag: string, description: string])
   ],
   ['--allow-origin <origin...>', 'additional origins from which browsers may connect'],
   ['--host-whitelist <list>', 'additional host names for reading without TLS, or *'],
+  [
+    '--console-label <name:colour>',
+    'name of the cluster in the console, with red, orange, green, blue or violet (none)',
+  ],
   ['--cert-file <file>', 'server certificate for clients (PEM); enables TLS'],
   ['--key-file <file>', 'private key of --cert-file'],
   [

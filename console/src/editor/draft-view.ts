@@ -1,12 +1,16 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { live } from 'lit-html/directives/live.js';
+import { guard } from 'lit-html/directives/guard.js';
 import type { Console } from '../console.ts';
 import { focus } from '../page/drawing.ts';
-import { fault, typedIn, written } from '../page/parts.ts';
-import { preview } from '../page/wording.ts';
+import { fault, written } from '../page/parts.ts';
+import { countOf } from '../page/wording.ts';
 import { formLabels } from '../values/value-form.ts';
-import { formChoice } from '../values/value-view.ts';
+import { differenceBox, formChoice } from '../values/value-view.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';
+import { schemaBoxes, verdictLine } from './schema-view.ts';
+import { valueField } from './value-field.ts';
+
+const conflictLinesMax = 200;
 
 /** Handles `keydown` of a form. */
 export function submitOnCtrlEnter(event: KeyboardEvent): void {
@@ -25,15 +29,17 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
     open.cancel();
     focus('key-title');
   };
+  const { text, form } = draft;
+  const verdict = console.schemaCheck.verdictOn({ key: open.key, text, form });
+  const label = `New value, as ${formLabels[form]}`;
   return html`
     <form class="value" @submit=${save} @keydown=${submitOnCtrlEnter}>
+      <div role="alert">${open.isOvertaken ? conflict(console, open, draft) : nothing}</div>
       <div class="bar">
-        <h3><label for="draft">New value</label></h3>
+        <h3>New value</h3>
         ${formChoice('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
       </div>
-      <textarea id="draft" class="box" rows="12" spellcheck="false" autocomplete="off" autocapitalize="off"
-        aria-describedby="draft-fault" aria-label="New value, as ${formLabels[draft.form]}"
-        .value=${live(draft.text)} @input=${(event: Event) => open.type(typedIn(event))}></textarea>
+      ${valueField('draft', { text, isJson: form === 'json', label, edited: (typed) => open.type(typed) })}
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.isOvertaken}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
@@ -41,12 +47,13 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
         <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> saves</span>
       </div>
       ${fault('draft-fault', open.refusal)}
-      <div role="alert">${open.isOvertaken ? conflict(console, open) : nothing}</div>
-    </form>`;
+      ${verdictLine(open.refusal === undefined ? verdict : undefined)}
+    </form>
+    ${schemaBoxes(verdict)}`;
 }
 
 /** Warns that another client has written the key since the edit began. The user must decide whether to overwrite it. */
-function conflict({ now }: Console, open: OpenKey): TemplateResult {
+function conflict({ now }: Console, open: OpenKey, { base }: Draft): TemplateResult {
   const { kv } = open;
   const choose = (act: () => void) => () => {
     act();
@@ -61,14 +68,30 @@ function conflict({ now }: Console, open: OpenKey): TemplateResult {
         <div class="actions">${keep('Keep my text; saving then creates the key again')}</div>
       </div>`;
   }
+  const { merged } = open;
+  const { collisions = 0, taken = 0 } = merged ?? {};
+  const difference = () =>
+    differenceBox(base && valueIn(base), valueIn(kv), {
+      hiddenKey: undefined,
+      linesMax: conflictLinesMax,
+    });
+  const mergeButton = html`<button type="button" class="primary" @click=${choose(() => open.mergeDraft())}
+    >${collisions === 0 ? 'Merge both changes' : 'Merge the rest'}</button>`;
   return html`
     <div class="notice" id="conflict">
       <p><strong>This key was changed while you edited,</strong> ${written(kv, now)}</p>
-      <p>Your text is not saved. The value is now:</p>
-      <pre class="theirs">${preview(valueIn(kv), 400)}</pre>
+      <div class="theirs" tabindex="0" role="group" aria-label="The other change">${guard([base, kv], difference)}</div>
+      ${taken === 0 ? nothing : collisions === 0 ? html`<p>It does not touch the lines that you changed.</p>` : collisionNote(collisions, merged?.lost ?? [])}
       <div class="actions">
-        <button type="button" @click=${choose(() => open.edit())}>Discard my text and edit this value</button>
-        ${keep('Keep my text; saving then overwrites this value')}
+        ${taken === 0 ? nothing : mergeButton}
+        <button type="button" @click=${choose(() => open.edit())}>Discard my text</button>
+        ${keep('Keep my text; saving then overwrites this change')}
       </div>
     </div>`;
+}
+
+function collisionNote(count: number, lost: readonly string[]): TemplateResult {
+  return html`
+    <p>You both changed ${countOf(count, 'place')}. There, a merge keeps your lines${lost.length === 0 ? '.' : ' instead of these:'}</p>
+    ${lost.length === 0 ? nothing : html`<pre class="theirs lost">${lost.join('\n')}</pre>`}`;
 }

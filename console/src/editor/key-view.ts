@@ -1,5 +1,6 @@
 import type { KeyValue } from '@lockstep/client';
-import { type ByteString, noLease, textFromBytes } from '@lockstep/client/protocol';
+import { type ByteString, emptyBytes, noLease, textFromBytes } from '@lockstep/client/protocol';
+import { queueOfEntry } from '@lockstep/locks/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
@@ -9,9 +10,11 @@ import { verbOf } from '../history/key-change.ts';
 import { type Address, folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
-import { fault, tool, written } from '../page/parts.ts';
-import { bytesText, countText, keyText } from '../page/wording.ts';
-import { startTransfer } from '../transfer/dialog-view.ts';
+import { fault, readOnlyTag, tool, writingTool, written } from '../page/parts.ts';
+import { bytesText, countText, keyText, nameText } from '../page/wording.ts';
+import { startTransfer } from '../transfer/start-view.ts';
+import { maskedValue } from '../values/secrets.ts';
+import { bestForm } from '../values/value-form.ts';
 import { differenceBox, flagSwitch, formChoice, valueBox } from '../values/value-view.ts';
 import { draftForm } from './draft-view.ts';
 import { flagOf } from './key-writer.ts';
@@ -67,10 +70,11 @@ function standing(console: Console, open: OpenKey): TemplateResult {
     focus('draft');
   };
   if (state === 'present' && shownVersion === undefined) return actions(console, open, edit);
+  const mayWrite = console.currentUser.mayWrite(open.key);
   if (shown === undefined) {
     if (open.history.state === 'reading') return html`<div class="actions"></div>`;
     return html`<div class="notice" role="status"><p><strong>This key does not exist.</strong></p>
-      <div class="actions"><button @click=${edit}>Create it</button></div></div>`;
+      <div class="actions"><button ?disabled=${!mayWrite} @click=${edit}>Create it</button></div></div>`;
   }
   const restore = () => {
     open.restore(shown);
@@ -86,8 +90,8 @@ function standing(console: Console, open: OpenKey): TemplateResult {
       <div class="actions">
         ${
           open.canRestore(shown)
-            ? html`<button class="primary" @click=${restore}>${icon('undo')}Restore</button>
-                <button @click=${edit}>Edit this version</button>`
+            ? html`<button class="primary" ?disabled=${!mayWrite} @click=${restore}>${icon('undo')}Restore</button>
+                <button ?disabled=${!mayWrite} @click=${edit}>Edit this version</button>`
             : html`<span>It had a lease, so only its program can create it again.</span>`
         }
         ${shownVersion && html`<button @click=${() => open.showVersion(undefined)}>Back</button>`}
@@ -97,6 +101,7 @@ function standing(console: Console, open: OpenKey): TemplateResult {
 
 function actions(console: Console, open: OpenKey, edit: () => void): TemplateResult {
   const from = textFromBytes(open.key);
+  const mayWrite = console.currentUser.mayWrite(open.key);
   const ask = () => {
     open.askToDelete();
     focus('delete-no');
@@ -104,14 +109,15 @@ function actions(console: Console, open: OpenKey, edit: () => void): TemplateRes
   const moves =
     from !== undefined && open.kv?.lease === noLease
       ? html`
-        ${tool('copy', 'Duplicate', () => startTransfer(console, { kind: 'copy', from, exact: true }))}
-        ${tool('rename', 'Rename', () => startTransfer(console, { kind: 'rename', from, exact: true }))}`
+        ${writingTool(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Duplicate', () => startTransfer(console, { kind: 'copy', from, exact: true }))}
+        ${writingTool(mayWrite, 'rename', 'Rename', () => startTransfer(console, { kind: 'rename', from, exact: true }))}`
       : nothing;
   return html`
     <div class="actions">
-      <button id="edit" class="primary" @click=${edit}>${icon('edit')}Edit</button>
+      <button id="edit" class="primary" ?disabled=${!mayWrite} @click=${edit}>${icon('edit')}Edit</button>
       ${moves}
-      ${tool('delete', 'Delete', ask, 'danger')}
+      ${writingTool(mayWrite, 'delete', 'Delete', ask, 'danger')}
+      ${mayWrite ? nothing : readOnlyTag()}
     </div>`;
 }
 
@@ -120,9 +126,13 @@ function deleteQuestion(open: OpenKey): TemplateResult {
     act();
     focus('key-title');
   };
+  const queue = open.kv && queueOfEntry(open.kv);
+  const effect = queue
+    ? html`It belongs to a client of the lock or election ${nameText(queue.name)}. The next client starts at once, so two may work at the same time. <a href=${fragmentOf(viewAddress('locks', queue.name))}>Release the lock</a> instead: that tells the holder first.`
+    : 'Programs that follow it notice at once.';
   return html`
     <div class="notice" role="group" aria-label="Delete this key?">
-      <p><strong>Delete this key?</strong> Programs that follow it notice at once.</p>
+      <p><strong>Delete this key?</strong> ${effect}</p>
       <div class="actions">
         <button class="danger" @click=${answer(() => open.delete())}>Delete</button>
         <button id="delete-no" @click=${answer(() => open.cancel())}>Keep it</button>
@@ -130,24 +140,37 @@ function deleteQuestion(open: OpenKey): TemplateResult {
     </div>`;
 }
 
-function value({ writer }: Console, open: OpenKey, shown: KeyValue): TemplateResult {
-  const { form, kv, shownVersion } = open;
+function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult {
+  const { key, form, kv, shownVersion } = open;
   const isFlag = shown === kv && form === 'text' && flagOf(kv) !== undefined;
-  const content = () =>
-    isFlag
-      ? html`<div id="value" class="box flag">${flagSwitch(kv, { name: 'Value', tabIndex: 0, flip: () => writer.flip(kv) })}</div>`
-      : valueBox(valueIn(shown), form);
+  const isReadOnly = !console.currentUser.mayWrite(key);
+  const hiddenKey = console.hidesSecretsOf(open) ? key : undefined;
+  const reveal = () => {
+    open.showsSecrets = true;
+    focus('key-title');
+  };
+  const content = () => {
+    if (isFlag) {
+      const flip = () => console.writer.flip(kv);
+      return html`<div id="value" class="box flag">${flagSwitch(kv, { name: 'Value', tabIndex: 0, isReadOnly, flip })}</div>`;
+    }
+    const masked = hiddenKey && maskedValue(valueIn(shown), hiddenKey);
+    if (!masked || masked.secrets.length === 0) return valueBox(valueIn(shown), form);
+    return html`
+      ${valueBox(masked.value, bestForm(masked.value))}
+      <div class="actions">${tool('eye', 'Show the secret', reveal)}</div>`;
+  };
   const comparison = () => html`
     <h3>What a restore would change</h3>
-    ${differenceBox(kv && valueIn(kv), valueIn(shown), comparedLinesMax)}`;
+    ${differenceBox(kv && valueIn(kv), valueIn(shown), { hiddenKey, linesMax: comparedLinesMax })}`;
   return html`
-    ${shownVersion && html`<div id="comparison" class="value">${guard([shown, kv], comparison)}</div>`}
+    ${shownVersion && html`<div id="comparison" class="value">${guard([shown, kv, hiddenKey], comparison)}</div>`}
     <div class="value">
       <div class="bar">
         <h3>Value</h3>
         ${formChoice('form', form, (chosen) => open.choose(chosen))}
       </div>
-      ${guard([shown, form, isFlag], content)}
+      ${guard([shown, form, isFlag, isReadOnly, hiddenKey], content)}
     </div>`;
 }
 
@@ -168,7 +191,7 @@ function details(kv: KeyValue): unknown {
 
 /** Copies the link to an address. Shows the link instead if the browser refuses. */
 function copyLink(console: Console, address: Address): void {
-  const link = `${console.origin}/${fragmentOf(address)}`;
+  const link = console.base + fragmentOf(address);
   const fill = (event: ClipboardEvent): void => {
     event.preventDefault();
     event.clipboardData?.setData('text/plain', link);

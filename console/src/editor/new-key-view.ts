@@ -1,3 +1,4 @@
+import { bytesFromText, emptyBytes } from '@lockstep/client/protocol';
 import { html, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { focus } from '../page/drawing.ts';
@@ -5,23 +6,26 @@ import { fault, typedIn } from '../page/parts.ts';
 import { formChoice } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
 import type { NewKey } from './new-key.ts';
+import { schemaBoxes, verdictLine } from './schema-view.ts';
+import { valueField } from './value-field.ts';
 
 export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
   const create = async (event: Event) => {
     event.preventDefault();
-    const key = await made.create();
-    if (key === undefined) return;
+    const created = await made.create();
+    if (created === undefined) return;
     console.closeKey();
-    console.go(console.keys.keyAddress(key));
+    console.go(console.keys.keyAddress(created));
     focus('key-title');
   };
   const cancel = () => {
     console.closeKey();
     focus('key-rows');
   };
-  const take = (field: 'key' | 'text') => (event: Event) => {
-    made[field] = typedIn(event);
-  };
+  const { text, form } = made;
+  const key = bytesFromText(made.key) ?? emptyBytes;
+  const verdict = console.schemaCheck.verdictOn({ key, text, form });
+  const refusal = made.valueFault ?? made.fault;
   return html`
     <section class="panel side detail" aria-label="New key">
       <div class="title"><h2>New key</h2></div>
@@ -29,24 +33,22 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
         <p class="field">
           <label for="new-key">Key</label>
           <input id="new-key" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false"
-            aria-describedby="new-key-fault" .value=${made.key} @input=${take('key')}>
+            aria-describedby="new-key-fault" .value=${made.key} @input=${(event: Event) => made.type({ key: typedIn(event) })}>
         </p>
         ${fault('new-key-fault', made.keyFault)}
         <div class="bar">
-          <h3><label for="new-value">Value</label></h3>
-          ${formChoice('new-form', made.form, (form) => {
-            made.form = form;
-            console.changed();
-          })}
+          <h3>Value</h3>
+          ${formChoice('new-form', form, (chosenForm) => made.type({ chosenForm }))}
         </div>
-        <textarea id="new-value" class="box" rows="12" spellcheck="false" autocomplete="off" autocapitalize="off"
-          aria-describedby="new-value-fault" .value=${made.text} @input=${take('text')}></textarea>
+        ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited: (typed) => made.type({ text: typed }) })}
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${made.isBusy}>${made.isBusy ? 'Creating…' : 'Create'}</button>
           <button type="button" @click=${cancel}>Cancel</button>
           <span class="quiet hint">An existing key is not overwritten.</span>
         </div>
-        ${fault('new-value-fault', made.valueFault ?? made.fault)}
+        ${fault('new-value-fault', refusal)}
+        ${verdictLine(refusal === undefined ? verdict : undefined)}
       </form>
+      ${schemaBoxes(verdict)}
     </section>`;
 }

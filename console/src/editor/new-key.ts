@@ -1,29 +1,33 @@
-import { type Client, KeyExistsError } from '@lockstep/client';
-import {
-  arrayFromBytes,
-  type ByteString,
-  bytesFromText,
-  textFromBytes,
-} from '@lockstep/client/protocol';
+import { ConflictError } from '@lockstep/client';
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
 import { failureText } from '../page/wording.ts';
 import { parse, type ValueForm } from '../values/value-form.ts';
+import type { KeyWriter } from './key-writer.ts';
 import { unsaved } from './open-key.ts';
 
 export class NewKey {
   key: string;
   text = '';
-  form: ValueForm = 'text';
-  readonly #client: Client;
+  /** Undefined until the user has chosen one. */
+  chosenForm: ValueForm | undefined;
+  readonly #writer: KeyWriter;
+  /** The key with white space about which the user was warned. */
+  #warnedOf: string | undefined;
   readonly #changed: () => void;
   #isBusy = false;
   #keyFault: string | undefined;
   #valueFault: string | undefined;
   #fault: string | undefined;
 
-  constructor(client: Client, folder: ByteString, changed: () => void) {
-    this.#client = client;
+  constructor(writer: KeyWriter, folder: ByteString, changed: () => void) {
+    this.#writer = writer;
     this.key = textFromBytes(folder) ?? '';
     this.#changed = changed;
+  }
+
+  /** A text that begins like JSON must be JSON, unless the user says otherwise. */
+  get form(): ValueForm {
+    return this.chosenForm ?? (/^\s*[[{]/.test(this.text) ? 'json' : 'text');
   }
 
   get isDirty(): boolean {
@@ -46,6 +50,12 @@ export class NewKey {
     return this.#fault;
   }
 
+  type(input: Partial<Pick<NewKey, 'key' | 'text' | 'chosenForm'>>): void {
+    Object.assign(this, input);
+    this.#valueFault = undefined;
+    this.#changed();
+  }
+
   remind(): void {
     this.#fault = unsaved;
     this.#changed();
@@ -60,6 +70,11 @@ export class NewKey {
     this.#valueFault = 'fault' in typed ? typed.fault : undefined;
     if (this.key === '') this.#keyFault = 'A key has at least one character.';
     else if (key === undefined) this.#keyFault = 'This key contains an incomplete character.';
+    else if (/(?:^|\/)\s|\s(?:\/|$)/.test(this.key) && this.#warnedOf !== this.key) {
+      this.#warnedOf = this.key;
+      this.#keyFault =
+        'A name in this key begins or ends with a space. If you mean that, choose Create again.';
+    }
     if (key === undefined || 'fault' in typed || this.#keyFault !== undefined || this.#isBusy) {
       this.#changed();
       return undefined;
@@ -67,11 +82,11 @@ export class NewKey {
     this.#isBusy = true;
     this.#changed();
     try {
-      await this.#client.create(this.key, arrayFromBytes(typed.bytes));
+      await this.#writer.write({ key, seen: undefined, value: typed.bytes, outcome: 'is created' });
       this.text = '';
       return key;
     } catch (error) {
-      if (error instanceof KeyExistsError) {
+      if (error instanceof ConflictError) {
         this.#keyFault = 'This key exists already. Nothing was changed.';
       } else this.#fault = failureText(error, 'create this key');
       return undefined;

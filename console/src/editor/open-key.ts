@@ -4,6 +4,7 @@ import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/wording.ts';
 import { asInField } from '../values/line-breaks.ts';
+import { type Merged, merge } from '../values/merge.ts';
 import { bestForm, parse, show, type ValueForm } from '../values/value-form.ts';
 import type { KeyWriter, Write } from './key-writer.ts';
 
@@ -26,6 +27,8 @@ export interface Draft {
 export class OpenKey {
   readonly key: ByteString;
   readonly history: KeyVersions;
+  /** Whether the user has asked for the secrets of this key. */
+  showsSecrets = false;
   readonly #client: Client;
   readonly #writer: KeyWriter;
   readonly #changed: () => void;
@@ -100,6 +103,7 @@ export class OpenKey {
     return (
       this.#draft !== undefined &&
       !this.#isBusy &&
+      this.#state !== 'reading' &&
       this.#kv?.modRevision !== this.#draft.base?.modRevision
     );
   }
@@ -187,6 +191,29 @@ export class OpenKey {
     if (this.#draft === undefined) return;
     this.#draft = { ...this.#draft, base: this.#kv, unchanged: undefined };
     this.#refuse(undefined);
+  }
+
+  /** Returns the draft with the changes of the current version. Undefined if the values are not text. */
+  get merged(): Merged | undefined {
+    const draft = this.#draft;
+    if (draft?.base === undefined || (draft.form !== 'text' && draft.form !== 'json'))
+      return undefined;
+    const [base, theirs] = [draft.base, this.#kv].map((kv) => kv && show(valueIn(kv), draft.form));
+    if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
+    return merge(asInField(base.text), draft.text, asInField(theirs.text));
+  }
+
+  /** Takes the changes of the current version into the draft. The user still has to save it. */
+  mergeDraft(): void {
+    const { merged } = this;
+    if (this.#draft === undefined || merged === undefined) return;
+    this.#draft = { ...this.#draft, text: merged.text, model: valueIn(this.#kv) };
+    this.keepDraft();
+  }
+
+  /** Continues a draft that was begun before a new login. */
+  resume(draft: Draft | undefined): void {
+    this.#draft = draft;
   }
 
   askToDelete(): void {

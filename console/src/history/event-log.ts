@@ -7,11 +7,15 @@ export interface LoggedEvent extends Written {
   /** Parts of the values; whole values would use too much memory. */
   readonly before: string | undefined;
   readonly after: string | undefined;
+  /** The same without secrets, if the values have any. */
+  readonly masked?: readonly [before: string | undefined, after: string | undefined] | undefined;
+  /** False for the keys of programs. */
+  readonly canUndo?: boolean;
 }
 
 /** The latest events, newest first. While the log is paused, new events are buffered and counted, but not shown. */
 export class EventLog {
-  readonly #max: number;
+  #max: number;
   #events: LoggedEvent[] = [];
   #missed: LoggedEvent[] = [];
   #missedCount = 0;
@@ -34,6 +38,11 @@ export class EventLog {
 
   get missedCount(): number {
     return this.#missedCount;
+  }
+
+  /** Makes room for older events. */
+  grow(by: number): void {
+    this.#max += by;
   }
 
   add(event: LoggedEvent): void {

@@ -1,10 +1,12 @@
-import type { ByteString } from '@lockstep/client/protocol';
+import { type ByteString, textFromBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
-import { fragmentOf, keyAddress } from '../page/address.ts';
+import { folderOf, fragmentOf, keyAddress, parentOf } from '../page/address.ts';
+import { icon } from '../page/icons.ts';
 import { checkbox, withEnd, written } from '../page/parts.ts';
 import { countOf, keyText } from '../page/wording.ts';
+import { startTransfer } from '../transfer/start-view.ts';
 import { idOf, type LoggedEvent } from './event-log.ts';
 
 /** Shows the last changes of the folder, or of all keys in a view of its own. */
@@ -31,12 +33,16 @@ export function eventsPanel(console: Console): TemplateResult {
       <ol class="log" data-rows aria-label="Changes, newest first"
         @pointermove=${pause('pointer', true)} @pointerleave=${release} @click=${release}>
         ${repeat(log.events, idOf, (event, at) => row(console, event, at))}
+        ${recent.hasOlder ? html`<li class="older"><button @click=${() => recent.readOlder()}>Older changes</button></li>` : nothing}
       </ol>
     </section>`;
 }
 
-function row({ address, now }: Console, event: LoggedEvent, at: number): TemplateResult {
-  const { verb, key, before, after } = event;
+function row(console: Console, event: LoggedEvent, at: number): TemplateResult {
+  const { address, now, keys, currentUser } = console;
+  const { verb, key, masked } = event;
+  const [before, after] = masked && !keys.showsSecrets ? masked : [event.before, event.after];
+  const canUndo = event.canUndo && currentUser.mayWrite(key) && textFromBytes(key) !== undefined;
   const target = address.view === 'keys' ? { ...address, key } : keyAddress(key, address.internal);
   const name = keyText((key.slice(address.folder.length) || key) as ByteString);
   const value = (text: string) => (text === '' ? 'empty' : text);
@@ -49,5 +55,17 @@ function row({ address, now }: Console, event: LoggedEvent, at: number): Templat
         ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
       </span>
       <span class="change"><span class="verb">${verb}</span> ${written(event, now)}</span>
+      ${canUndo ? html`<button class="plain undo" aria-label="Undo this change of ${name}" @click=${() => undo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
     </li>`;
+}
+
+/** Undoes the whole revision, as far as it is in the folder that the listed keys of the revision share. */
+function undo(console: Console, { key, modRevision: revision }: LoggedEvent): void {
+  const { events } = console.recent.log;
+  const keys = events.filter((one) => one.modRevision === revision).map((one) => one.key);
+  let folder = folderOf(key);
+  while (!keys.every((one) => one.startsWith(folder))) folder = parentOf(folder);
+  const exact = keys.length === 1;
+  const from = textFromBytes(exact ? key : folder) ?? '';
+  startTransfer(console, { kind: 'revert', from, exact, revision });
 }

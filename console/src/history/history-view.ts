@@ -32,7 +32,9 @@ export function historySection(console: Console, open: OpenKey): TemplateResult 
     </section>`;
 }
 
-function version({ now }: Console, open: OpenKey, change: KeyChange): TemplateResult {
+function version(console: Console, open: OpenKey, change: KeyChange): TemplateResult {
+  const { now, currentUser } = console;
+  const hiddenKey = console.hidesSecretsOf(open) ? open.key : undefined;
   const { type, kv, prevKv } = change;
   const isCurrent = open.state === 'present' && kv.modRevision === open.kv?.modRevision;
   const hasActions = type === 'put' && !isCurrent && open.draft === undefined;
@@ -47,7 +49,7 @@ function version({ now }: Console, open: OpenKey, change: KeyChange): TemplateRe
   const actions = html`
     <button class="plain" aria-label="Compare version ${kv.version} with the current value" @click=${show}>Compare</button>
     ${
-      open.canRestore(kv)
+      open.canRestore(kv) && currentUser.mayWrite(open.key)
         ? html`<button aria-label="Restore version ${kv.version}" @click=${restore}>${icon('undo')}Restore</button>`
         : nothing
     }`;
@@ -55,6 +57,7 @@ function version({ now }: Console, open: OpenKey, change: KeyChange): TemplateRe
     differenceBox(
       prevKv && bytesOf(prevKv.wireValue),
       type === 'put' ? bytesOf(kv.wireValue) : undefined,
+      { hiddenKey },
     );
   return html`
     <li class="${verbOf(change)} ${isCurrent ? 'current' : ''}">
@@ -62,6 +65,6 @@ function version({ now }: Console, open: OpenKey, change: KeyChange): TemplateRe
         <p class="change"><span class="verb">${verbOf(change)}</span> ${written(kv, now)}</p>
         <div class="actions">${isCurrent ? html`<span class="tag good">current</span>` : hasActions ? actions : nothing}</div>
       </div>
-      ${guard([change], difference)}
+      ${guard([change, hiddenKey], difference)}
     </li>`;
 }

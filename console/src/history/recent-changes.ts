@@ -1,10 +1,11 @@
 import { type Client, KeyHistory, type Selector, type WatchEvent } from '@lockstep/client';
-import type { ByteString } from '@lockstep/client/protocol';
+import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client/protocol';
 import { isInternal, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { bytesOf, failureText } from '../page/wording.ts';
 import { changedParts } from '../values/difference.ts';
+import { maskedValue } from '../values/secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';
 import { type KeyChange, verbOf } from './key-change.ts';
 
@@ -17,6 +18,11 @@ const charactersMax = 1_000_000;
 /** An etcd has to send all of its history. */
 const readMsMax = 10_000;
 
+interface Place {
+  readonly selector: Selector;
+  readonly before?: WatchEvent | undefined;
+}
+
 /** The last changes in a folder: from the history at first, then as they happen. */
 export class RecentChanges {
   readonly #history: KeyHistory;
@@ -27,6 +33,8 @@ export class RecentChanges {
   #withInternal = false;
   #isWatched = false;
   #isRead = false;
+  /** Where to continue in each range that has older changes. */
+  #older: Place[] = [];
   #fault: string | undefined;
   #stop = new AbortController();
 
@@ -44,6 +52,10 @@ export class RecentChanges {
     return this.#isRead;
   }
 
+  get hasOlder(): boolean {
+    return this.#older.length > 0;
+  }
+
   get fault(): string | undefined {
     return this.#fault;
   }
@@ -53,6 +65,7 @@ export class RecentChanges {
     this.#folder = folder;
     this.#withInternal = withInternal;
     this.#log = new EventLog(loggedMax);
+    this.#older = [];
     this.#isRead = false;
     if (this.#isWatched) this.read();
   }
@@ -62,7 +75,13 @@ export class RecentChanges {
     this.#isWatched = true;
     this.#stop.abort();
     this.#stop = new AbortController();
-    if (this.#folder !== undefined) this.#fill(this.#folder, this.#stop.signal).catch(() => {});
+    if (this.#folder === undefined) return;
+    const ranges = this.#user.rangesIn(this.#folder);
+    this.#fill(ranges.map((range) => ({ selector: selectorOf(range) }))).catch(() => {});
+  }
+
+  readOlder(): void {
+    this.#fill(this.#older).catch(() => {});
   }
 
   add(change: KeyChange): void {
@@ -78,13 +97,14 @@ export class RecentChanges {
     return this.#withInternal || !isInternal(type === 'put' ? kv : prevKv);
   }
 
-  async #fill(folder: ByteString, signal: AbortSignal): Promise<void> {
+  async #fill(places: readonly Place[]): Promise<void> {
+    const { signal } = this.#stop;
+    this.#older = [];
     this.#fault = undefined;
     try {
       const inTime = AbortSignal.any([signal, AbortSignal.timeout(readMsMax)]);
-      await Promise.all(
-        this.#user.rangesIn(folder).map((range) => this.#fillFrom(selectorOf(range), inTime)),
-      );
+      const rest = await Promise.all(places.map((place) => this.#fillFrom(place, inTime)));
+      this.#older = rest.filter((place) => place !== undefined);
     } catch (error) {
       if (signal.aborted) return;
       const isLate = error instanceof DOMException && error.name === 'TimeoutError';
@@ -96,44 +116,50 @@ export class RecentChanges {
     this.#changed();
   }
 
-  async #fillFrom(selector: Selector, signal: AbortSignal): Promise<void> {
-    let before: WatchEvent | undefined;
+  /** Returns where to continue, if there are older changes. */
+  async #fillFrom({ selector, before }: Place, signal: AbortSignal): Promise<Place | undefined> {
     let [shown, characters] = [0, 0];
     for (const limit of limits) {
       const { events, more } = await this.#history.changes(selector, { limit, before, signal });
       signal.throwIfAborted();
       const wanted = events.filter((event) => this.#shows(event)).slice(0, loggedMax);
+      const isCut = wanted.length === loggedMax;
+      if (before !== undefined) this.#log.grow(wanted.length);
       this.#log.fill(wanted.map(logged));
       this.#changed();
-      before = events.at(-1);
+      before = (isCut ? wanted : events).at(-1);
       shown += wanted.length;
       for (const { kv, prevKv = kv } of events) characters += lengthOf(kv) + lengthOf(prevKv);
+      if (!more && !isCut) return undefined;
       // A store without times has no history of its own, and would send all its revisions again.
-      if (
-        !more ||
-        shown >= enough ||
-        characters > charactersMax ||
-        before?.kv.writtenAt === undefined
-      )
-        return;
+      if (shown >= enough || characters > charactersMax || !before?.kv.writtenAt) break;
     }
+    return { selector, before };
   }
 }
 
 function logged(change: KeyChange): LoggedEvent {
   const { type, kv, prevKv } = change;
   const { writtenAt, author, modRevision } = kv;
-  const [before, after] = changedParts(
-    prevKv?.wireValue,
-    type === 'put' ? kv.wireValue : undefined,
-  );
+  const key = bytesOf(kv.wireKey);
+  const values = [prevKv?.wireValue, type === 'put' ? kv.wireValue : undefined] as const;
+  const [before, after] = changedParts(...values);
+  const [old, recent] = values.map((value) => withoutSecrets(value, key));
   return {
     verb: verbOf(change),
-    key: bytesOf(kv.wireKey),
+    key,
     before,
     after,
+    masked: old === values[0] && recent === values[1] ? undefined : changedParts(old, recent),
+    canUndo: !isInternal(type === 'put' ? kv : (prevKv ?? kv)),
     writtenAt,
     author,
     modRevision,
   };
+}
+
+function withoutSecrets(wire: WireBytes | undefined, key: ByteString): WireBytes | undefined {
+  if (wire === undefined) return undefined;
+  const { value, secrets } = maskedValue(bytesOf(wire), key);
+  return secrets.length === 0 ? wire : textFromBytes(value);
 }

@@ -18,6 +18,7 @@ export class KeyBrowser {
   scrollTop = 0;
   #address = viewAddress('keys');
   #search = new Search('');
+  #showsSecrets = false;
   /** By folder; the key `undefined` has the result of the search. */
   readonly #listings = new Map<ByteString | undefined, Listing>();
   #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
@@ -35,6 +36,17 @@ export class KeyBrowser {
   /** The last address of the view, also while another view is shown. */
   get address(): Address {
     return this.#address;
+  }
+
+  get showsSecrets(): boolean {
+    return this.#showsSecrets;
+  }
+
+  /** The search finds only what the page shows. */
+  showSecrets(areShown: boolean): void {
+    this.#showsSecrets = areShown;
+    this.#listings.delete(undefined);
+    this.#changed();
   }
 
   get search(): Search {
@@ -115,7 +127,7 @@ export class KeyBrowser {
     const listing =
       this.#listings.get(folder) ??
       (folder === undefined
-        ? this.#search.find(index, internal)
+        ? this.#search.find(index, internal, this.#showsSecrets)
         : contentOf(index, folder, internal));
     this.#listings.set(folder, listing);
     return listing;

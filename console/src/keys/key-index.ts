@@ -1,6 +1,6 @@
 import { KeyValue } from '@lockstep/client';
 import { reservedStart } from '@lockstep/client/internal';
-import { type ByteString, noLease } from '@lockstep/client/protocol';
+import { type ByteString, noLease, type WireBytes } from '@lockstep/client/protocol';
 import { bytesOf, keyText } from '../page/wording.ts';
 
 export interface Entry {
@@ -24,16 +24,23 @@ const ofReboots = /^reboot(?:\.(?:history|coordinator|notified|untold))?\//;
 const ofJob = /^\{"(?:number":\d+,"startedAt|pausedBy)":/;
 const ofSemaphore = /^\{"limit":\d+,"declared":/;
 
+/** Returns the name of the job whose record or pause may have this key. */
+export function jobOfKey(key: WireBytes): string | undefined {
+  return typeof key === 'string' ? /^(.+)\.(?:last-run|job-pause)$/s.exec(key)?.[1] : undefined;
+}
+
 /** Returns true for the keys of programs: of locks, jobs, leases and reboots, schemas, and the descriptions of documents. */
-export function isInternal({ wireKey, wireValue, lease }: KeyValue): boolean {
+export function isInternal({
+  wireKey,
+  wireValue,
+  lease,
+}: Pick<KeyValue, 'wireKey' | 'wireValue' | 'lease'>): boolean {
   if (lease !== noLease) return true;
   if (typeof wireKey !== 'string') return false;
   const isLimit =
     wireKey.endsWith('/limit') && typeof wireValue === 'string' && ofSemaphore.test(wireValue);
   const isOfJob =
-    /\.(?:last-run|job-pause)$/.test(wireKey) &&
-    typeof wireValue === 'string' &&
-    ofJob.test(wireValue);
+    jobOfKey(wireKey) !== undefined && typeof wireValue === 'string' && ofJob.test(wireValue);
   return (
     isLimit || isOfJob || ofReboots.test(wireKey) || `/${wireKey}`.includes(`/${reservedStart}`)
   );
@@ -118,6 +125,15 @@ export class KeyIndex {
     if (this.#entries[at]?.key === key) return this.#remove(at);
     this.#more = Math.max(0, this.#more - 1);
     return undefined;
+  }
+
+  get(key: ByteString): Entry | undefined {
+    const entry = this.#entries[this.indexFor(key)];
+    return entry?.key === key ? entry : undefined;
+  }
+
+  hasPrefix(prefix: ByteString): boolean {
+    return this.#entries[this.indexFor(prefix)]?.key.startsWith(prefix) === true;
   }
 
   /** Returns the index of the first entry that is not lower than `key`. */

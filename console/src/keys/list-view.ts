@@ -2,17 +2,18 @@ import {
   type ByteString,
   bytesFromText,
   emptyBytes,
+  schemaKeyStart,
   textFromBytes,
 } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
-import { folderOf, fragmentOf, pathTo } from '../page/address.ts';
+import { folderOf, fragmentOf, keyAddress, pathTo } from '../page/address.ts';
 import { focus, isNarrow } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, tool, typedIn } from '../page/parts.ts';
+import { checkbox, readOnlyTag, tool, typedIn, writingTool } from '../page/parts.ts';
 import { countOf, countText, keyText } from '../page/wording.ts';
-import { startExport, startTransfer } from '../transfer/dialog-view.ts';
+import { startExport, startTransfer } from '../transfer/start-view.ts';
 import { folderName } from './listing.ts';
 import { openRow, table } from './table-view.ts';
 
@@ -20,6 +21,7 @@ import { openRow, table } from './table-view.ts';
 export function listPanel(console: Console): TemplateResult {
   const { address, search, feed } = console.keys;
   const folder = textFromBytes(address.folder);
+  const mayWrite = console.currentUser.mayWriteSome(address.folder);
   const create = () => {
     console.create();
     focus('new-key');
@@ -28,12 +30,12 @@ export function listPanel(console: Console): TemplateResult {
     <section class="panel list" aria-label="Keys">
       <div class="toolbar">
         ${searchField(console)}
-        ${folder === undefined ? nothing : tool('import', 'Import', () => startTransfer(console, { kind: 'import', from: folder }))}
+        ${folder === undefined ? nothing : writingTool(mayWrite, 'import', 'Import', () => startTransfer(console, { kind: 'import', from: folder }))}
         ${folder === undefined ? nothing : tool('export', 'Export', () => startExport(console, folder))}
-        ${tool('plus', 'New key', create, 'primary')}
+        ${writingTool(mayWrite, 'plus', 'New key', create, 'primary')}
       </div>
       <div class="place">
-        ${search.isEmpty ? html`${path(console)}${folder ? folderActions(console, folder) : nothing}` : html`<h2>Found in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
+        ${search.isEmpty ? html`${path(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Found in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
       ${table(console)}
@@ -79,13 +81,34 @@ function path({ keys }: Console): TemplateResult {
   return html`<nav aria-label="Path"><ol class="path">${[emptyBytes, ...pathTo(folder)].map(step)}</ol></nav>`;
 }
 
-function folderActions(console: Console, from: string): TemplateResult {
+/** Links to the innermost schema that applies to the folder. */
+function schemaTag({ keys: { address, feed } }: Console): TemplateResult | typeof nothing {
+  const keyOf = (folder: ByteString) => (schemaKeyStart + folder) as ByteString;
+  const folder = pathTo(address.folder).findLast((one) => feed.index.get(keyOf(one)));
+  if (folder === undefined) return nothing;
+  return html`<a class="tag good" href=${fragmentOf(keyAddress(keyOf(folder), true))}
+    title="The values must match the schema of ${keyText(folder)}">schema</a>`;
+}
+
+/** A menu, so that the actions of the folder do not look like those of the open key. */
+function folderMenu(console: Console, from: string, mayWrite: boolean): TemplateResult {
+  const start = (kind: 'copy' | 'rename' | 'restore' | 'delete') => () =>
+    startTransfer(console, { kind, from });
+  const close = ({ currentTarget }: Event) => {
+    const menu = (currentTarget as HTMLElement).closest('details');
+    menu?.removeAttribute('open');
+    menu?.querySelector('summary')?.focus();
+  };
   return html`
-    <div class="actions" role="group" aria-label="Folder">
-      ${tool('copy', 'Copy', () => startTransfer(console, { kind: 'copy', from }), 'plain')}
-      ${tool('rename', 'Rename', () => startTransfer(console, { kind: 'rename', from }), 'plain')}
-      ${tool('delete', 'Delete', () => startTransfer(console, { kind: 'delete', from }), 'plain')}
-    </div>`;
+    <details class="menu">
+      <summary class="button">${icon('folder')}Folder${icon('forward')}</summary>
+      <div role="group" aria-label="Folder" @click=${close}>
+        ${from === '' ? nothing : writingTool(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Copy folder…', start('copy'))}
+        ${from === '' ? nothing : writingTool(mayWrite, 'rename', 'Rename folder…', start('rename'))}
+        ${writingTool(mayWrite, 'undo', 'Restore to a time…', start('restore'))}
+        ${from === '' ? nothing : writingTool(mayWrite, 'delete', 'Delete folder…', start('delete'), 'danger')}
+      </div>
+    </details>`;
 }
 
 function footer(console: Console): TemplateResult {

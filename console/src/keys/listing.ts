@@ -3,6 +3,7 @@ import type { KeyValue } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
 import { parentOf } from '../page/address.ts';
 import { keyText } from '../page/wording.ts';
+import { maskedText } from '../values/secrets.ts';
 import type { Entry, KeyIndex } from './key-index.ts';
 
 export interface Folder {
@@ -89,13 +90,14 @@ export class Search {
   }
 
   /** Lists the keys that have all words in their name first. */
-  find(index: KeyIndex, withInternal: boolean): Listing {
+  find(index: KeyIndex, withInternal: boolean, withSecrets = false): Listing {
     const byName: Entry[] = [];
     const byValue: Entry[] = [];
     let internal = 0;
     for (const entry of index.entries) {
       const place = this.#placeIn(entry);
       if (place === undefined) continue;
+      if (place === 'value' && !withSecrets && this.#isOnlyInSecret(entry)) continue;
       if (entry.isInternal) internal++;
       if (withInternal || !entry.isInternal) (place === 'name' ? byName : byValue).push(entry);
     }
@@ -110,6 +112,11 @@ export class Search {
   /** Returns the position of the first word in a text, or -1. */
   positionIn(text: string): number {
     return text.search(this.#any);
+  }
+
+  #isOnlyInSecret({ name, kv: { wireValue } }: Entry): boolean {
+    const { text, secrets } = maskedText(String(wireValue), name);
+    return secrets.length > 0 && !this.#words.every((word) => word.test(name) || word.test(text));
   }
 
   #placeIn({ name, kv: { wireValue } }: Entry): 'name' | 'value' | undefined {

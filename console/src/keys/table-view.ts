@@ -7,8 +7,9 @@ import { flagOf } from '../editor/key-writer.ts';
 import { folderOf, fragmentOf, parentOf } from '../page/address.ts';
 import { drawNow, focus, isNarrow } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
-import { withEnd, written } from '../page/parts.ts';
-import { bytesOf, countOf, keyText, preview, textPreview } from '../page/wording.ts';
+import { readOnlyText, withEnd, written } from '../page/parts.ts';
+import { bytesOf, countOf, keyText, preview, textPreview, valuePreview } from '../page/wording.ts';
+import { maskedText, maskedValue } from '../values/secrets.ts';
 import { flagSwitch } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
 import { folderName, isFolder, type Row, type Search } from './listing.ts';
@@ -62,7 +63,7 @@ function emptiness({ keys: { search, address, listing } }: Console): TemplateRes
   const [what, advice] = search.isEmpty
     ? [
         address.folder === '' ? 'There are no keys yet.' : 'This folder is empty.',
-        'Create a key, or import a JSON, YAML or .env file.',
+        'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, choose Folder, then Restore.',
       ]
     : [
         `No key or value contains “${address.search.trim()}”.`,
@@ -75,9 +76,12 @@ function emptiness({ keys: { search, address, listing } }: Console): TemplateRes
 }
 
 function tableRow(console: Console, row: Row, at: number): TemplateResult {
-  const { keys, open, now } = console;
+  const { keys, open, now, currentUser } = console;
   const kv = isFolder(row) ? row.latest : row.kv;
   const kinds = `${isFolder(row) ? 'folder' : 'key'} ${at === keys.active ? 'active' : ''}`;
+  const mayWrite = isFolder(row)
+    ? currentUser.mayWriteSome(row.key)
+    : currentUser.mayWrite(row.key);
   const choose = () => {
     keys.active = at;
   };
@@ -87,6 +91,7 @@ function tableRow(console: Console, row: Row, at: number): TemplateResult {
       <span class="name" role="gridcell">
         ${icon(isFolder(row) ? 'folder' : 'key')}
         <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${withEnd(nameOf(row, keys.search))}</a>
+        ${mayWrite ? nothing : html`<span class="locked" role="img" aria-label="read only" title=${readOnlyText}>${icon('lock')}</span>`}
       </span>
       <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(console, row)}</span>
       <span class="change" role="gridcell">${kv && written(kv, now)}</span>
@@ -116,21 +121,25 @@ function nameOf(row: Row, search: Search): unknown {
   });
 }
 
-function valueCell({ keys: { feed, search }, writer }: Console, entry: Entry): unknown {
-  const { kv, hasValue, name } = entry;
+function valueCell({ keys, writer, currentUser }: Console, entry: Entry): unknown {
+  const { feed, search, showsSecrets } = keys;
+  const { key, kv, hasValue, name } = entry;
+  const bytesCell = (value: ByteString) =>
+    html`<code class="cut">${preview(showsSecrets ? value : maskedValue(value, key).value)}</code>`;
   if (!hasValue) {
     const start = feed.startOf(entry);
-    return html`<code class="cut">${start === undefined ? '…' : preview(start)}</code>`;
+    return start === undefined ? '…' : bytesCell(start);
   }
-  return guard([kv, search], () => {
+  const isReadOnly = !currentUser.mayWrite(key);
+  return guard([kv, search, showsSecrets, isReadOnly], () => {
     if (flagOf(kv) !== undefined)
-      return flagSwitch(kv, { name, tabIndex: -1, flip: () => writer.flip(kv) });
+      return flagSwitch(kv, { name, tabIndex: -1, isReadOnly, flip: () => writer.flip(kv) });
     const { wireValue } = kv;
     if (wireValue === '') return html`<span class="quiet">empty</span>`;
-    if (typeof wireValue !== 'string')
-      return html`<code class="cut">${preview(bytesOf(wireValue))}</code>`;
-    const start = Math.max(0, search.positionIn(wireValue) - lead);
-    const text = (start > 0 ? '…' : '') + textPreview(wireValue.slice(start), 200);
+    if (typeof wireValue !== 'string') return bytesCell(bytesOf(wireValue));
+    const value = showsSecrets ? wireValue : maskedText(wireValue, name).text;
+    const start = Math.max(0, search.positionIn(value) - lead);
+    const text = start > 0 ? `…${textPreview(value.slice(start), 200)}` : valuePreview(value, 200);
     const parts = search
       .split(text)
       .map((part, at) => (at % 2 === 1 ? html`<mark>${part}</mark>` : part));

@@ -97,9 +97,11 @@ export class LeaseBoard {
       const state = locks.get(queue.name) ?? lockStateOf(this.#client, queue);
       locks.set(queue.name, state);
       const { holders, waiting } = await state;
-      const { identity, process = '' } =
-        [...holders, ...waiting].find(({ lease }) => lease === id) ?? {};
-      return textPreview(`${queue.name} · ${clientText(identity || process, id)}`, 300);
+      const client = [...holders, ...waiting].find(({ lease }) => lease === id);
+      return textPreview(
+        `${queue.name} · ${clientText(client ?? { identity: '', lease: id })}`,
+        300,
+      );
     };
     const named = await Promise.all(
       leases

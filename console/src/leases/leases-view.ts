@@ -3,8 +3,8 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
-import { fault, withEnd } from '../page/parts.ts';
-import { countOf, countText, keyText, secondsText, shortId } from '../page/wording.ts';
+import { columnHeads, fault, timeLeft, withEnd } from '../page/parts.ts';
+import { countOf, countText, keyText, shortId } from '../page/wording.ts';
 import { leasesShown, nameOfKey, type ShownLease } from './lease-board.ts';
 
 const keysShown = 8;
@@ -20,35 +20,39 @@ export function leasesPanel(console: Console): TemplateResult {
       ${failure === undefined ? nothing : html`<p class="fault">${failure}</p>`}
       ${isGone ? html`<p class="notice">The lease ${shortId(chosen)} has ended.</p>` : nothing}
       ${leases?.length === 0 ? html`<p class="empty">No leases. A session or <code>lockstep lease grant</code> makes one.</p>` : nothing}
-      <ul class="leases" data-rows>
-        ${repeat(
-          leases ?? [],
-          ({ id }) => id,
-          (lease, at) => row(console, lease, at),
-        )}
-      </ul>
+      ${
+        leases?.length
+          ? html`<table class="sheet leases" data-rows>
+              ${columnHeads('Name', 'Keys', 'Time left')}
+              ${repeat(
+                leases,
+                ({ id }) => id,
+                (lease, at) => row(console, lease, at),
+              )}
+            </table>`
+          : nothing
+      }
     </section>`;
 }
 
 function row(console: Console, lease: ShownLease, at: number): TemplateResult {
-  const { id, name, grantedSeconds, endsAt } = lease;
-  const left = Math.max(0, (endsAt - performance.now()) / 1000);
+  const { id, name, keys } = lease;
   const isChosen = console.address.name === id;
+  const mayWrite = keys?.every((key) => console.currentUser.mayWrite(key)) ?? true;
   const ask = () => {
     console.leases.askToRevoke(id);
     focus('revoke-no');
   };
   return html`
-    <li class="lease" ?data-reveal=${isChosen}>
-      <h3><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}">${withEnd(name)}</a></h3>
-      <p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p>
-      <div class="time-left">
-        <p>${secondsText(left)} <span class="quiet">left of ${secondsText(grantedSeconds)}</span></p>
-        <meter min="0" max=${grantedSeconds} .value=${Math.min(left, grantedSeconds)} aria-label="Time left"></meter>
-      </div>
-      <button class="plain" data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" @click=${ask}>Revoke…</button>
-      ${console.leases.toRevoke === id ? question(console, lease) : nothing}
-    </li>`;
+    <tbody class="lease" ?data-reveal=${isChosen}>
+      <tr>
+        <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}">${withEnd(name)}</a></th>
+        <td><p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p></td>
+        <td>${timeLeft(lease)}</td>
+        <td class="end"><button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" ?disabled=${!mayWrite} @click=${ask}>Revoke…</button></td>
+      </tr>
+      ${console.leases.toRevoke === id ? html`<tr><td colspan="4">${question(console, lease)}</td></tr>` : nothing}
+    </tbody>`;
 }
 
 function keysOf({ id, keys }: ShownLease): unknown {

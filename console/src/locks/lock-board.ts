@@ -5,7 +5,6 @@ import type { QueueId } from '@lockstep/locks/internal';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { failureText } from '../page/wording.ts';
-import { Freeing } from './freeing.ts';
 import { LockQueues } from './lock-queues.ts';
 import { type LockState, lockStateOf } from './lock-state.ts';
 
@@ -14,11 +13,15 @@ export const locksShown = 100;
 const retryMs = 1_000;
 /** Minimum pause between two reads, so that a busy lock does not keep the page busy. */
 const pauseMs = 200;
+/** The same while no view shows the locks. They are then read only for the count of what needs attention. */
+const hiddenPauseMs = 10_000;
 
 export interface ShownLock extends QueueId {
   /** Undefined before the first read and after a failed one. */
   readonly state: LockState | undefined;
   readonly fault: string | undefined;
+  /** For a job that runs: the error of the run before, if the page has seen it. */
+  readonly earlierError?: string | undefined;
 }
 
 export interface LeaseEnd {
@@ -31,22 +34,22 @@ export interface LockBoardOptions {
   readonly client: Client;
   readonly user: CurrentUser;
   readonly changed: () => void;
-  /** While false, locks that change are not read again. */
+  /** While false, locks that change are read again only seldom. */
   readonly isVisible: () => boolean;
 }
 
-/** The locks, semaphores and elections. The first time the view is opened, it starts to watch the keys of their clients. */
+/** The locks, semaphores, elections and jobs. When it is first opened, it starts to watch the keys of their clients. */
 export class LockBoard {
   readonly #client: Client;
   readonly #user: CurrentUser;
   readonly #changed: () => void;
   readonly #isVisible: () => boolean;
   readonly #closing = new AbortController();
-  readonly freeing: Freeing;
   #isFollowing = false;
   #chosen: string | undefined;
   #queues: LockQueues | undefined;
-  #locks = new Map<string, ShownLock>();
+  #locks: ReadonlyMap<string, ShownLock> | undefined;
+  #readAt = Number.NEGATIVE_INFINITY;
   #leases: ReadonlyMap<LeaseId, LeaseEnd> = new Map();
   #fault: string | undefined;
   /** The names of the locks that have changed since they were read. */
@@ -59,12 +62,28 @@ export class LockBoard {
     this.#user = user;
     this.#changed = changed;
     this.#isVisible = isVisible;
-    this.freeing = new Freeing(client, changed);
   }
 
   /** Sorted by name; undefined before all keys have been read. */
   get locks(): readonly ShownLock[] | undefined {
-    return this.#queues && [...this.#locks.values()];
+    return this.#locks && this.#all.filter(({ kind }) => kind !== 'job');
+  }
+
+  /** Like {@link locks}. Leaves out the keys of other programs that only look like the record of a job. */
+  get jobs(): readonly ShownLock[] | undefined {
+    const exists = ({ kind, state }: ShownLock): boolean => {
+      const { nextAt, lastRun, leader } = state?.job ?? {};
+      return kind === 'job' && (state === undefined || (nextAt ?? lastRun ?? leader) !== undefined);
+    };
+    return this.#locks && this.#all.filter(exists);
+  }
+
+  get #all(): readonly ShownLock[] {
+    return [...(this.#locks?.values() ?? [])];
+  }
+
+  get jobTotal(): number {
+    return this.#queues?.jobCount ?? 0;
   }
 
   get total(): number {
@@ -83,6 +102,7 @@ export class LockBoard {
   open(chosen: string | undefined): void {
     this.#isDue ||= chosen !== this.#chosen;
     this.#chosen = chosen;
+    if (this.#isDue) this.#read();
     if (this.#isFollowing) return;
     this.#isFollowing = true;
     this.#run(this.#closing.signal).catch(() => {});
@@ -92,15 +112,15 @@ export class LockBoard {
     this.#closing.abort();
   }
 
-  /** Reads the remaining times of the holders' leases, the runs of jobs, and locks whose read has failed. Never rejects. */
+  /** Reads the remaining times of the holders' leases, and locks that have changed or whose read has failed. Never rejects. */
   async refresh(): Promise<void> {
-    this.#markStale(({ fault, kind }) => fault !== undefined || kind === 'job');
+    this.#markStale(({ fault }) => fault !== undefined);
     if (this.#isDue) this.#read();
-    await this.#readLeases();
+    if (this.#isVisible()) await this.#readLeases();
   }
 
   #markStale(isStale: (lock: ShownLock) => boolean): void {
-    for (const lock of this.#locks.values()) {
+    for (const lock of this.#all) {
       if (!isStale(lock)) continue;
       this.#stale.add(lock.name);
       this.#isDue = true;
@@ -119,7 +139,7 @@ export class LockBoard {
   }
 
   get #holdersLeases(): ReadonlySet<LeaseId> {
-    const holders = [...this.#locks.values()].flatMap(({ state }) => state?.holders ?? []);
+    const holders = (this.locks ?? []).flatMap(({ state }) => state?.holders ?? []);
     return new Set(holders.map(({ lease }) => lease));
   }
 
@@ -160,7 +180,9 @@ export class LockBoard {
   }
 
   #read(): void {
-    if (this.#isReading || !this.#isVisible()) return;
+    if (this.#isReading || this.#queues === undefined) return;
+    if (!this.#isVisible() && performance.now() < this.#readAt + hiddenPauseMs) return;
+    this.#readAt = performance.now();
     this.#isReading = true;
     this.#readChanged()
       .catch(() => {})
@@ -178,9 +200,9 @@ export class LockBoard {
     const locks = await Promise.all(
       (this.#queues?.list(locksShown, this.#chosen) ?? []).map(async (queue) => {
         const id = JSON.stringify([queue.name, queue.kind]);
-        const known = this.#locks.get(id);
+        const known = this.#locks?.get(id);
         const isKnown = known !== undefined && !stale.has(queue.name);
-        return [id, isKnown ? known : await this.#lock(queue)] as const;
+        return [id, isKnown ? known : await this.#lock(queue, known)] as const;
       }),
     );
     this.#locks = new Map(locks);
@@ -189,9 +211,14 @@ export class LockBoard {
     await pause(systemClock, pauseMs, this.#closing.signal);
   }
 
-  async #lock(queue: QueueId): Promise<ShownLock> {
+  async #lock(queue: QueueId, known: ShownLock | undefined): Promise<ShownLock> {
     try {
-      return { ...queue, state: await lockStateOf(this.#client, queue), fault: undefined };
+      const state = await lockStateOf(this.#client, queue);
+      const isRunning = state.job?.lastRun?.state === 'running';
+      const earlierError = isRunning
+        ? (known?.state?.job?.lastRun?.error ?? known?.earlierError)
+        : undefined;
+      return { ...queue, state, fault: undefined, earlierError };
     } catch (error) {
       return { ...queue, state: undefined, fault: failureText(error, 'read all of its keys') };
     }

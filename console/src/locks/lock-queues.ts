@@ -1,15 +1,19 @@
 import type { KeyValue, WatchEvent } from '@lockstep/client';
 import type { WireBytes } from '@lockstep/client/protocol';
 import { type QueueId, queueOfEntry } from '@lockstep/locks/internal';
+import { jobOfKey } from '../keys/key-index.ts';
 
-/** Finds the locks, semaphores and elections by the keys of their holders and waiting clients. */
+type Named = readonly [name: string, entries: ReadonlyMap<WireBytes, string | undefined>];
+
+/** Finds the locks, semaphores and elections by the keys of their clients, and the jobs also by their records. */
 export class LockQueues {
   readonly #names = new Map<WireBytes, string>();
   /** By name: the keys of the entries, with the kind of each. */
   readonly #entries = new Map<string, Map<WireBytes, string | undefined>>();
 
   add(kv: KeyValue): string | undefined {
-    const queue = queueOfEntry(kv);
+    const job = jobOfKey(kv.wireKey);
+    const queue = queueOfEntry(kv) ?? (job === undefined ? job : { name: job, kind: 'job' });
     if (queue === undefined) return undefined;
     this.#names.set(kv.wireKey, queue.name);
     const entries = this.#entries.get(queue.name) ?? new Map<WireBytes, string | undefined>();
@@ -34,28 +38,35 @@ export class LockQueues {
     return this.#entries.has(name) ? name : undefined;
   }
 
+  /** The number of names, without the jobs. */
   get count(): number {
-    return this.#entries.size;
+    return this.#entries.size - this.jobCount;
   }
 
-  /** Returns the queues of at most `max` names, sorted by name. Prefers `chosen`, and those with the most clients. */
+  get jobCount(): number {
+    return [...this.#entries].filter(isJob).length;
+  }
+
+  /** Returns at most `max` jobs and the queues of `max` other names, sorted by name. Prefers `chosen`, and long queues. */
   list(max: number, chosen?: string): readonly QueueId[] {
-    let names = [...this.#entries];
-    if (names.length > max) {
-      names = names
-        .toSorted(
-          ([one, a], [other, b]) =>
-            Number(other === chosen) - Number(one === chosen) || b.size - a.size,
-        )
-        .slice(0, max);
-    }
-    return names
+    const all = [...this.#entries].sort(
+      ([one, a], [other, b]) =>
+        Number(other === chosen) - Number(one === chosen) || b.size - a.size,
+    );
+    return [all.filter(isJob), all.filter((one) => !isJob(one))]
+      .flatMap((names) => names.slice(0, max))
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, entries]) => {
         const kinds = new Set(entries.values());
         // Candidates of released versions have no kind, but their records have.
-        if (kinds.has('election')) kinds.delete(undefined);
+        if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
+        if (kinds.has('job')) kinds.delete('election');
         return [...kinds].map((kind) => ({ name, kind }));
       });
   }
+}
+
+function isJob([, entries]: Named): boolean {
+  for (const kind of entries.values()) if (kind === 'job') return true;
+  return false;
 }

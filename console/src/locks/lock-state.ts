@@ -2,8 +2,10 @@ import type { Client } from '@lockstep/client';
 import type { ElectionCandidate, JobStatus } from '@lockstep/election';
 import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
 import type { QueueId } from '@lockstep/locks/internal';
-import { loadOnDemand } from '../page/load-on-demand.ts';
+import { OnDemand } from '../page/on-demand.ts';
 import { shortId } from '../page/wording.ts';
+
+export const recipes = new OnDemand(() => import('./recipes.ts'));
 
 /** A client that holds or waits. */
 export type LockClient = LockHolder | PermitHolder | RwLockHolder | ElectionCandidate;
@@ -17,14 +19,18 @@ export interface LockState {
   readonly job?: JobStatus | undefined;
 }
 
-export function clientText(identity: string, lease: string): string {
-  return identity || `unnamed client ${shortId(lease)}`;
+export function clientText({
+  identity,
+  process,
+  lease,
+}: Pick<LockClient, 'identity' | 'process' | 'lease'>): string {
+  return identity || process || `unnamed client ${shortId(lease)}`;
 }
 
 /** @throws any error of a read. */
 export async function lockStateOf(client: Client, { name, kind }: QueueId): Promise<LockState> {
   const { inspectElection, inspectJob, inspectMutex, inspectRwLock, inspectSemaphore } =
-    await loadOnDemand();
+    await recipes.load();
   if (kind === 'semaphore') {
     const { inUse, limit, holders, waiting } = await inspectSemaphore(client, name);
     return { title: `semaphore, ${inUse} of ${limit} in use`, holders, waiting };

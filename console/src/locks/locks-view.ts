@@ -1,12 +1,12 @@
 import { bytesFromText } from '@lockstep/client/protocol';
-import type { JobStatus } from '@lockstep/election';
-import type { LockHolder } from '@lockstep/locks';
 import { html, nothing, type TemplateResult } from 'lit-html';
+import { repeat } from 'lit-html/directives/repeat.js';
+import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { focus } from '../page/drawing.ts';
-import { fault as faultLine } from '../page/parts.ts';
-import { countText, keyText, momentText, secondsText } from '../page/wording.ts';
+import { columnHeads, timeLeft } from '../page/parts.ts';
+import { countText, momentText, nameText, secondsText } from '../page/wording.ts';
+import { isHolder, longWaitOf, release } from './lock-actions.ts';
 import { locksShown, type ShownLock } from './lock-board.ts';
 import { clientText, type LockClient } from './lock-state.ts';
 
@@ -17,113 +17,96 @@ export function locksPanel(console: Console): TemplateResult {
   const { locks, total, fault } = console.locks;
   const { name: chosen } = console.address;
   const more = total > locksShown ? `, ${countText(total - locksShown)} more than listed` : '';
-  const isFree = chosen !== undefined && locks?.every(({ name }) => name !== chosen) === true;
+  const used = locks?.filter(
+    ({ state }) => !state || state.holders.length + state.waiting.length > 0,
+  );
+  const isFree = chosen !== undefined && used?.every(({ name }) => name !== chosen) === true;
   return html`
     <section class="panel wide" aria-label="Locks">
       <div class="bar">
         <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Reading…' : `${countText(total)} in use${more}`}</span></h2>
       </div>
-      ${isFree ? html`<p class="notice">No client holds ${textOf(chosen)} or waits for it.</p>` : nothing}
+      ${isFree ? noHolder(console, chosen) : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${console.currentUser.isLimited ? html`<p class="quiet">Your roles permit you to read some keys only: other locks are not listed.</p>` : nothing}
-      ${locks !== undefined && total === 0 ? html`<p class="empty">No lock is held, and no election has a candidate.</p>` : nothing}
-      <ul class="cards">${locks?.map((lock) => card(console, lock))}</ul>
+      ${used?.length === 0 ? html`<p class="empty">No lock is held, and no election has a candidate.</p>` : nothing}
+      ${
+        used?.length
+          ? html`<table class="sheet locks">
+              ${columnHeads('Name', 'Client', 'State', 'Lease')}
+              ${repeat(
+                used,
+                ({ name, kind }) => `${kind} ${name}`,
+                (lock) => lockRows(console, lock),
+              )}
+            </table>`
+          : nothing
+      }
     </section>`;
 }
 
-function card(
-  console: Console,
-  { name, state, fault }: ShownLock,
-): TemplateResult | typeof nothing {
-  if (state !== undefined && state.holders.length + state.waiting.length === 0) return nothing;
-  const waiting = state?.waiting ?? [];
-  return html`
-    <li class="card" ?data-reveal=${console.address.name === name}>
-      <div class="bar"><h3><a class="name" href=${fragmentOf(viewAddress('locks', name))}>${textOf(name)}</a></h3>${state && html`<span class="tag">${state.title}</span>`}</div>
-      ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${state?.job && runs(console, state.job)}
-      ${state?.holders.length === 0 ? html`<p class="quiet">No client holds it.</p>` : nothing}
-      <ul class="clients holders" aria-label="Holders">${state?.holders.map((one) => holder(console, one))}</ul>
-      ${
-        waiting.length === 0
-          ? nothing
-          : html`
-            <p class="quiet">${countText(waiting.length)} waiting</p>
-            <ol class="clients queue" aria-label="Waiting">
-              ${waiting.slice(0, waitingShown).map((one) => html`<li>${client(one)}${since(console, 'waiting', one)}</li>`)}
-            </ol>`
-      }
-      ${waiting.length > waitingShown ? html`<p class="quiet">${countText(waiting.length - waitingShown)} more</p>` : nothing}
-    </li>`;
+function noHolder({ locks }: Console, name: string): TemplateResult {
+  return locks.jobs?.some((job) => job.name === name)
+    ? html`<p class="notice">${nameText(name)} is <a href=${fragmentOf(viewAddress('jobs', name))}>a job</a>.</p>`
+    : html`<p class="notice">No client holds ${nameText(name)} or waits for it.</p>`;
 }
 
-function holder(console: Console, one: LockClient): TemplateResult {
+function lockRows(console: Console, lock: ShownLock): TemplateResult {
+  const { name, state, fault } = lock;
+  const { holders = [], waiting = [] } = state ?? {};
+  const note = (text: unknown) => ({ kind: 'note', cells: html`<td colspan="4">${text}</td>` });
+  const rows = [
+    ...(fault === undefined ? [] : [note(html`<span class="fault">${fault}</span>`)]),
+    ...holders.map((one) => ({ kind: 'holder', cells: holderCells(console, name, one) })),
+    ...waiting
+      .slice(0, waitingShown)
+      .map((one, at) => ({ kind: 'waiter', cells: waiterCells(console, lock, one, at) })),
+    ...(waiting.length > waitingShown
+      ? [note(`${countText(waiting.length - waitingShown)} more wait`)]
+      : []),
+  ];
+  const head = html`
+    <th scope="rowgroup" rowspan=${rows.length}>
+      <a class="name" href=${fragmentOf(viewAddress('locks', name))}>${nameText(name)}</a>
+      <span class="sub">${state?.title}</span>
+    </th>`;
+  return html`
+    <tbody ?data-reveal=${console.address.name === name}>
+      ${rows.map(({ kind, cells }, at) => html`<tr class=${kind}>${at === 0 ? head : nothing}${cells}</tr>`)}
+    </tbody>`;
+}
+
+function holderCells(console: Console, name: string, one: LockClient): TemplateResult {
   const lease = console.locks.leaseOf(one.lease);
-  const left = lease && Math.max(0, (lease.endsAt - performance.now()) / 1000);
+  // The record of a lock has only the time of the request, after which its holder may have waited.
+  const isExact = !isHolder(one) || 'weight' in one;
   return html`
-    <li>
-      ${client(one)}
-      ${since(console, 'inOffice' in one ? 'leading' : 'weight' in one ? 'holding' : 'asked', one)}
-      ${left === undefined ? nothing : html`<span class="quiet">lease ends in ${secondsText(left)} of ${secondsText(lease?.grantedSeconds ?? 0)}</span>`}
-      ${'inOffice' in one ? nothing : release(console, one)}
-    </li>`;
+    <td>${clientLink(one)}</td>
+    <td><span class="tag good">${isHolder(one) ? 'holding' : 'leading'}</span> ${since(console, one, isExact ? 'for' : 'for up to')}</td>
+    <td>${lease && timeLeft(lease)}</td>
+    <td class="end">${isHolder(one) ? actionButtons(console, [release(name, one)]) : nothing}</td>`;
 }
 
-function release({ locks: { freeing } }: Console, one: LockHolder): TemplateResult {
-  if (freeing.told.has(one.key)) {
-    return html`<span class="quiet" role="status">Told to stop. Keep this page open until the holder is gone.</span>`;
-  }
-  const ask = (): void => {
-    freeing.ask(one.key);
-    focus('release-no');
-  };
-  if (freeing.asked !== one.key) return html`<button class="plain" @click=${ask}>Release…</button>`;
-  const how =
-    one.process === undefined
-      ? 'It cannot be told first.'
-      : 'It is told to stop, and has the time of its lease for that.';
+function waiterCells(
+  console: Console,
+  lock: ShownLock,
+  one: LockClient,
+  at: number,
+): TemplateResult {
+  const isLong = at === 0 && longWaitOf(lock, console.now) !== undefined;
   return html`
-    <div class="notice" role="group" aria-label="Release the lock?">
-      <p><strong>Take the lock from this holder?</strong> ${how} It may still work when the next holder starts.</p>
-      <div class="actions">
-        <button class="danger" @click=${() => freeing.free(one)}>Release</button>
-        <button id="release-no" @click=${() => freeing.ask(undefined)}>Keep it</button>
-      </div>
-      ${faultLine('release-fault', freeing.fault)}
-    </div>`;
-}
-
-function runs({ now }: Console, { lastRun, nextAt, pause }: JobStatus): TemplateResult {
-  const next = pause ? 'paused' : nextAt ? momentText(nextAt.getTime(), now) : 'unknown';
-  const error = lastRun?.error === undefined ? '' : `: ${textOf(lastRun.error)}`;
-  const state = lastRun?.state === 'unknown' ? 'end unknown' : lastRun?.state;
-  const last = lastRun
-    ? `${momentText(lastRun.startedAt.getTime(), now)}, ${state}${error}`
-    : 'never';
-  const isBad = lastRun?.state === 'failed' || lastRun?.state === 'unknown';
-  return html`<p class=${isBad ? 'fault' : 'quiet'}>Last run: ${last}</p><p class="quiet">Next run: ${next}</p>`;
+    <td><span class="place-in-queue">${at + 1}</span>${clientLink(one)}</td>
+    <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting</span> ${since(console, one, 'for')}</td>`;
 }
 
 /** Links to the key of the client. */
-function client({ key, identity, process = '', lease }: LockClient): TemplateResult {
-  const bytes = bytesFromText(key);
-  const name = textOf(clientText(identity || process, lease));
-  return html`<a class="name" href=${bytes ? fragmentOf(keyAddress(bytes, true)) : nothing} title="Lease ${lease}">${name}</a>`;
+export function clientLink(one: LockClient): TemplateResult {
+  const bytes = bytesFromText(one.key);
+  return html`<a class="name" href=${bytes ? fragmentOf(keyAddress(bytes, true)) : nothing} title=${nameText(one.process ?? `Lease ${one.lease}`)}>${nameText(clientText(one))}</a>`;
 }
 
-function since(
-  { now }: Console,
-  verb: 'waiting' | 'leading' | 'holding' | 'asked',
-  one: LockClient,
-): TemplateResult | typeof nothing {
-  if (one.since === undefined) return nothing;
-  const time = one.since.getTime();
-  const duration = secondsText((now - time) / 1000);
-  return html`<span class="quiet" title=${momentText(time, now)}>${verb === 'asked' ? `asked ${duration} ago` : `${verb} for ${duration}`}</span>`;
-}
-
-/** Escapes invisible characters, which any client can write into a name. */
-function textOf(text: string): string {
-  const bytes = bytesFromText(text);
-  return bytes === undefined ? text : keyText(bytes);
+function since({ now }: Console, one: LockClient, words: string): TemplateResult | typeof nothing {
+  const time = one.since?.getTime();
+  if (time === undefined || Number.isNaN(time)) return nothing;
+  return html`<span class="quiet" title=${momentText(time, now)}>${words} ${secondsText((now - time) / 1000)}</span>`;
 }

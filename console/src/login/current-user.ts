@@ -12,6 +12,8 @@ export class CurrentUser {
   #isKnown = true;
   /** Empty if the user may read all keys, or if the permissions are not known. */
   #readable: readonly KeyRange[] = [];
+  /** Undefined if the user may write all keys, or if the permissions are not known. */
+  #writable: readonly KeyRange[] | undefined;
 
   constructor(client: Client, name: string | undefined) {
     this.#auth = new Auth(client);
@@ -42,12 +44,26 @@ export class CurrentUser {
     return parts.length === 0 ? [rangeOf(prefix)] : parts;
   }
 
+  mayWrite(key: ByteString): boolean {
+    return this.#mayWriteIn({ from: key, to: after(key) });
+  }
+
+  /** Returns whether the user may write at least one key with a prefix. */
+  mayWriteSome(prefix: ByteString): boolean {
+    return this.#mayWriteIn(rangeOf(prefix));
+  }
+
+  #mayWriteIn(range: KeyRange): boolean {
+    return this.#writable === undefined || partsIn(this.#writable, range).length > 0;
+  }
+
   /** Never rejects; after an error, the last state is kept. */
   async refresh(): Promise<void> {
     try {
       this.#requiresLogin = (await this.#auth.status()).enabled;
       if (!this.#requiresLogin) {
         this.#readable = [];
+        this.#writable = undefined;
         return;
       }
       // Users may always read their own roles. Without a login, this call fails as unauthenticated for any name.
@@ -55,7 +71,9 @@ export class CurrentUser {
       this.#isKnown = true;
       if (this.name === undefined) return;
       const permissions = await Promise.all(roles.map((role) => this.#auth.permissionsOf(role)));
-      this.#readable = roles.includes('root') ? [] : readableOf(permissions.flat());
+      const isRoot = roles.includes('root');
+      this.#readable = isRoot ? [] : rangesOf(permissions.flat(), 'read');
+      this.#writable = isRoot ? undefined : rangesOf(permissions.flat(), 'write');
     } catch (error) {
       if (error instanceof UnauthenticatedError) this.#isKnown = false;
       // The user of a client certificate is authenticated, but may not read the roles of `root`.
@@ -64,9 +82,12 @@ export class CurrentUser {
   }
 }
 
-function readableOf(permissions: readonly Permission[]): readonly KeyRange[] {
+function rangesOf(
+  permissions: readonly Permission[],
+  right: 'read' | 'write',
+): readonly KeyRange[] {
   return permissions
-    .filter(({ permission }) => permission !== 'write')
+    .filter(({ permission }) => permission.includes(right))
     .map(({ key, rangeEnd }) => ({
       from: bytesOf(key),
       to: rangeEnd === undefined ? after(bytesOf(key)) : bytesOf(rangeEnd),

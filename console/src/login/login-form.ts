@@ -1,15 +1,20 @@
 import { Auth, type Client, UnauthenticatedError } from '@lockstep/client';
 import { failureText } from '../page/wording.ts';
+import type { Credentials } from './handover.ts';
+
+export interface User extends Credentials {
+  readonly client: Client;
+}
 
 export class LoginForm {
   name = '';
   password = '';
-  readonly #connect: (name: string, password: string) => Client;
+  readonly #connect: (credentials: Credentials) => Client;
   readonly #changed: () => void;
   #isBusy = false;
   #fault: string | undefined;
 
-  constructor(connect: (name: string, password: string) => Client, changed: () => void) {
+  constructor(connect: (credentials: Credentials) => Client, changed: () => void) {
     this.#connect = connect;
     this.#changed = changed;
   }
@@ -22,16 +27,17 @@ export class LoginForm {
     return this.#fault;
   }
 
-  /** Resolves with an authenticated client, or undefined if the login failed. Never rejects. */
-  async submit(): Promise<Client | undefined> {
+  /** Resolves with the user, or undefined if the login failed. Never rejects. */
+  async submit(): Promise<User | undefined> {
     if (this.#isBusy) return undefined;
     this.#isBusy = true;
     this.#fault = undefined;
     this.#changed();
-    const client = this.#connect(this.name, this.password);
+    const { name, password } = this;
+    const client = this.#connect({ name, password });
     try {
-      await new Auth(client).rolesOf(this.name);
-      return client;
+      await new Auth(client).rolesOf(name);
+      return { name, password, client };
     } catch (error) {
       // Do not reveal whether the user or the password was wrong.
       const isRefused = error instanceof UnauthenticatedError;

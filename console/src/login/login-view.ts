@@ -37,7 +37,7 @@ export function loginPanel(console: Console): TemplateResult {
         ${fault('login-fault', login.fault)}
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${login.isBusy}>${login.isBusy ? 'Logging in…' : 'Log in'}</button>
-          <span class="quiet">until you log out or leave this page</span>
+          <span class="quiet">until you log out or close this tab</span>
         </div>
       </form>
     </section>`;

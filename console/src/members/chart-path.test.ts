@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chartPath } from './chart-path.ts';
+import { axisMax, chartPath } from './chart-path.ts';
 
 const area = { fromMs: 1_000, toMs: 2_000, valueMax: 4, width: 100, height: 20 };
 
@@ -25,4 +25,8 @@ test('a line has a gap where points are missing', () => {
 test('a line of zeros is at the bottom', () => {
   const points = [{ timeMs: 1_000, value: 0 }];
   assert.equal(chartPath(points, { ...area, valueMax: 0 }, 150), 'M0.0 20.0h0');
+});
+
+test('an axis ends at a round number that is not below the highest value', () => {
+  assert.deepEqual([0, 1.2, 20, 21, 830].map(axisMax), [1, 2, 20, 40, 1000]);
 });

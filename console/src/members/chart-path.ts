@@ -31,3 +31,10 @@ export function chartPath(points: readonly ChartPoint[], area: ChartArea, gapMs:
 function place(x: number, y: number): string {
   return `${x.toFixed(1)} ${y.toFixed(1)}`;
 }
+
+/** Returns a round number for the top of an axis, whose half is round too. */
+export function axisMax(highest: number): number {
+  if (highest <= 1) return 1;
+  const power = 10 ** Math.floor(Math.log10(highest));
+  return ([1, 2, 4, 6, 8].find((step) => step * power >= highest) ?? 10) * power;
+}

@@ -5,12 +5,13 @@ import { fragmentOf, viewAddress } from '../page/address.ts';
 import {
   agoText,
   bytesText,
+  clockText,
   countText,
   failureText,
   millisecondsText,
   momentText,
 } from '../page/wording.ts';
-import { type ChartPoint, chartPath } from './chart-path.ts';
+import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
 import { originOf } from './notices-view.ts';
 import { consequenceOf, type DownMember } from './outage.ts';
 import type { RateBoard } from './rate-board.ts';
@@ -139,28 +140,37 @@ function rateCharts(
       <figure>
         <figcaption>
           <span><strong>${now === undefined ? '–' : countText(now.perSecond)}</strong> requests per second</span>
-          <span class="quiet">highest ${countText(highest([rates]))}</span>
         </figcaption>
-        ${chart([rates], last)}
+        ${chart([rates], last, countText)}
       </figure>
       <figure>
         <figcaption>
           <span class="median">median ${ms(now?.medianMs)}</span>
           <span class="p99">99 % below ${ms(now?.p99Ms)}</span>
-          <span class="quiet">highest ${millisecondsText(highest([p99s]))}</span>
         </figcaption>
-        ${chart([p99s, medians], last)}
+        ${chart([p99s, medians], last, millisecondsText)}
       </figure>
     </div>`;
 }
 
-function chart(lines: readonly Line[], last: RequestSample | undefined): TemplateResult {
-  const toMs = last?.timeMs ?? 0;
-  const area = { fromMs: toMs - shownMs, toMs, valueMax: highest(lines), width, height };
+function chart(
+  lines: readonly Line[],
+  last: RequestSample | undefined,
+  valueText: (value: number) => string,
+): TemplateResult {
+  const toMs = last?.timeMs ?? Date.now();
+  const valueMax = axisMax(highest(lines));
+  const area = { fromMs: toMs - shownMs, toMs, valueMax, width, height };
+  const times = [1, 0.5, 0].map((part) => clockText(new Date(toMs - part * shownMs)).slice(0, 5));
   return html`
-    <svg viewBox="0 -2 ${width} ${height + 4}" preserveAspectRatio="none" aria-hidden="true">
-      ${lines.map(({ kind, points }) => svg`<path class=${kind} d=${chartPath(points, area, gapMs)}></path>`)}
-    </svg>`;
+    <div class="chart">
+      <div class="axis values">${[1, 0.5, 0].map((part) => html`<span>${valueText(part * valueMax)}</span>`)}</div>
+      <svg viewBox="0 0 ${width} ${height}" preserveAspectRatio="none" aria-hidden="true">
+        <path class="grid" d="M0 0H${width}M0 ${height / 2}H${width}M0 ${height}H${width}"></path>
+        ${lines.map(({ kind, points }) => svg`<path class=${kind} d=${chartPath(points, area, gapMs)}></path>`)}
+      </svg>
+      <div class="axis times">${times.map((time) => html`<span>${time}</span>`)}</div>
+    </div>`;
 }
 
 function highest(lines: readonly Line[]): number {

@@ -2,10 +2,11 @@ import type { MemberInfo } from '@lockstep/client';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
+import { isBelowPath, pageBase } from '../page/site.ts';
 import { clockText, failureText } from '../page/wording.ts';
 import { consequenceOf } from './outage.ts';
 
-const alarmMeanings = {
+export const alarmMeanings = {
   nospace: 'The database has exceeded its quota: only reads, deletes and compactions are possible.',
   corrupt: 'Its data differs from the other members, so it rejects requests for keys.',
 };
@@ -29,7 +30,7 @@ function connectionNotice(console: Console): TemplateResult | typeof nothing {
     <p class="notice" title=${connection.reason ?? nothing}>
       ${
         lostAt === undefined
-          ? html`<strong>The member does not respond.</strong>`
+          ? html`<strong>The page has loaded, but its WebSocket does not connect.</strong> A proxy must forward the headers Upgrade and Connection.`
           : html`<strong>Disconnected since ${clockText(lostAt)}.</strong> The data on this page may be outdated.`
       }
       The page retries automatically.
@@ -66,13 +67,13 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
 }
 
 /** Offers the address of the connected member, because a reload would ask the member that is gone. */
-function moved({ origin, cluster, address }: Console): TemplateResult | typeof nothing {
-  if (origin === location.origin) return nothing;
-  return html`This page has moved to <a href="${origin}/${fragmentOf(address)}" rel="noreferrer">${cluster.status?.name}</a>.`;
+function moved({ base, cluster, address }: Console): TemplateResult | typeof nothing {
+  if (base === pageBase) return nothing;
+  return html`This page has moved to <a href=${base + fragmentOf(address)} rel="noreferrer">${cluster.status?.name}</a>.`;
 }
 
-/** Returns the origin of a member's console, or undefined for an invalid address, which must not become a link. */
+/** Returns the origin of a member's console, or undefined for an invalid address and behind a proxy. */
 export function originOf({ clientAddress }: MemberInfo): string | undefined {
   const isAddress = /^(\[[0-9a-f:.]+\]|[\w.-]+):\d+$/i.test(clientAddress);
-  return isAddress ? `${location.protocol}//${clientAddress}` : undefined;
+  return isAddress && !isBelowPath ? `${location.protocol}//${clientAddress}` : undefined;
 }

@@ -36,8 +36,9 @@ test('every address survives the way through a URL', () => {
   fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
-test('an address that people type is understood, and an unknown one shows the keys', () => {
+test('an address that people type is understood, and an unknown one shows the overview', () => {
   assert.deepEqual(addressOf('#keys/a/100%'), keyAddress('a/100%' as ByteString));
-  for (const fragment of ['', '#', '#nothing/a', '#keys/'])
-    assert.deepEqual(addressOf(fragment), viewAddress('keys'));
+  assert.deepEqual(addressOf('#keys/'), viewAddress('keys'));
+  for (const fragment of ['', '#', '#nothing/a'])
+    assert.deepEqual(addressOf(fragment), viewAddress('overview'));
 });

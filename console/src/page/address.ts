@@ -5,13 +5,22 @@ import {
   textFromBytes,
 } from '@lockstep/client/protocol';
 
-export const views = ['keys', 'events', 'leases', 'locks', 'fleet', 'members'] as const;
+export const views = [
+  'overview',
+  'keys',
+  'events',
+  'fleet',
+  'locks',
+  'jobs',
+  'leases',
+  'members',
+] as const;
 export type View = (typeof views)[number];
 
 /** What the page shows. It is the fragment of the URL, so that links, Back and a reload work. */
 export interface Address {
   readonly view: View;
-  /** The chosen lease, lock or host. */
+  /** The chosen lease, lock, job or host. */
   readonly name: string | undefined;
   /** Empty, or ends with "/". */
   readonly folder: ByteString;
@@ -66,12 +75,12 @@ export function fragmentOf({ view, name, folder, key, search, prefix, internal }
   return `#${view}${path === '' ? '' : `/${path}`}${query.length === 0 ? '' : `?${query.join('&')}`}`;
 }
 
-/** Returns the list of keys for an unknown fragment. */
+/** Returns the overview for an unknown fragment. */
 export function addressOf(fragment: string): Address {
   const [, first, path = '', query = ''] =
     /^#(\w+)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(fragment) ?? [];
   const view = views.find((one) => one === first);
-  if (view === undefined) return viewAddress('keys');
+  if (view === undefined) return viewAddress('overview');
   const fields = new Map(
     query.split('&').map((part) => {
       const [name, ...value] = part.split('=');

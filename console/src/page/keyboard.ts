@@ -17,7 +17,9 @@ export function handleKeys(event: KeyboardEvent, console: Console): void {
 }
 
 function isTyping(at: HTMLElement | undefined): boolean {
-  return at?.matches('textarea, input:not([type="radio"], [type="checkbox"])') === true;
+  return (
+    at?.matches('value-field, textarea, input:not([type="radio"], [type="checkbox"])') === true
+  );
 }
 
 function focusSearch(console: Console): void {
@@ -31,7 +33,11 @@ function focusSearch(console: Console): void {
 /** Closes the innermost open element, but keeps unsaved input. */
 function closeInnermost(at: HTMLElement | undefined, console: Console): void {
   const { open, creating, leases, address } = console;
-  if (leases.toRevoke !== undefined) leases.askToRevoke(undefined);
+  const menu = document.querySelector('.menu[open]');
+  if (menu !== null) {
+    menu.removeAttribute('open');
+    menu.querySelector('summary')?.focus();
+  } else if (leases.toRevoke !== undefined) leases.askToRevoke(undefined);
   else if (address.view !== 'keys') {
     if (address.name !== undefined) console.go(viewAddress(address.view));
   } else if (at?.id === 'search') {

@@ -1,9 +1,10 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { fleetPanel } from '../../../recipes/reboot-coordinator/console/fleet-view.ts';
+import { keyed } from 'lit-html/directives/keyed.js';
 import type { Console } from '../console.ts';
 import { keyPanel } from '../editor/key-view.ts';
 import { newKeyPanel } from '../editor/new-key-view.ts';
 import { eventsPanel } from '../history/events-view.ts';
+import { jobsPanel } from '../jobs/jobs-view.ts';
 import { listPanel } from '../keys/list-view.ts';
 import { treePanel } from '../keys/tree-view.ts';
 import { leasesPanel } from '../leases/leases-view.ts';
@@ -11,15 +12,24 @@ import { locksPanel } from '../locks/locks-view.ts';
 import { loginPanel } from '../login/login-view.ts';
 import { membersPanel } from '../members/members-view.ts';
 import { notices } from '../members/notices-view.ts';
-import { dialog } from '../transfer/dialog-view.ts';
+import { concernsOf } from '../overview/concerns.ts';
+import { overviewPanels } from '../overview/overview-view.ts';
 import { fragmentOf, type View, viewAddress, views } from './address.ts';
 import { icon } from './icons.ts';
-import { tool } from './parts.ts';
-import { keyText } from './wording.ts';
+import { OnDemand } from './on-demand.ts';
+import { clusterTag, tool } from './parts.ts';
+import { clusterLabel } from './site.ts';
+import { countText, keyText } from './wording.ts';
+
+export const fleetView = new OnDemand(
+  () => import('../../../recipes/reboot-coordinator/console/fleet-view.ts'),
+);
 
 const titles: Readonly<Record<View, string>> = {
+  overview: 'Overview',
+  jobs: 'Jobs',
   keys: 'Keys',
-  events: 'Events',
+  events: 'Changes',
   leases: 'Leases',
   locks: 'Locks',
   fleet: 'Fleet',
@@ -27,6 +37,8 @@ const titles: Readonly<Record<View, string>> = {
 };
 
 const panels: Readonly<Record<View, (console: Console) => TemplateResult>> = {
+  overview: overviewPanels,
+  jobs: jobsPanel,
   keys: keysPanels,
   events: eventsPanel,
   leases: leasesPanel,
@@ -43,14 +55,14 @@ export function page(console: Console): TemplateResult {
   return html`
     ${header(console)}
     ${notices(console)}
-    <main class="view-${view} ${(open ?? creating) ? 'has-open' : ''}">${panels[view](console)}</main>
+    <main class="view-${view} ${(open ?? creating) ? 'has-open' : ''} ${console.isEditing ? 'is-editing' : ''}">${panels[view](console)}</main>
     ${dialog(console)}
     ${toast(console)}`;
 }
 
 /** Names the address, for bookmarks and the browser's history. */
 export function titleOf({ address: { view, name, key, folder } }: Console): string {
-  return `${name ?? (keyText(key ?? folder) || titles[view])} · Lockstep`;
+  return `${name ?? (keyText(key ?? folder) || titles[view])} · ${clusterLabel?.name ?? 'Lockstep'}`;
 }
 
 let revealed: Element | null = null;
@@ -70,6 +82,29 @@ export function afterDrawing(): void {
   }
 }
 
+function fleetPanel(console: Console): TemplateResult {
+  const [view, board] = [fleetView.now, console.fleet];
+  if (view !== undefined && board !== undefined) return view.fleetPanel(console, board);
+  const fault = fleetView.fault ?? console.fleetFault;
+  return html`<section class="panel fleet" aria-label="Fleet"><p class=${fault ? 'fault' : 'quiet'}>${fault ?? 'Reading…'}</p></section>`;
+}
+
+function dialog(console: Console): unknown {
+  const { dialog: shown } = console;
+  if (shown === undefined) return nothing;
+  const keep = (event: Event) => {
+    const isLeaving = !(event instanceof KeyboardEvent) || event.key === 'Escape';
+    if (isLeaving && shown.staysOpen?.()) event.preventDefault();
+  };
+  const closed = () => {
+    if (console.dialog === shown) console.showDialog(undefined);
+  };
+  return keyed(
+    shown,
+    html`<dialog class=${shown.size} aria-labelledby="dialog-title" @keydown=${keep} @cancel=${keep} @close=${closed}>${shown.content()}</dialog>`,
+  );
+}
+
 function keysPanels(console: Console): TemplateResult {
   const { creating, open } = console;
   const side = creating
@@ -81,17 +116,27 @@ function keysPanels(console: Console): TemplateResult {
 }
 
 function header(console: Console): TemplateResult {
+  const { mustLogIn } = console.currentUser;
+  const concerns = mustLogIn ? [] : concernsOf(console);
+  const count = html`<span class="count ${concerns[0]?.level}">${countText(concerns.length)}<span class="hidden"> need attention</span></span>`;
+  const { showsSecrets } = console.keys;
   const link = (view: View) => {
     const isCurrent = console.view === view;
     // From another view, the link returns to the place that the user has left.
     const address = view === 'keys' && !isCurrent ? console.keys.address : viewAddress(view);
-    return html`<a href=${fragmentOf(address)} aria-current=${isCurrent ? 'page' : 'false'}>${titles[view]}</a>`;
+    return html`<a href=${fragmentOf(address)} aria-current=${isCurrent ? 'page' : 'false'}>${titles[view]}${view === 'overview' && concerns.length > 0 ? count : nothing}</a>`;
   };
   return html`
-    <header>
-      <h1><img src="/console.svg" alt="" width="22" height="22">Lockstep</h1>
+    <header class=${clusterLabel === undefined ? nothing : 'labelled'}>
+      <h1><img src="console.svg" alt="" width="22" height="22"><span class="product">Lockstep</span>${clusterTag()}</h1>
       <nav class="views" aria-label="Views">${views.map(link)}</nav>
       ${connection(console)}
+      ${
+        mustLogIn
+          ? nothing
+          : html`<button class="bare secrets" title=${showsSecrets ? 'Hide secrets' : 'Show secrets'} aria-pressed=${showsSecrets}
+        @click=${() => console.showSecrets(!showsSecrets)}>${icon('eye')}<span class="label">Show secrets</span></button>`
+      }
       ${user(console)}
     </header>`;
 }
@@ -106,12 +151,12 @@ function user(console: Console): TemplateResult | typeof nothing {
     </p>`;
 }
 
-function connection({ isConnected, lostAt, cluster, origin }: Console): TemplateResult {
+function connection({ isConnected, lostAt, cluster, base }: Console): TemplateResult {
   const word = isConnected ? 'Connected' : lostAt === undefined ? 'Connecting…' : 'Disconnected';
   const kind = isConnected ? 'good' : lostAt === undefined ? 'pending' : 'bad';
   const name = isConnected ? cluster.status?.name : undefined;
   return html`
-    <p id="connection" class="connection ${kind}" role="status" title=${origin}>
+    <p id="connection" class="connection ${kind}" role="status" title=${base}>
       <span class="dot" aria-hidden="true"></span><span>${word}</span>
       ${name ? html`<span class="quiet cut">to member ${name}</span>` : nothing}
     </p>`;

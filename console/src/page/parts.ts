@@ -2,7 +2,8 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import { type Icon, icon } from './icons.ts';
-import { agoText, momentText } from './wording.ts';
+import { clusterLabel } from './site.ts';
+import { agoText, momentText, secondsText } from './wording.ts';
 
 export function choice<Value extends string>(
   { name, legend }: { readonly name: string; readonly legend: string },
@@ -35,6 +36,49 @@ export function tool(name: Icon, label: string, click: () => void, kind = ''): T
   return html`
     <button type="button" class="tool ${kind}" title=${label} @click=${click}
       >${icon(name)}<span class="label">${label}</span></button>`;
+}
+
+export const readOnlyText = 'Read only: none of your roles permits you to change this.';
+
+/** Like {@link tool}, but disabled for a user who may not write. */
+export function writingTool(
+  mayWrite: boolean,
+  ...[name, label, click, kind = '']: Parameters<typeof tool>
+): TemplateResult {
+  return mayWrite
+    ? tool(name, label, click, kind)
+    : html`<button type="button" class="tool ${kind}" title=${readOnlyText} disabled
+        >${icon(name)}<span class="label">${label}</span></button>`;
+}
+
+/** Names the cluster wherever the user is about to change it. */
+export function clusterTag(): TemplateResult | typeof nothing {
+  return clusterLabel === undefined
+    ? nothing
+    : html` <span class="cluster">${clusterLabel.name}</span>`;
+}
+
+export function readOnlyTag(): TemplateResult {
+  return html`<span class="tag" title=${readOnlyText}>${icon('lock')}read only</span>`;
+}
+
+/** Returns the head of a table. The last column has the actions. */
+export function columnHeads(...names: readonly string[]): TemplateResult {
+  return html`<thead><tr>${names.map((name) => html`<th scope="col">${name}</th>`)}<th scope="col"><span class="hidden">Actions</span></th></tr></thead>`;
+}
+
+/** Shows the rest of a lease. `endsAt` is a time of `performance.now()`. */
+export function timeLeft(lease: {
+  readonly grantedSeconds: number;
+  readonly endsAt: number;
+}): TemplateResult {
+  const { grantedSeconds, endsAt } = lease;
+  const left = Math.max(0, (endsAt - performance.now()) / 1000);
+  return html`
+    <div class="time-left">
+      <p>${secondsText(left)} <span class="quiet">left of ${secondsText(grantedSeconds)}</span></p>
+      <meter min="0" max=${grantedSeconds} .value=${Math.min(left, grantedSeconds)} aria-label="Time left"></meter>
+    </div>`;
 }
 
 /** Shows an error next to its field. Screen readers announce it. */

@@ -9,6 +9,7 @@ import {
   keyText,
   preview,
   secondsText,
+  valuePreview,
 } from './wording.ts';
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
@@ -17,6 +18,16 @@ test('keyText() returns one line with invisible characters escaped', () => {
   assert.equal(keyText(bytes('grün/😀')), 'grün/😀');
   assert.equal(keyText(bytes('a\nb\u202ec')), 'a\\u{a}b\\u{202e}c');
   assert.equal(keyText(bytesFromArray(Uint8Array.of(0xff, 1))), '0xff01');
+});
+
+test('white space that is seldom meant is shown, and words and emoji keep their joiners', () => {
+  assert.equal(keyText(bytes(' a b /c\u00a0d ')), '␣a b␣/c\\u{a0}d␣');
+  assert.deepEqual(
+    ['db-1 ', 'true\n', 'a\nb\n'].map((text) => valuePreview(text)),
+    ['db-1␣', 'true↵', 'a b '],
+  );
+  for (const text of ['می\u200cخواهم', '👩\u200d👧']) assert.equal(keyText(bytes(text)), text);
+  assert.equal(keyText(bytes('a\u200db')), 'a\\u{200d}b');
 });
 
 test('preview() does not split characters', () => {

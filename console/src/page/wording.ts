@@ -19,7 +19,7 @@ export function bytesOf(wire: WireBytes): ByteString {
  */
 export function keyText(key: ByteString): string {
   const text = textFromBytes(key);
-  return text === undefined ? `0x${hex(key)}` : visible(text);
+  return text === undefined ? `0x${hex(key)}` : visible(text).replace(outerSpaces, shownSpaces);
 }
 
 export function preview(value: ByteString, charactersMax = 120): string {
@@ -37,6 +37,24 @@ export function textPreview(text: string, charactersMax = 120): string {
   return text.length > charactersMax ? `${line}…` : line;
 }
 
+/** Like {@link textPreview}, but marks white space around a value of one line, which is seldom meant. */
+export function valuePreview(text: string, charactersMax = 120): string {
+  const isPlain = text.length > charactersMax || /[\r\n]/.test(text.trim());
+  return textPreview(isPlain ? text : text.replace(/^\s+|\s+$/g, shownSpaces), charactersMax);
+}
+
+/** Escapes invisible characters, which any client can write into a name. */
+export function nameText(name: string): string {
+  return visible(name);
+}
+
+/** At the start or the end of a key, or of a folder in it. */
+const outerSpaces = /(?<=^|\/) +|(?<! ) +(?=\/|$)/g;
+
+function shownSpaces(spaces: string): string {
+  return spaces.replace(/\r?\n/g, '↵').replace(/\s/g, '␣');
+}
+
 function textOfBegin(begin: ByteString): string | undefined {
   for (let cut = 1; cut <= 3; cut++) {
     const text = textFromBytes(begin.slice(0, -cut) as ByteString);
@@ -45,8 +63,9 @@ function textOfBegin(begin: ByteString): string | undefined {
   return undefined;
 }
 
-// Control characters, and characters that change the text direction.
-const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+// Control characters, characters that change the text direction, and spaces that look like the usual one. Persian words and
+// emoji need the joiners, so those are unseen only beside ASCII.
+const unseen = /(?! |(?<=\P{ASCII})[\u200c\u200d]\P{ASCII})[\p{Cc}\p{Cf}\p{Z}]/gu;
 
 function visible(text: string): string {
   return text.replace(unseen, (one) => `\\u{${one.codePointAt(0)?.toString(16) ?? ''}}`);

@@ -1,8 +1,8 @@
 /** What each kind of work on many keys compares. The command `lockstep` compares the same. */
 
-import type { Client, KeyValue } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
 import { describedFolder } from '@lockstep/client/internal';
-import { bytesFromArray, noLease } from '@lockstep/client/protocol';
+import { bytesFromArray, noLease, textFromBytes } from '@lockstep/client/protocol';
 import {
   bytesOfText,
   type Change,
@@ -14,16 +14,19 @@ import {
   StoredKeys,
 } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
+import { copyComparison, revertComparison } from '@lockstep/editing/moves';
+import { DocumentFile } from '@lockstep/editing/read';
 import { isInternal } from '../keys/key-index.ts';
-import { loadOnDemand } from '../page/load-on-demand.ts';
 import { keyText } from '../page/wording.ts';
 
 export type Job =
   | {
-      readonly kind: 'copy' | 'rename' | 'import' | 'delete';
+      readonly kind: 'copy' | 'rename' | 'import' | 'delete' | 'restore' | 'revert';
       /** A folder, or a key if `exact` is set. For an import, the folder that is proposed. */
       readonly from: string;
       readonly exact?: boolean;
+      /** For `revert`: the change to undo. */
+      readonly revision?: number;
     }
   | { readonly kind: 'undo'; readonly comparison: Comparison };
 
@@ -34,6 +37,10 @@ export interface Choices {
   readonly deletes: boolean;
   readonly text: string;
   readonly format: DocumentFormat;
+  /** For `restore`: the time to return to, in milliseconds since the Unix epoch. */
+  readonly time: number | undefined;
+  /** Whether to restore the known keys if the store no longer knows all. */
+  readonly isPartial: boolean;
 }
 
 /** Returns the folder or key that a job writes to. */
@@ -62,9 +69,10 @@ export async function comparisonOf(
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
   if (kind === 'delete') return deletion(from, leftOut);
+  if (kind === 'restore' || kind === 'revert') return reversal(client, job, choices, noteOf);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
-    const file = new (await loadOnDemand()).DocumentFile(bytesOfText(text), format, to);
+    const file = new DocumentFile(bytesOfText(text), format, to);
     if (file.isEmpty) throw new Error('the file has no values');
     for (const text of file.notes) noteOf(text);
     const comparison = await file.comparison(client, deletes, noteOf);
@@ -76,7 +84,6 @@ export async function comparisonOf(
   if (to === from || (exact && to === '')) return undefined;
   if (overlap(from, to, exact))
     throw new Error('one of these folders is inside the other; choose another name');
-  const { copyComparison } = await loadOnDemand();
   return copyComparison(client, {
     from,
     to,
@@ -88,8 +95,28 @@ export async function comparisonOf(
 }
 
 /** Returns true for a key of a program, which is no part of a document. */
-export function isRecord(kv: KeyValue): boolean {
+export function isRecord(kv: Parameters<typeof isInternal>[0]): boolean {
   return isInternal(kv) && describedFolder(String(kv.wireKey)) === undefined;
+}
+
+/** Compares as `lockstep revert` does with `--at` or `--change`, but leaves the records of programs alone. */
+async function reversal(
+  client: Client,
+  { from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
+  { time, isPartial }: Choices,
+  note: (sentence: string) => void,
+): Promise<Comparison | undefined> {
+  const moment = revision !== undefined ? revision - 1 : time && new Date(time);
+  if (!moment) return undefined;
+  const selector = exact ? { key: from } : { prefix: from };
+  const request = { selector, moment, until: revision, isPartial, note };
+  const comparison = await revertComparison(client, request);
+  const textOf = (bytes: Uint8Array): string => textFromBytes(bytesFromArray(bytes)) ?? '';
+  const isOfProgram = ({ current, target }: Difference): boolean =>
+    current === undefined
+      ? isRecord({ wireKey: textOf(target.key), wireValue: textOf(target.value), lease: noLease })
+      : isRecord(current);
+  return { ...comparison, includes: (one) => !isOfProgram(one) && comparison.includes(one) };
 }
 
 function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {

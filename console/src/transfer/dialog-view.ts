@@ -3,15 +3,16 @@ import { type Difference, isOfShape, keyIn, listed, summary } from '@lockstep/ed
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
-import { keyed } from 'lit-html/directives/keyed.js';
+import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { parentOf } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
-import { checkbox, choice, fault, typedIn, withEnd } from '../page/parts.ts';
-import { countOf, countText, failureText, keyText } from '../page/wording.ts';
+import { checkbox, choice, clusterTag, fault, tool, typedIn, withEnd } from '../page/parts.ts';
+import { countOf, countText, failureText, keyText, momentText } from '../page/wording.ts';
 import { differenceBox } from '../values/value-view.ts';
 import type { Job } from './comparisons.ts';
 import { Export, type ExportedFile } from './export.ts';
+import { lastMoments, type Moment } from './moments.ts';
 import { type Plan, Transfer } from './transfer.ts';
 
 const formatLabels: Readonly<Record<DocumentFormat, string>> = {
@@ -22,65 +23,83 @@ const formatLabels: Readonly<Record<DocumentFormat, string>> = {
 const formatField = { name: 'format', legend: 'Format' };
 const previewCharactersMax = 50_000;
 
-export function startTransfer(console: Console, job: Job): void {
-  console.showDialog(new Transfer(console.client, job, console.changed));
+export function showTransfer(console: Console, job: Job): void {
+  const transfer = new Transfer(console.client, job, console.changed);
+  let moments: readonly Moment[] = [];
+  if (job.kind === 'restore') {
+    // Without them, the user can still enter a time.
+    lastMoments(console.client, job.from).then(
+      (found) => {
+        moments = found;
+        console.changed();
+      },
+      () => {},
+    );
+  }
+  console.showDialog({
+    size: 'large',
+    content: () => transferContent(console, transfer, moments),
+    staysOpen: () => transfer.state === 'writing' || transfer.choices.text !== '',
+    close: () => transfer.close(),
+  });
 }
 
-export function startExport(console: Console, folder: string): void {
-  console.showDialog(new Export(console.client, folder, console.changed));
+export function showExport(console: Console, folder: string): void {
+  const exported = new Export(console.client, folder, console.changed);
+  console.showDialog({
+    size: 'large',
+    content: () => exportContent(console, exported),
+    close: () => exported.close(),
+  });
 }
 
-export function dialog(console: Console): unknown {
-  const { dialog: shown } = console;
-  if (shown === undefined) return nothing;
-  const keepWhileWriting = (event: Event) => {
-    if (shown instanceof Transfer && shown.state === 'writing') event.preventDefault();
-  };
-  const closed = () => {
-    if (console.dialog === shown) console.showDialog(undefined);
-  };
-  return keyed(
-    shown,
-    html`<dialog aria-labelledby="dialog-title" @cancel=${keepWhileWriting} @close=${closed}>
-      ${shown instanceof Export ? exportContent(console, shown) : transferContent(console, shown)}
-    </dialog>`,
-  );
-}
-
-/** The browser returns the focus to the button that has opened the dialog. */
-function close(console: Console): void {
-  document.querySelector('dialog')?.close();
-  console.showDialog(undefined);
-}
+const verbs = {
+  copy: 'Copy',
+  rename: 'Rename',
+  import: 'Import',
+  delete: 'Delete',
+  restore: 'Restore',
+  revert: 'Undo',
+  undo: 'Undo',
+};
 
 function verbOf(job: Job): string {
-  if (job.kind === 'copy') return job.exact ? 'Duplicate' : 'Copy';
-  return { rename: 'Rename', import: 'Import', delete: 'Delete', undo: 'Undo' }[job.kind];
+  return job.kind === 'copy' && job.exact ? 'Duplicate' : verbs[job.kind];
 }
 
-function transferContent(console: Console, transfer: Transfer): TemplateResult {
+function subjectOf(job: Job): unknown {
+  if (job.kind === 'undo') return 'the last change';
+  if (job.kind === 'import') return 'a file';
+  const name = job.from === '' ? 'all keys' : html`<code>${job.from}</code>`;
+  return job.kind === 'revert' ? html`one change of ${name}` : name;
+}
+
+function transferContent(
+  console: Console,
+  transfer: Transfer,
+  moments: readonly Moment[],
+): TemplateResult {
   const { job, plan, state } = transfer;
-  const subject =
-    job.kind === 'undo'
-      ? 'the last change'
-      : job.kind === 'import'
-        ? 'a file'
-        : html`<code>${job.from}</code>`;
+  const { showsSecrets } = console.keys;
   const isDestructive =
     plan?.changes.some(({ type }) => type === 'delete') === true && job.kind !== 'rename';
   const waiting =
-    job.kind === 'import' ? 'Choose a file, or paste its text.' : 'Enter the new name.';
+    job.kind === 'import'
+      ? 'Choose a file, or paste its text.'
+      : job.kind === 'restore'
+        ? 'Choose a time.'
+        : 'Enter the new name.';
   return html`
-    <h2 id="dialog-title">${verbOf(job)} ${subject}</h2>
-    ${job.kind === 'undo' || job.kind === 'delete' ? nothing : fields(transfer, job)}
+    <h2 id="dialog-title">${verbOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
+    ${job.kind === 'restore' ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
-      ${plan ? guard([plan], () => planList(plan)) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
+      ${plan ? guard([plan, showsSecrets], () => planList(plan, showsSecrets)) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
     </div>
     ${fault('dialog-fault', transfer.fault)}
     <div class="bar">
       <p id="summary" role="status">${state === 'comparing' ? 'Comparing…' : plan && summaryOf(plan)}</p>
       <div class="actions">
-        <button ?disabled=${state === 'writing'} @click=${() => close(console)}>Cancel</button>
+        <button ?disabled=${state === 'writing'} @click=${() => console.showDialog(undefined)}>Cancel</button>
         <button class=${isDestructive ? 'primary danger' : 'primary'} ?disabled=${!transfer.canWrite}
           @click=${() => write(console, transfer)}>${state === 'writing' ? 'Writing…' : verbOf(job)}</button>
       </div>
@@ -90,7 +109,8 @@ function transferContent(console: Console, transfer: Transfer): TemplateResult {
 function fields(
   transfer: Transfer,
   { kind, exact }: Exclude<Job, { kind: 'undo' }>,
-): TemplateResult {
+): TemplateResult | typeof nothing {
+  if (kind === 'delete' || kind === 'revert') return nothing;
   const { to, deletes } = transfer.choices;
   const label =
     kind === 'import'
@@ -109,6 +129,33 @@ function fields(
         @focus=${{ handleEvent: atEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: typedIn(event) })}>
     </p>
     ${kind === 'rename' || exact ? nothing : checkbox(`Delete keys that ${source} does not have`, deletes, (checked) => transfer.choose({ deletes: checked }))}`;
+}
+
+function timeFields(
+  { now }: Console,
+  transfer: Transfer,
+  moments: readonly Moment[],
+): TemplateResult {
+  const { time, isPartial } = transfer.choices;
+  const typed = (event: Event) =>
+    transfer.choose({ time: new Date(typedIn(event)).getTime() || undefined });
+  // The store knows the times of writes to the second.
+  const option = ({ time: changedAt, what }: Moment) => html`
+    <label class="check"><input type="radio" name="moment" .checked=${live(time === changedAt - 1_000)}
+      @change=${() => transfer.choose({ time: changedAt - 1_000 })}>
+      <span class="cut">Before ${momentText(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
+  return html`
+    <fieldset class="moments"><legend class="hidden">The last changes</legend>${moments.map(option)}</fieldset>
+    <p class="field">
+      <label for="time">As it was at</label>
+      <input id="time" type="datetime-local" step="1" .value=${time === undefined ? '' : localTime(time)} @input=${typed}>
+    </p>
+    ${transfer.hasForgotten ? checkbox('Restore the keys that the store still knows', isPartial, (checked) => transfer.choose({ isPartial: checked })) : nothing}`;
+}
+
+/** Returns a time as the value of a `datetime-local` field. */
+function localTime(time: number): string {
+  return new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
 
 function fileFields(transfer: Transfer): TemplateResult {
@@ -138,43 +185,44 @@ function summaryOf(plan: Plan): string {
   );
 }
 
-function planList({ shown, changes, retyped, notes }: Plan): TemplateResult {
+function planList({ shown, changes, retyped, notes }: Plan, showsSecrets: boolean): TemplateResult {
   const rest = changes.filter((change) => !isOfShape(change)).length - shown.length;
   return html`
     ${notes.length === 0 ? nothing : html`<p class="notice">${listed(notes, ' ')}</p>`}
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
-      ${shown.map(planItem)}
+      ${shown.map((one) => planItem(one, showsSecrets))}
       ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${key}</span><p class="quiet">${how}</p></li>`)}
     </ul>
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}</p>`}`;
 }
 
-function planItem(difference: Difference): TemplateResult {
+function planItem(difference: Difference, showsSecrets: boolean): TemplateResult {
   const { type, current, target } = difference;
-  const name = keyText(bytesFromArray(keyIn(difference)));
+  const key = bytesFromArray(keyIn(difference));
+  const name = keyText(key);
   return html`
     <li>
       <span class="tag ${{ add: 'good', change: 'warn', delete: 'bad' }[type]}">${type}</span>
       <span class="name" title=${name}>${withEnd(name)}</span>
-      ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value))}
+      ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value), { hiddenKey: showsSecrets ? undefined : key })}
     </li>`;
 }
 
 async function write(console: Console, transfer: Transfer): Promise<void> {
   const outcome = await transfer.write();
   if (outcome === undefined) return;
-  close(console);
+  console.showDialog(undefined);
   const { job } = transfer;
   const undo = () => {
     console.toast.show(undefined);
-    startTransfer(console, { kind: 'undo', comparison: outcome.undo });
+    showTransfer(console, { kind: 'undo', comparison: outcome.undo });
   };
   console.toast.show({
     text: `${countOf(outcome.count, 'key')} ${job.kind === 'delete' ? 'deleted' : 'changed'}.`,
     undo,
   });
-  if (job.kind === 'undo') return;
+  if (job.kind === 'undo' || job.kind === 'revert') return;
   const { keys } = console;
   const target = bytesFromText(transfer.target) ?? emptyBytes;
   if (job.exact) console.go(keys.keyAddress(target));
@@ -183,8 +231,15 @@ async function write(console: Console, transfer: Transfer): Promise<void> {
 
 function exportContent(console: Console, exported: Export): TemplateResult {
   const { folder, format, upcase, file } = exported;
-  const set = (options: Partial<Pick<Export, 'format' | 'upcase'>>) =>
+  const set = (options: Partial<Pick<Export, 'format' | 'upcase' | 'showsSecrets'>>) =>
     Object.assign(exported, options).update();
+  const isHidden = exported.secrets > 0 && !exported.showsSecrets && !console.keys.showsSecrets;
+  const content = isHidden
+    ? html`<div class="plan"><div class="empty">
+        <p>The file has ${countOf(exported.secrets, 'value')} with secrets, so it is not shown.</p>
+        <p>${tool('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
+      </div></div>`
+    : html`<pre class="plan file" tabindex="0" role="group" aria-label="Content of the file">${file?.text.slice(0, previewCharactersMax)}</pre>`;
   const problems = file?.problems.map((problem) => failureText(problem)) ?? [];
   return html`
     <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${folder}</code>`}</h2>
@@ -192,12 +247,12 @@ function exportContent(console: Console, exported: Export): TemplateResult {
       ${choice(formatField, formatLabels, format, (one) => set({ format: one }))}
       ${format === 'env' ? checkbox('Write db/host as DB_HOST', upcase, (checked) => set({ upcase: checked })) : nothing}
     </div>
-    <pre class="plan file" tabindex="0" role="group" aria-label="Content of the file">${file?.text.slice(0, previewCharactersMax)}</pre>
+    ${content}
     ${fault('dialog-fault', exported.fault ?? (problems.length === 0 ? undefined : listed(problems, '\n')))}
     <div class="bar">
       <p id="summary" role="status">${file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? '; only its start is shown' : nothing}</p>
       <div class="actions">
-        <button @click=${() => close(console)}>Close</button>
+        <button @click=${() => console.showDialog(undefined)}>Close</button>
         <button class="primary" ?disabled=${file === undefined} @click=${() => file && download(file)}>${icon('export')}Download</button>
       </div>
     </div>`;

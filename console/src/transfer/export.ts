@@ -1,8 +1,8 @@
 import type { Client, KeyValue } from '@lockstep/client';
 import type { DocumentFormat } from '@lockstep/editing/formats';
-import type { ExportedFolder } from '@lockstep/editing/write';
-import { loadOnDemand } from '../page/load-on-demand.ts';
-import { bytesText, failureText } from '../page/wording.ts';
+import { type ExportedFolder, readFolder, renderedFile } from '@lockstep/editing/write';
+import { bytesOf, bytesText, failureText } from '../page/wording.ts';
+import { maskedValue } from '../values/secrets.ts';
 import { isRecord } from './comparisons.ts';
 
 /** The size of the largest file that the page imports or exports. */
@@ -21,21 +21,31 @@ export class Export {
   format: DocumentFormat = 'json';
   /** For `.env`: write the name db/host as DB_HOST. */
   upcase = true;
+  /** Whether the user has asked to see a file with secrets. */
+  showsSecrets = false;
   readonly #changed: () => void;
   readonly #stop = new AbortController();
   readonly #values: Promise<ExportedFolder>;
   #file: ExportedFile | undefined;
   #fault: string | undefined;
+  #secrets = 0;
 
   constructor(client: Client, folder: string, changed: () => void) {
     this.folder = folder;
     this.#changed = changed;
-    this.#values = valuesIn(client, folder, this.#stop.signal);
+    this.#values = valuesIn(client, folder, this.#stop.signal, ({ wireKey, wireValue }) => {
+      if (maskedValue(bytesOf(wireValue), bytesOf(wireKey)).secrets.length > 0) this.#secrets++;
+    });
     this.update();
   }
 
   get file(): ExportedFile | undefined {
     return this.#file;
+  }
+
+  /** The number of values in the file that look like secrets, or contain one. */
+  get secrets(): number {
+    return this.#secrets;
   }
 
   get fault(): string | undefined {
@@ -56,7 +66,7 @@ export class Export {
   }
 
   async #render(): Promise<void> {
-    const [{ values, outer }, { renderedFile }] = await Promise.all([this.#values, loadOnDemand()]);
+    const { values, outer } = await this.#values;
     const { format, upcase } = this;
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
     const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
@@ -68,14 +78,16 @@ async function valuesIn(
   client: Client,
   prefix: string,
   signal: AbortSignal,
+  taken: (kv: KeyValue) => void,
 ): Promise<ExportedFolder> {
   let bytes = 0;
   const takes = (kv: KeyValue): boolean => {
     bytes += kv.keyBytes.length + kv.valueBytes.length;
+    if (!isRecord(kv)) taken(kv);
     if (bytes <= fileBytesMax) return !isRecord(kv);
     throw new Error(
       `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep export PREFIX FILE"`,
     );
   };
-  return (await loadOnDemand()).readFolder(client, { prefix, signal, takes });
+  return readFolder(client, { prefix, signal, takes });
 }

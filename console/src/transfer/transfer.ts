@@ -9,7 +9,8 @@ import {
   planOf,
 } from '@lockstep/editing';
 import { formatOf } from '@lockstep/editing/formats';
-import { loadOnDemand } from '../page/load-on-demand.ts';
+import { ForgottenError } from '@lockstep/editing/moves';
+import { textOfFile } from '@lockstep/editing/read';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
 import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
 import { fileBytesMax } from './export.ts';
@@ -28,7 +29,7 @@ export interface Outcome {
   readonly undo: Comparison;
 }
 
-/** A copy, rename, import, deletion or undo of many keys. It shows the differences first, and writes only those. */
+/** A copy, rename, import, deletion, restore or undo of many keys. It shows the differences first, and writes only those. */
 export class Transfer {
   readonly job: Job;
   readonly #client: Client;
@@ -37,6 +38,7 @@ export class Transfer {
   #plan: Plan | undefined;
   #state: 'idle' | 'comparing' | 'writing' = 'idle';
   #fault: string | undefined;
+  #hasForgotten = false;
   #stop = new AbortController();
 
   constructor(client: Client, job: Job, changed: () => void) {
@@ -45,7 +47,14 @@ export class Transfer {
     this.#changed = changed;
     const isDuplicate = job.kind === 'copy' && job.exact === true;
     const to = job.kind === 'undo' ? '' : isDuplicate ? `${job.from}-copy` : job.from;
-    this.#choices = { to, deletes: false, text: '', format: 'json' };
+    this.#choices = {
+      to,
+      deletes: false,
+      text: '',
+      format: 'json',
+      time: undefined,
+      isPartial: false,
+    };
     this.compare();
   }
 
@@ -74,6 +83,11 @@ export class Transfer {
     return this.#fault;
   }
 
+  /** True if the store did not know all keys of a chosen time. */
+  get hasForgotten(): boolean {
+    return this.#hasForgotten;
+  }
+
   choose(choices: Partial<Choices>): void {
     if (this.#state === 'writing') return;
     this.#choices = { ...this.#choices, ...choices };
@@ -88,7 +102,7 @@ export class Transfer {
           `it has more than ${bytesText(fileBytesMax)}; import it with "lockstep import FILE PREFIX"`,
         );
       }
-      const text = (await loadOnDemand()).textOfFile(new Uint8Array(await file.arrayBuffer()));
+      const text = textOfFile(new Uint8Array(await file.arrayBuffer()));
       this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
     } catch (error) {
       this.#stop.abort();
@@ -108,8 +122,11 @@ export class Transfer {
       .then(() => this.#newPlan(signal))
       .then(
         (plan) => signal.aborted || this.#end(plan, fault),
-        (error: unknown) =>
-          signal.aborted || this.#end(undefined, fault ?? failureText(error, 'read these keys')),
+        (error: unknown) => {
+          if (signal.aborted) return;
+          this.#hasForgotten ||= error instanceof ForgottenError;
+          this.#end(undefined, fault ?? failureText(error, 'read these keys'));
+        },
       );
   }
 

@@ -2,9 +2,10 @@ import type { KeyValue } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
-import { choice } from '../page/parts.ts';
+import { choice, readOnlyText } from '../page/parts.ts';
 import { countOf, countText } from '../page/wording.ts';
 import { changedLines, type Line } from './difference.ts';
+import { maskedValue } from './secrets.ts';
 import { formLabels, show, type ValueForm } from './value-form.ts';
 
 /** Longer text would make the page slow. */
@@ -19,14 +20,14 @@ export function formChoice(
   return choice({ name, legend: 'Shown as' }, formLabels, chosen, choose);
 }
 
-export function valueBox(bytes: ByteString, form: ValueForm): TemplateResult {
+export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): TemplateResult {
   const shown = show(bytes, form);
   if ('fault' in shown) return html`<p class="quiet box">${shown.fault}</p>`;
   if (bytes.length === 0) return html`<p class="quiet box">The value is empty.</p>`;
   const { text } = shown;
   const isColoured = form === 'json' && text.length <= colouredCharactersMax;
   return html`
-    <pre id="value" class="box" tabindex="0" role="group" aria-label="Value">${isColoured ? coloured(text) : text.slice(0, shownCharactersMax)}</pre>
+    <pre id=${label === 'Value' ? 'value' : nothing} class="box" tabindex="0" role="group" aria-label=${label}>${isColoured ? coloured(text) : text.slice(0, shownCharactersMax)}</pre>
     ${
       text.length > shownCharactersMax
         ? html`<p class="quiet">The first ${countText(shownCharactersMax)} of ${countText(text.length)} characters.</p>`
@@ -46,20 +47,44 @@ function coloured(json: string): unknown[] {
 interface Switch {
   readonly name: string;
   readonly tabIndex: number;
+  readonly isReadOnly: boolean;
   flip(): void;
 }
 
-export function flagSwitch(kv: KeyValue, { name, tabIndex, flip }: Switch): TemplateResult {
+export function flagSwitch(
+  kv: KeyValue,
+  { name, tabIndex, isReadOnly, flip }: Switch,
+): TemplateResult {
   return html`
     <button class="switch" role="switch" aria-checked=${flagOf(kv)?.isOn === true} aria-label=${name} tabindex=${tabIndex}
-      @click=${flip}><span class="track"></span></button><code class="flag-text">${kv.value}</code>`;
+      ?disabled=${isReadOnly} title=${isReadOnly ? readOnlyText : nothing} @click=${flip}><span class="track"></span></button><code class="flag-text">${kv.value}</code>`;
+}
+
+export interface DifferenceOptions {
+  /** The key of the values, if its secrets are to be hidden. */
+  readonly hiddenKey: ByteString | undefined;
+  readonly linesMax?: number;
 }
 
 /** Shows the lines in which two values differ. A missing value is undefined. */
 export function differenceBox(
   before: ByteString | undefined,
   after: ByteString | undefined,
-  linesMax = 14,
+  { hiddenKey, linesMax = 14 }: DifferenceOptions,
+): TemplateResult {
+  if (hiddenKey === undefined) return linesBox(before, after, linesMax);
+  const [old, recent] = [before, after].map((one) =>
+    one === undefined ? undefined : maskedValue(one, hiddenKey),
+  );
+  const lines = linesBox(old?.value, recent?.value, linesMax);
+  if (!old || !recent || old.secrets.join('\n') === recent.secrets.join('\n')) return lines;
+  return html`<div>${old.value === recent.value ? nothing : lines}<p class="quiet">A hidden secret differs.</p></div>`;
+}
+
+function linesBox(
+  before: ByteString | undefined,
+  after: ByteString | undefined,
+  linesMax: number,
 ): TemplateResult {
   const lines = changedLines(before, after);
   if (lines.length === 0) {

@@ -1,23 +1,36 @@
 import type { Client } from '@lockstep/client';
 import type { HostSign } from '@lockstep/reboot-coordinator/description';
 import { FleetFeed } from '@lockstep/reboot-coordinator/feed';
-import { type Fleet, FleetKeys, statusOf, voterFault } from '@lockstep/reboot-coordinator/policy';
+import {
+  type Fleet,
+  FleetKeys,
+  type HistoryEntry,
+  statusOf,
+  voterFault,
+} from '@lockstep/reboot-coordinator/policy';
 import type { ClusterBoard } from '../../../console/src/members/cluster-board.ts';
+import type { Concern } from '../../../console/src/overview/concern.ts';
 import { failureText } from '../../../console/src/page/wording.ts';
+import { operatorCode } from './fleet-actions.ts';
+import { fleetConcerns } from './fleet-concerns.ts';
 import { type FleetPicture, pictureOf } from './fleet-picture.ts';
+import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */
 const updateMsMin = 100;
+/** The same while the page shows only the count of what needs attention. */
+const countMsMin = 5_000;
+const historyMax = 1_000;
 /** Minimum pause after an update, as a multiple of its duration. Keeps the page responsive for large fleets. */
 const pauseFactor = 4;
 
 /** Number of cells to add per frame. Drawing thousands of cells at once would block the page. */
 const cellsPerFrame = 400;
 
-/**
- * The state of the fleet view. The first time the view is opened, it starts to watch the records of the reboot
- * coordinator.
- */
+/** What the page shows of the fleet. */
+type Shown = 'hosts' | 'concerns' | 'count';
+
+/** The state of the fleet view. It watches the records of the reboot coordinator, and their history once the view is open. */
 export class FleetBoard {
   readonly #client: Client;
   readonly #cluster: ClusterBoard;
@@ -29,7 +42,13 @@ export class FleetBoard {
   #chosen: string | undefined;
   #active: string | undefined;
   #only: HostSign | undefined;
-  #isFollowing = false;
+  #concerns: readonly Concern[] = [];
+  #shown: Shown = 'count';
+  #drawnAt = Number.NEGATIVE_INFINITY;
+  #followsHistory = false;
+  #history: readonly HistoryEntry[] = [];
+  #historyFault: string | undefined;
+  #rollouts: ReadonlyMap<string, readonly Reboot[]> | undefined;
   readonly #closing = new AbortController();
   #cellsMax = cellsPerFrame;
   #isGrowing = false;
@@ -40,6 +59,25 @@ export class FleetBoard {
     this.#client = client;
     this.#cluster = cluster;
     this.#changed = changed;
+    this.#run(this.#closing.signal).catch(() => {});
+  }
+
+  get concerns(): readonly Concern[] {
+    return this.#concerns;
+  }
+
+  /** The last entries, oldest first. */
+  get history(): readonly HistoryEntry[] {
+    return this.#history;
+  }
+
+  get historyFault(): string | undefined {
+    return this.#historyFault;
+  }
+
+  rolloutOf(group: string): readonly Reboot[] {
+    this.#rollouts ??= rolloutsIn(this.#history);
+    return this.#rollouts.get(group) ?? [];
   }
 
   /** Undefined until all records and the member's time have been read. */
@@ -65,10 +103,14 @@ export class FleetBoard {
     return this.#only;
   }
 
-  choose(id: string | undefined): void {
-    if (id === this.#chosen) return;
-    this.#chosen = id;
-    this.#active = id ?? this.#active;
+  /** @param id the chosen host, if the hosts are shown. */
+  show(shown: Shown, id: string | undefined): void {
+    if (shown !== this.#shown) this.#cellsMax = cellsPerFrame;
+    this.#shown = shown;
+    this.#chosen = shown === 'hosts' ? id : undefined;
+    this.#active = this.#chosen ?? this.#active;
+    if (shown === 'hosts' && !this.#followsHistory) this.#followHistory().catch(() => {});
+    this.refresh();
     this.#changed();
   }
 
@@ -95,20 +137,13 @@ export class FleetBoard {
     });
   }
 
-  /** Starts the watch when called for the first time. */
-  open(): void {
-    this.#cellsMax = cellsPerFrame;
-    if (this.#isFollowing) return;
-    this.#isFollowing = true;
-    this.#run(this.#closing.signal).catch(() => {});
-  }
-
   close(): void {
     this.#closing.abort();
   }
 
   refresh(): void {
     if (this.#isDue || this.#fleet === undefined) return;
+    if (this.#shown === 'count' && performance.now() < this.#drawnAt + countMsMin) return;
     this.#isDue = true;
     setTimeout(() => this.#draw(), Math.max(0, this.#nextUpdateAt - performance.now()));
   }
@@ -121,9 +156,31 @@ export class FleetBoard {
     const memberFault = memberFaultOf(this.#cluster);
     const what = { now, memberFault };
     this.#picture = pictureOf(statusOf(this.#fleet, what));
+    this.#concerns = fleetConcerns(this.#picture);
     const ended = performance.now();
+    this.#drawnAt = ended;
     this.#nextUpdateAt = ended + Math.max(updateMsMin, (ended - begun) * pauseFactor);
     this.#changed();
+  }
+
+  /** After an error, the history is read again when the user next opens the view or a host. */
+  async #followHistory(): Promise<void> {
+    this.#followsHistory = true;
+    try {
+      const { Operator } = await operatorCode.load();
+      const options = { limit: historyMax, signal: this.#closing.signal };
+      this.#history = [];
+      this.#historyFault = undefined;
+      for await (const entry of new Operator(this.#client, { by: '' }).followHistory(options)) {
+        this.#history = [...this.#history.slice(1 - historyMax), entry];
+        this.#rollouts = undefined;
+        if (this.#shown === 'hosts') this.#changed();
+      }
+    } catch (error) {
+      this.#historyFault = failureText(error, 'read the history of the fleet');
+      this.#changed();
+    }
+    this.#followsHistory = false;
   }
 
   /** After an error, the old view remains until all records were read again. */

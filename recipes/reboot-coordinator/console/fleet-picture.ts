@@ -7,20 +7,20 @@ import {
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { countOf, countText } from '../../../console/src/page/wording.ts';
 
-/** One character per sign, because colours alone are not accessible. */
+/** An outline for each sign, on a grid of 16 by 16, because colours alone are not accessible. */
 export const symbols: Readonly<Record<HostSign, string>> = {
-  idle: '–',
-  waiting: 'W',
-  granted: 'G',
-  draining: 'D',
-  rebooting: 'R',
-  verifying: 'V',
-  overdue: 'O',
-  failed: 'F',
-  done: '✓',
-  absent: '?',
-  paused: 'P',
-  quarantined: '!',
+  idle: 'M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7',
+  waiting: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3.2l2 1.3',
+  granted: 'M5 3v10l8-5z',
+  draining: 'M8 2v8M5 7l3 3 3-3M3 13.5h10',
+  rebooting: 'M8 2v5.5M4.8 4a5.2 5.2 0 1 0 6.4 0',
+  verifying: 'M1.5 8.5h3L6.5 3l3 10 2-4.5h3',
+  overdue: 'M4 2h8v2L8 8l4 4v2H4v-2l4-4-4-4z',
+  failed: 'M8 2 14.5 13.5h-13zM8 6.5v3M8 11.5v.01',
+  done: 'm3 8.5 3.2 3.2L13 4.8',
+  absent: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M3.8 3.8l8.4 8.4',
+  paused: 'M5.5 3.5v9M10.5 3.5v9',
+  quarantined: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2',
 };
 
 export interface GroupPicture {
@@ -35,6 +35,7 @@ export interface FleetPicture {
   readonly status: FleetStatus;
   readonly groups: readonly GroupPicture[];
   readonly counts: ReadonlyMap<HostSign, number>;
+  /** By id. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
 }
 

@@ -50,6 +50,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   readonly allowOrigins: readonly string[];
   /** Additional host names of the member, at which clients may read keys without TLS. */
   readonly hostWhitelist: readonly string[];
+  /** The name and the colour of the cluster in the console, such as `production:red`. */
+  readonly consoleLabel?: string | undefined;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly walSegmentBytes: number;

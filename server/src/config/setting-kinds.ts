@@ -50,6 +50,12 @@ export const memberName = text.regex(
   'must be letters, digits, ".", "_" and "-", at most 64, beginning with a letter or digit',
 );
 
+/** `NAME` or `NAME:COLOUR`. The style sheet of the console has the same colours. */
+export const consoleLabel = text.regex(
+  /^[^:]{1,40}(?::(?:red|orange|green|blue|violet))?$/,
+  'must be a name of at most 40 characters, optionally followed by :red, :orange, :green, :blue or :violet',
+);
+
 /** A domain name, without the dot at its end. */
 export const dnsName = text
   .transform((given) => given.replace(/\.$/, ''))

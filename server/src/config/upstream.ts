@@ -29,7 +29,7 @@ export interface UpstreamTls {
 /** The settings that a gateway has in common with a member. */
 const sharedKeys = [
   ...(['name', 'listen', 'advertise', 'alsoListen', 'metricsListen'] as const),
-  ...(['allowOrigins', 'hostWhitelist', 'logLevel'] as const),
+  ...(['allowOrigins', 'hostWhitelist', 'consoleLabel', 'logLevel'] as const),
 ] as const;
 
 const tlsKeys = [
@@ -107,6 +107,7 @@ export function resolveGatewayConfig(
     metricsTls: secureMetrics(own),
     allowOrigins,
     hostWhitelist,
+    ...(given.consoleLabel === undefined ? {} : { consoleLabel: given.consoleLabel }),
     logLevel,
     warnings,
     clientTls,

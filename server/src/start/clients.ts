@@ -58,7 +58,7 @@ export async function serveClients(
     allowOrigins: config.allowOrigins,
     hostWhitelist: config.hostWhitelist,
     process: () => ({ ...meter.read(), certificates: tls.readings() }),
-    console: await readConsole(),
+    console: await readConsole(config.consoleLabel),
   });
   closers.push(() => apis.stop());
   for (const address of config.metricsListen) {

@@ -1,38 +1,41 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
+import { extname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { ConsoleFile } from '../api/console/page.ts';
 import { embeddedFile } from '../io/embedded-files.ts';
 
-/** The files created by console/build.js, and their URL paths. */
-const files = [
-  { path: '/', name: 'console.html', contentType: 'text/html; charset=utf-8' },
-  ...['console.js', 'console-chunk.js', 'console-on-demand.js'].map((name) => ({
-    path: `/${name}`,
-    name,
-    contentType: 'text/javascript; charset=utf-8',
-  })),
-  { path: '/console.css', name: 'console.css', contentType: 'text/css; charset=utf-8' },
-  { path: '/console.svg', name: 'console.svg', contentType: 'image/svg+xml' },
-];
+/** Has the names of all files that console/build.js has created. */
+const listName = 'console-files.json';
+const pageName = 'console.html';
+
+const contentTypes: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.svg': 'image/svg+xml',
+  '.json': 'application/json',
+};
 
 /** The output folder of the build, relative to the main module: as ECMAScript module, as CommonJS module, as source. */
 const folders = ['../console/', '../../console/', '../dist/console/'];
 
-/** Returns undefined if the console was not built, or if the server runs in a bundle without its package. */
-export async function readConsole(): Promise<readonly ConsoleFile[] | undefined> {
-  const embedded = files.map((file) => ({ file, body: embeddedFile(file.name) }));
-  if (embedded.every(({ body }) => body !== undefined)) {
-    return embedded.map(({ file, body = Buffer.of() }) => served(file, body));
+/**
+ * Returns undefined if the console was not built, or if the server runs in a bundle without its package.
+ * @param label written into the page, so that it shows before a login.
+ */
+export async function readConsole(label = ''): Promise<readonly ConsoleFile[] | undefined> {
+  if (embeddedFile(listName) !== undefined) {
+    return readAll(async (name) => embeddedFile(name) ?? Buffer.of(), label);
   }
   for (const folder of folders) {
     try {
       // Resolved by package name, because this file may be bundled elsewhere.
       const main = createRequire(import.meta.url).resolve('@lockstep/server');
       const place = new URL(folder, pathToFileURL(main));
-      return await Promise.all(files.map((file) => read(file, place)));
+      return await readAll((name) => readFile(new URL(name, place)), label);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code !== 'ENOENT' && code !== 'MODULE_NOT_FOUND') throw error;
@@ -41,16 +44,32 @@ export async function readConsole(): Promise<readonly ConsoleFile[] | undefined>
   return undefined;
 }
 
-async function read(file: (typeof files)[number], folder: URL): Promise<ConsoleFile> {
-  return served(file, await readFile(new URL(file.name, folder)));
+async function readAll(
+  read: (name: string) => Promise<Buffer>,
+  label: string,
+): Promise<readonly ConsoleFile[]> {
+  const names: readonly string[] = JSON.parse(String(await read(listName)));
+  return Promise.all(
+    names.map(async (name) => {
+      const body = await read(name);
+      return served(name, name === pageName ? labelled(body, label) : body);
+    }),
+  );
 }
 
-function served({ path, contentType }: (typeof files)[number], body: Buffer): ConsoleFile {
+function labelled(page: Buffer, label: string): Buffer {
+  const escaped = label.replace(/[&<>"]/g, (one) => `&#${one.charCodeAt(0)};`);
+  return Buffer.from(String(page).replace('data-label=""', () => `data-label="${escaped}"`));
+}
+
+function served(name: string, body: Buffer): ConsoleFile {
   const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22);
   let compressed: Uint8Array | undefined;
   const gzipped = (): Uint8Array => {
     compressed ??= gzipSync(body);
     return compressed;
   };
+  const path = name === pageName ? '/' : `/${name}`;
+  const contentType = contentTypes[extname(name)] ?? 'application/octet-stream';
   return { path, contentType, body, gzipped, etag: `"${digest}"` };
 }

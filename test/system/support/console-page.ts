@@ -13,6 +13,8 @@ export interface PageOptions {
   readonly complaints?: readonly RegExp[];
   /** The members that the page may use; it is loaded from the first. By default the member of the suite. */
   readonly addresses?: readonly string[];
+  /** The path of the page behind a proxy. */
+  readonly path?: string;
 }
 
 /** Starts a member and a browser before the tests of the enclosing suite, and ends them after it. */
@@ -23,9 +25,9 @@ export class ConsoleSuite {
   #browser!: BrowserContext;
   #member!: Server;
 
-  constructor() {
+  constructor(flags: readonly string[] = []) {
     before(() => {
-      this.started = this.#start();
+      this.started = this.#start(flags);
       return this.started;
     });
     after(async () => {
@@ -39,13 +41,13 @@ export class ConsoleSuite {
     return this.#member.address;
   }
 
-  async #start(): Promise<void> {
+  async #start(flags: readonly string[]): Promise<void> {
     const port = await freePortRun(2);
     const address = `127.0.0.1:${port}`;
     const addresses = ['--listen', address, '--peer-listen', `127.0.0.1:${port + 1}`];
     this.#member = new Server({
       ...{ name: 'the member', address },
-      args: ['serve', ...addresses, '--data-dir', temporaryDirectory()],
+      args: ['serve', ...addresses, ...flags, '--data-dir', temporaryDirectory()],
       variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
     });
     [this.#browser] = await Promise.all([openBrowser(), this.serve()]);
@@ -71,9 +73,16 @@ export class ConsoleSuite {
     return Object.fromEntries(kvs.map(({ key, value }) => [key.slice(prefix.length), value]));
   }
 
+  /** Opens an empty page, whose requests and errors are not checked. */
+  async newPage(t: TestContext): Promise<Page> {
+    const page = await this.#browser.newPage();
+    t.after(() => page.close());
+    return page;
+  }
+
   /** Opens the page at a fragment. Fails the test if the page logs an error or sends a request to another host. */
   async open(t: TestContext, fragment: string, options: PageOptions = {}): Promise<Page> {
-    const { complaints = [], addresses = [this.address] } = options;
+    const { complaints = [], addresses = [this.address], path = '/' } = options;
     const page = await this.#browser.newPage();
     const seen = record(page);
     t.after(async () => {
@@ -83,7 +92,7 @@ export class ConsoleSuite {
         [],
       );
       assert.ok(
-        seen.addresses.includes(`ws://${addresses[0]}/v1/ws`),
+        seen.addresses.includes(`ws://${addresses[0]}${path}v1/ws`),
         'the page uses the WebSocket',
       );
       assert.deepEqual(
@@ -91,7 +100,7 @@ export class ConsoleSuite {
         [],
       );
     });
-    await page.goto(`http://${addresses[0]}/#${fragment}`);
+    await page.goto(`http://${addresses[0]}${path}#${fragment}`);
     await page.getByText('Connected', { exact: true }).waitFor();
     await page.getByText('Reading…').first().waitFor({ state: 'detached' });
     return page;
@@ -105,6 +114,35 @@ export function button(within: Page | Locator, name: string): Locator {
 /** Returns the link of a key or folder in the table. */
 export function row(page: Page, name: string): Locator {
   return page.getByRole('grid', { name: 'Keys' }).getByRole('link', { name, exact: true });
+}
+
+/** Returns the content of the editor in a field, once it has replaced the text area. */
+export function editor(page: Page, id = 'draft'): Locator {
+  return page.locator(`#${id} .cm-content`);
+}
+
+export async function textIn(page: Page, id = 'draft'): Promise<string> {
+  await editor(page, id).waitFor();
+  return (await editor(page, id).locator('.cm-line').allTextContents()).join('\n');
+}
+
+export async function inFolderMenu(page: Page, name: string): Promise<void> {
+  await page.locator('.menu summary').click();
+  await button(page, name).click();
+}
+
+/** Confirms the open dialog, and waits until it has closed. */
+export async function confirm(page: Page, verb: string, reason?: string): Promise<void> {
+  const dialog = page.getByRole('dialog');
+  if (reason !== undefined) await dialog.getByLabel('Reason').fill(reason);
+  await button(dialog, verb).click();
+  await dialog.waitFor({ state: 'detached' });
+}
+
+export async function logIn(page: Page, name: string, password: string): Promise<void> {
+  await page.getByLabel('User').fill(name);
+  await page.getByLabel('Password').fill(password);
+  await page.keyboard.press('Enter');
 }
 
 export function keyPanel(page: Page): Locator {

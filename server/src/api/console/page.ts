@@ -37,9 +37,18 @@ function contentSecurityPolicy(sockets: readonly string[]): string {
     "form-action 'none'",
     "frame-ancestors 'none'",
     "require-trusted-types-for 'script'",
-    'trusted-types lit-html',
+    'trusted-types lit-html schema-worker',
   ].join('; ');
 }
+
+/**
+ * The validator of schemas compiles them to functions. It runs in a worker, which has this policy instead of the page's: it
+ * can load nothing, and connect to nothing.
+ */
+const schemaWorker = {
+  path: '/console-schema-worker.js',
+  headers: { 'content-security-policy': "default-src 'none'; script-src 'unsafe-eval'" },
+};
 
 function protection(sockets: readonly string[]): Record<string, string> {
   return {
@@ -85,6 +94,7 @@ export function consolePage(
     const isGzip = acceptsGzip.test(request['accept-encoding'] ?? '');
     const headers = {
       ...protection(sockets),
+      ...(path === schemaWorker.path ? schemaWorker.headers : {}),
       etag: isGzip ? `W/${file.etag}` : file.etag,
       // Browsers revalidate each time, so that an upgrade takes effect at once.
       'cache-control': 'no-cache',

@@ -1,0 +1,64 @@
+import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
+import { reservedStart } from '@lockstep/client/internal';
+import type { Written } from '../page/parts.ts';
+
+/** Each action overwrites this key. Its history is the log, with the time and the author that the member has recorded. */
+export const actionKey = `${reservedStart}console/last-action`;
+
+const actionsShown = 8;
+
+export interface LoggedAction extends Written {
+  readonly deed: string;
+  readonly reason: string;
+}
+
+export class ActionLog {
+  readonly #client: Client;
+  readonly #changed: () => void;
+  #actions: readonly LoggedAction[] = [];
+  #revision = 0;
+
+  constructor(client: Client, changed: () => void) {
+    this.#client = client;
+    this.#changed = changed;
+  }
+
+  /** Newest first. */
+  get actions(): readonly LoggedAction[] {
+    return this.#actions;
+  }
+
+  /** @throws any error of a write. */
+  async add(deed: string, reason: string): Promise<void> {
+    await this.#client.put(actionKey, JSON.stringify({ deed, reason }));
+  }
+
+  /** Reads the log if the key has a new version. After an error, the next call reads it again. */
+  refresh(latest: KeyValue | undefined): void {
+    if (latest === undefined || latest.modRevision === this.#revision) return;
+    this.#revision = latest.modRevision;
+    new KeyHistory(this.#client).changes(actionKey, { limit: actionsShown }).then(
+      ({ events }) => {
+        this.#actions = events.flatMap(({ kv }) => actionIn(kv) ?? []);
+        this.#changed();
+      },
+      () => {
+        this.#revision = 0;
+      },
+    );
+  }
+}
+
+function actionIn({
+  wireValue,
+  writtenAt,
+  author,
+  modRevision,
+}: KeyValue): LoggedAction | undefined {
+  try {
+    const { deed, reason = '' } = JSON.parse(String(wireValue));
+    return deed && { deed: String(deed), reason: String(reason), writtenAt, author, modRevision };
+  } catch {
+    return undefined;
+  }
+}

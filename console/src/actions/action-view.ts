@@ -1,0 +1,117 @@
+import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import type { Console } from '../console.ts';
+import type { Dialog } from '../page/dialog.ts';
+import { clusterTag, fault, readOnlyText, typedIn } from '../page/parts.ts';
+import { failureText, nameText } from '../page/wording.ts';
+import type { Action } from './action.ts';
+import { actionKey } from './action-log.ts';
+
+/** Returns a button for each action, which opens its question. */
+export function actionButtons(
+  console: Console,
+  actions: readonly Action[],
+  kind = '',
+): TemplateResult[] {
+  return actions.map((action) => {
+    const mayWrite = console.currentUser.mayWrite(bytesFromText(action.key) ?? emptyBytes);
+    return html`<button class=${kind} ?disabled=${!mayWrite} title=${mayWrite ? nameText(action.title) : readOnlyText}
+      @click=${() => console.showDialog(new Question(console, action))}>${action.label}…</button>`;
+  });
+}
+
+/** Says what an action will do, runs it, and logs it. The action goes on if the dialog is closed. */
+class Question implements Dialog {
+  readonly size = 'small';
+  readonly #console: Console;
+  readonly #action: Action;
+  #reason = '';
+  /** Set while the action runs. */
+  #progress: string | undefined;
+  #fault: string | undefined;
+
+  constructor(console: Console, action: Action) {
+    this.#console = console;
+    this.#action = action;
+  }
+
+  content(): TemplateResult {
+    const { label, title, effects, risk, needsReason = false } = this.#action;
+    const isRunning = this.#progress !== undefined;
+    const submit = (event: Event) => {
+      event.preventDefault();
+      if (!isRunning) this.#console.attempt(() => this.#run());
+    };
+    const type = (event: Event) => {
+      this.#reason = typedIn(event);
+    };
+    return html`
+      <form @submit=${submit}>
+        <h2 id="dialog-title">${nameText(title)}?${clusterTag()}</h2>
+        <ul class="effects">${effects.map((text) => html`<li>${nameText(text)}</li>`)}</ul>
+        ${risk === undefined ? nothing : html`<p class="notice">${nameText(risk)}</p>`}
+        <p class="field">
+          <label for="reason">Reason ${needsReason ? nothing : html`<span class="quiet">optional</span>`}</label>
+          <input id="reason" type="text" maxlength="500" autocomplete="off" ?required=${needsReason}
+            ?readonly=${isRunning} @input=${type}>
+          <span class="quiet">${this.#recordText}</span>
+        </p>
+        ${fault('dialog-fault', this.#fault)}
+        <p role="status">${this.#progress ?? nothing}</p>
+        <div class="actions">
+          <button type="button" @click=${() => this.#console.showDialog(undefined)}>${isRunning ? 'Close' : 'Cancel'}</button>
+          <button class="primary ${risk === undefined ? '' : 'danger'}" ?disabled=${isRunning}>${label}</button>
+        </div>
+      </form>`;
+  }
+
+  get #mayLog(): boolean {
+    return this.#console.currentUser.mayWrite(actionKey as ByteString);
+  }
+
+  get #recordText(): string {
+    const { name, requiresLogin } = this.#console.currentUser;
+    if (!this.#mayLog)
+      return `Not listed under Last actions, because you may not write ${actionKey}.`;
+    return requiresLogin
+      ? `Recorded as done by ${name ?? 'the user of your certificate'}.`
+      : 'Recorded without a name, because this cluster has no logins.';
+  }
+
+  /** @throws the error of the action, if the dialog is closed by then. */
+  async #run(): Promise<void> {
+    const console = this.#console;
+    const { client, currentUser, actionLog, toast } = console;
+    const reason = this.#reason.trim();
+    let logging: Promise<string> | undefined;
+    const log = (): Promise<string> => {
+      logging ??= (
+        this.#mayLog ? actionLog.add(this.#action.deed, reason) : Promise.resolve()
+      ).then(
+        () => '',
+        (error: unknown) => ` It could not be recorded. ${failureText(error)}`,
+      );
+      return logging;
+    };
+    const begun = (sentence: string): void => {
+      this.#show(sentence);
+      log().catch(() => {});
+    };
+    this.#show('Working…');
+    try {
+      const by = `${currentUser.name ?? 'somebody'} in the console`;
+      const result = await this.#action.run({ client, by, reason, begun });
+      toast.show({ text: nameText(result) + (await log()) });
+      if (console.dialog === this) console.showDialog(undefined);
+    } catch (error) {
+      if (console.dialog !== this) throw error;
+      this.#show(undefined, failureText(error, 'do this'));
+    }
+  }
+
+  #show(progress: string | undefined, failure?: string): void {
+    this.#progress = progress;
+    this.#fault = failure;
+    this.#console.changed();
+  }
+}

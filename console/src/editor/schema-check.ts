@@ -1,0 +1,153 @@
+import { type Client, DeniedError } from '@lockstep/client';
+import {
+  arrayFromBytes,
+  type ByteString,
+  emptyBytes,
+  limits,
+  schemaKeyStart,
+  shapeName,
+} from '@lockstep/client/protocol';
+import { folderOf, pathTo } from '../page/address.ts';
+import { bytesOf } from '../page/wording.ts';
+import { parse, type ValueForm } from '../values/value-form.ts';
+
+const typingMs = 150;
+/** For how long the schemas and the other keys of a folder are not read again. */
+const freshMs = 3_000;
+
+/** A schema, and the keys that it describes. */
+export interface SchemaScope {
+  readonly folder: ByteString;
+  readonly schema: ByteString;
+  readonly values: ReadonlyMap<ByteString, ByteString>;
+}
+
+export interface SchemaQuestion {
+  readonly id: number;
+  readonly scopes: readonly SchemaScope[];
+  readonly key: ByteString;
+  readonly value: ByteString;
+}
+
+export interface SchemaAnswer {
+  readonly id: number;
+  readonly problems: readonly string[];
+}
+
+export interface Input {
+  readonly key: ByteString;
+  readonly text: string;
+  readonly form: ValueForm;
+}
+
+export interface Verdict {
+  readonly key: ByteString;
+  /** The schemas above the key that the user may read, the innermost last. */
+  readonly scopes: readonly SchemaScope[];
+  /** Why the text is not valid in its form. */
+  readonly fault?: string;
+  /** Undefined if the value has not been checked. */
+  readonly problems?: readonly string[];
+}
+
+/** Checks a value while it is typed. This is only advice: the member decides when the value is saved. */
+export class SchemaCheck {
+  readonly #client: Client;
+  readonly #changed: () => void;
+  #input: Input | undefined;
+  #id = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #verdict: Verdict | undefined;
+  #read: { folder: ByteString; at: number; scopes: Promise<SchemaScope[]> } | undefined;
+  #worker: Worker | undefined;
+
+  constructor(client: Client, changed: () => void) {
+    this.#client = client;
+    this.#changed = changed;
+  }
+
+  /** Returns the last verdict on a key of this folder, and starts a check if the input is new. */
+  verdictOn(input: Input): Verdict | undefined {
+    const { key, text, form } = this.#input ?? {};
+    if (input.key !== key || input.text !== text || input.form !== form) {
+      this.#input = input;
+      const id = ++this.#id;
+      clearTimeout(this.#timer);
+      this.#timer = setTimeout(() => this.#check(input, id), typingMs);
+    }
+    const verdict = this.#verdict;
+    return verdict && folderOf(verdict.key) === folderOf(input.key) ? verdict : undefined;
+  }
+
+  /** Must be called when no value is edited, because the schemas may differ at the next edit. */
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#id++;
+    this.#worker?.terminate();
+    this.#input = this.#verdict = this.#read = this.#worker = undefined;
+  }
+
+  async #check({ key, text, form }: Input, id: number): Promise<void> {
+    const scopes = await this.#scopesOf(folderOf(key));
+    if (id !== this.#id) return;
+    const typed = parse(text, form, undefined);
+    const show = (result: Pick<Verdict, 'fault' | 'problems'>): void => {
+      this.#verdict = { key, scopes, ...result };
+      this.#changed();
+    };
+    if ('fault' in typed) return show(text === '' ? {} : typed);
+    if (scopes.length === 0 || key.endsWith('/')) return show({});
+    if (this.#verdict === undefined) show({});
+    this.#worker ??= newWorker();
+    this.#worker.onmessage = ({ data }: MessageEvent<SchemaAnswer>) => {
+      if (data.id === this.#id) show({ problems: data.problems });
+    };
+    this.#worker.postMessage({ id, scopes, key, value: typed.bytes } satisfies SchemaQuestion);
+  }
+
+  #scopesOf(folder: ByteString): Promise<SchemaScope[]> {
+    if (this.#read?.folder !== folder || performance.now() > this.#read.at + freshMs) {
+      const all = pathTo(folder).map((one) => scopeOf(this.#client, one).catch(() => undefined));
+      const scopes = Promise.all(all).then((found) => found.filter((one) => one !== undefined));
+      this.#read = { folder, at: performance.now(), scopes };
+    }
+    return this.#read.scopes;
+  }
+}
+
+async function scopeOf(client: Client, folder: ByteString): Promise<SchemaScope | undefined> {
+  const schema = await client.get(arrayFromBytes((schemaKeyStart + folder) as ByteString));
+  if (schema === undefined) return undefined;
+  const values = new Map<ByteString, ByteString>();
+  const prefix = arrayFromBytes(folder);
+  for await (const kv of client.scan({ prefix }, { limit: limits.schemaKeysMax })) {
+    values.set(bytesOf(kv.wireKey), bytesOf(kv.wireValue));
+  }
+  // The shapes of the folders above tell which values are text.
+  for (const above of [emptyBytes, ...pathTo(folder).slice(0, -1)]) {
+    const key = (above + shapeName) as ByteString;
+    const kv = await client.get(arrayFromBytes(key)).catch((error: unknown) => {
+      if (!(error instanceof DeniedError)) throw error;
+    });
+    if (kv !== undefined) values.set(key, bytesOf(kv.wireValue));
+  }
+  return { folder, schema: bytesOf(schema.wireValue), values };
+}
+
+interface TrustedTypes {
+  createPolicy(name: string, rules: UrlPolicy): UrlPolicy;
+}
+
+interface UrlPolicy {
+  createScriptURL(input: string): string;
+}
+
+let policy: UrlPolicy | undefined;
+
+/** The content security policy permits a worker only from the URL that this policy returns. */
+function newWorker(): Worker {
+  const rules = { createScriptURL: () => 'console-schema-worker.js' };
+  const { trustedTypes } = globalThis as { trustedTypes?: TrustedTypes };
+  policy ??= trustedTypes?.createPolicy('schema-worker', rules) ?? rules;
+  return new Worker(policy.createScriptURL(''));
+}

@@ -1,0 +1,47 @@
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
+import { icon } from '../page/icons.ts';
+import { failureText, keyText } from '../page/wording.ts';
+import { valueBox } from '../values/value-view.ts';
+import type { SchemaScope, Verdict } from './schema-check.ts';
+
+const problemsShown = 5;
+
+/** Says whether the typed value would be accepted. */
+export function verdictLine(verdict: Verdict | undefined): TemplateResult {
+  const { fault, problems } = verdict ?? {};
+  const faults = fault === undefined ? (problems?.map((one) => failureText(one)) ?? []) : [fault];
+  return html`
+    <div id="verdict" role="status">
+      ${faults.slice(0, problemsShown).map((text) => html`<p class="fault">${icon('alert')}${text}</p>`)}
+      ${problems?.length === 0 ? html`<p class="fits">${icon('check')}The value matches the schema.</p>` : nothing}
+    </div>`;
+}
+
+/** Shows what the schemas say about a key. */
+export function schemaBoxes(verdict: Verdict | undefined): unknown {
+  return verdict?.scopes.map((scope) => {
+    const content = () => {
+      const part = partOf(scope, verdict.key);
+      return html`
+        <h3>Schema <span class="quiet">of ${keyText(scope.folder)}${part === undefined ? '' : ', for this key'}</span></h3>
+        ${valueBox(part ?? scope.schema, 'json', 'Schema')}`;
+    };
+    return html`<div class="value schema">${guard([scope.schema, verdict.key], content)}</div>`;
+  });
+}
+
+/** Returns undefined if the schema does not name the key in its `properties`, or refers to other parts. */
+function partOf({ folder, schema }: SchemaScope, key: ByteString): ByteString | undefined {
+  try {
+    let part = JSON.parse(textFromBytes(schema) ?? '');
+    for (const name of textFromBytes(key.slice(folder.length) as ByteString)?.split('/') ?? []) {
+      part = part.properties[name];
+    }
+    const text = JSON.stringify(part);
+    return text.includes('"$ref"') ? undefined : bytesFromText(text);
+  } catch {
+    return undefined;
+  }
+}

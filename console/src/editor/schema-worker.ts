@@ -1,0 +1,29 @@
+/** Checks a value with the code of the members. A worker, because the page may not compile code, and a pattern can be slow. */
+import { messageOf } from '@lockstep/client/internal';
+import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/protocol';
+import { Schema } from '@lockstep/editing/schema';
+import type { SchemaAnswer, SchemaQuestion, SchemaScope } from './schema-check.ts';
+
+const compiled = new Map<ByteString, Schema>();
+
+/** Returns the problems of the key, and those that its new value causes elsewhere. */
+function problemsIn(scope: SchemaScope, { key, value }: SchemaQuestion): string[] {
+  const prefix = textFromBytes(scope.folder) ?? '';
+  const schema = compiled.get(scope.schema) ?? new Schema(arrayFromBytes(scope.schema), prefix);
+  compiled.set(scope.schema, schema);
+  const earlier = new Set(schema.problems(prefix, scope.values).map(({ sentence }) => sentence));
+  return schema
+    .problems(prefix, new Map(scope.values).set(key, value))
+    .filter(({ subject, sentence }) => subject === textFromBytes(key) || !earlier.has(sentence))
+    .map(({ sentence }) => sentence);
+}
+
+addEventListener('message', ({ data: question }: MessageEvent<SchemaQuestion>) => {
+  let problems: string[];
+  try {
+    problems = question.scopes.flatMap((scope) => problemsIn(scope, question));
+  } catch (error) {
+    problems = [messageOf(error)];
+  }
+  postMessage({ id: question.id, problems } satisfies SchemaAnswer);
+});

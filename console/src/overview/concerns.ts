@@ -1,0 +1,49 @@
+import type { Console } from '../console.ts';
+import { jobConcerns } from '../jobs/job-actions.ts';
+import { lockConcerns } from '../locks/lock-actions.ts';
+import type { ClusterBoard } from '../members/cluster-board.ts';
+import { alarmMeanings } from '../members/notices-view.ts';
+import { viewAddress } from '../page/address.ts';
+import type { Concern } from './concern.ts';
+
+/** Returns what needs a person: failures first, and otherwise members, hosts, jobs and locks. */
+export function concernsOf({ cluster, fleet, locks, now }: Console): Concern[] {
+  return [
+    ...memberConcerns(cluster),
+    ...(fleet?.concerns ?? []),
+    ...(locks.jobs ?? []).flatMap((job) => jobConcerns(job, now)),
+    ...(locks.locks ?? []).flatMap((lock) => lockConcerns(lock, now)),
+  ].sort((a, b) => Number(b.level === 'bad') - Number(a.level === 'bad'));
+}
+
+/** The page can do nothing for a member, so each of these says what to do. */
+function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
+  const concern = (title: string, detail: string, since?: number): Concern => ({
+    level: 'bad',
+    title,
+    address: viewAddress('members'),
+    detail,
+    since,
+    actions: [],
+  });
+  const cure =
+    'Start it again on its host. If the host is lost, replace the member: see "lockstep member --help".';
+  const nameOf = (id: string): string =>
+    members.find(({ memberId }) => memberId === id)?.name ?? id;
+  return [
+    ...(status?.leaderId === null
+      ? [
+          concern(
+            'The members have no leader',
+            'Writes fail until more than half of the members reach each other.',
+          ),
+        ]
+      : []),
+    ...down.map(({ member, since }) =>
+      concern(`Member ${member.name || member.peerAddress} is down`, cure, since),
+    ),
+    ...(status?.alarms ?? []).map(({ memberId, alarm }) =>
+      concern(`Member ${nameOf(memberId)} has the alarm ${alarm}`, alarmMeanings[alarm]),
+    ),
+  ];
+}

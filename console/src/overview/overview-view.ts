@@ -1,0 +1,133 @@
+import { emptyBytes } from '@lockstep/client/protocol';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { repeat } from 'lit-html/directives/repeat.js';
+import { actionButtons } from '../actions/action-view.ts';
+import type { Console } from '../console.ts';
+import { eventsPanel } from '../history/events-view.ts';
+import { locksShown } from '../locks/lock-board.ts';
+import { fragmentOf, type View, viewAddress } from '../page/address.ts';
+import { icon } from '../page/icons.ts';
+import { written } from '../page/parts.ts';
+import { countOf, countText, momentText, nameText, secondsText } from '../page/wording.ts';
+import type { Concern } from './concern.ts';
+import { concernsOf } from './concerns.ts';
+
+const concernsShown = 30;
+
+/** Shows what needs a person, then the size of everything, and what was done last. */
+export function overviewPanels(console: Console): TemplateResult {
+  const concerns = concernsOf(console);
+  const gaps = gapsOf(console);
+  const rest = concerns.length - concernsShown;
+  const state = console.isChecking
+    ? html`<p class="calm quiet">Reading…</p>`
+    : html`<p class="calm ${gaps.length === 0 ? 'good' : ''}">${icon('check')}${gaps.length === 0 ? 'Nothing needs attention.' : 'Nothing that the page could check needs attention.'}</p>`;
+  return html`
+    <section class="panel wide overview" aria-label="Overview">
+      <div class="bar"><h2>Needs attention</h2></div>
+      ${
+        concerns.length === 0
+          ? state
+          : html`<ul class="concerns" aria-label="Needs attention">${repeat(
+              concerns.slice(0, concernsShown),
+              ({ title }) => title,
+              (one) => concernRow(console, one),
+            )}</ul>`
+      }
+      ${rest > 0 ? html`<p class="quiet">and ${countText(rest)} more</p>` : nothing}
+      ${gaps.map((text) => html`<p class="quiet">${text}</p>`)}
+      <div class="bar"><h2>Cluster</h2></div>
+      <ul class="tiles">${tiles(console)}</ul>
+      ${lastActions(console)}
+    </section>
+    ${eventsPanel(console)}`;
+}
+
+/** Says what the page could not look at. */
+function gapsOf({ currentUser, cluster, locks, fleet, fleetFault, lostAt }: Console): string[] {
+  if (lostAt !== undefined) return ['What has happened since the connection was lost is unknown.'];
+  if (currentUser.isLimited)
+    return [
+      'Your roles permit you to read some keys only: other hosts, jobs and locks are not checked.',
+    ];
+  const unread = [...(locks.locks ?? []), ...(locks.jobs ?? [])].find(({ fault }) => fault);
+  return [
+    cluster.fault,
+    locks.fault,
+    unread && `${nameText(unread.name)} is not checked. ${unread.fault}`,
+    fleet?.fault ?? fleetFault,
+    Math.max(locks.total, locks.jobTotal) > locksShown
+      ? `Only ${locksShown} locks and ${locksShown} jobs are checked: those with the most clients.`
+      : undefined,
+  ].filter((text) => text !== undefined);
+}
+
+function concernRow(console: Console, concern: Concern): TemplateResult {
+  const { level, title, address, detail, since, actions } = concern;
+  const { now } = console;
+  return html`
+    <li class="concern ${level}">
+      ${icon(level === 'bad' ? 'alert' : 'clock')}
+      <div>
+        <h3><a class="name" href=${fragmentOf(address)}>${nameText(title)}</a>
+          ${since === undefined ? nothing : html`<span class="quiet" title=${momentText(since, now)}>${secondsText((now - since) / 1000)}</span>`}</h3>
+        <p>${console.shownText(detail)}</p>
+      </div>
+      <div class="actions">
+        ${actions.length === 0 ? html`<a class="button" href=${fragmentOf(address)}>${concern.link ?? 'Show'}</a>` : actionButtons(console, actions)}
+      </div>
+    </li>`;
+}
+
+function tiles({ cluster, fleet, locks, keys, isChecking }: Console): TemplateResult[] {
+  const tile = (view: View, name: string, count: number | undefined, detail: string) => html`
+    <li><a class="tile" href=${fragmentOf(viewAddress(view))}>
+      <span class="quiet">${name}</span><strong>${count === undefined ? '–' : countText(count)}</strong><span class="quiet">${count ? detail : nothing}</span>
+    </a></li>`;
+  const { hosts = [] } = fleet?.picture?.status ?? {};
+  const due = hosts.filter(({ state }) => state !== 'idle' && state !== 'done').length;
+  const waiting = (locks.locks ?? []).flatMap(({ kind, state }) =>
+    kind === 'election' ? [] : (state?.waiting ?? []),
+  );
+  const paused = locks.jobs?.filter(({ state }) => state?.job?.pause).length ?? 0;
+  const { count, rows } = keys.contentOf(emptyBytes);
+  const folders = rows.filter((row) => 'count' in row).length;
+  const { members, down, leader } = cluster;
+  return [
+    tile('keys', 'Keys', keys.feed.isLive ? count : undefined, `in ${countOf(folders, 'folder')}`),
+    tile(
+      'fleet',
+      'Hosts',
+      isChecking ? undefined : hosts.length,
+      due === 0 ? 'none needs a reboot' : `${countText(due)} to reboot`,
+    ),
+    tile(
+      'locks',
+      'Locks',
+      locks.locks && locks.total,
+      `${countOf(waiting.length, 'client')} waiting`,
+    ),
+    tile('jobs', 'Jobs', locks.jobs?.length, `${paused === 0 ? 'none' : countText(paused)} paused`),
+    tile(
+      'members',
+      'Members',
+      members.length || undefined,
+      down.length > 0 ? `${down.length} down` : leader ? `leader: ${leader.name}` : 'no leader',
+    ),
+  ];
+}
+
+function lastActions({ actionLog: { actions }, now }: Console): TemplateResult | typeof nothing {
+  if (actions.length === 0) return nothing;
+  return html`
+    <div class="bar"><h2>Last actions <span class="quiet">in the console</span></h2></div>
+    <ol class="deeds" aria-label="Last actions">
+      ${actions.map(
+        (one) => html`
+          <li>
+            <p><span class="deed">${nameText(one.deed)}</span>${one.reason && html` <span class="quiet">“${nameText(one.reason)}”</span>`}</p>
+            <p class="change">${written(one, now)}</p>
+          </li>`,
+      )}
+    </ol>`;
+}

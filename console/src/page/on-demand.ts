@@ -1,0 +1,39 @@
+import { redraw } from './drawing.ts';
+
+/** A module that is loaded when it is first needed. build.js makes a file of each `import()`. */
+export class OnDemand<Module> {
+  readonly #import: () => Promise<Module>;
+  #loading: Promise<Module> | undefined;
+  #module: Module | undefined;
+  #fault: string | undefined;
+
+  constructor(importModule: () => Promise<Module>) {
+    this.#import = importModule;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** Returns the module, or starts to load it. The page is drawn again when it has arrived. */
+  get now(): Module | undefined {
+    if (this.#loading === undefined) this.load().catch(redraw);
+    return this.#module;
+  }
+
+  /** @throws Error if the member that served the page does not respond, or has another version by now. */
+  load(): Promise<Module> {
+    this.#loading ??= this.#import().then(
+      (module) => {
+        this.#module = module;
+        redraw();
+        return module;
+      },
+      () => {
+        this.#fault = 'A part of the page could not be loaded. Reload it at a member that is up.';
+        throw new Error(this.#fault);
+      },
+    );
+    return this.#loading;
+  }
+}

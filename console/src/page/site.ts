@@ -1,0 +1,12 @@
+/** Where the page is, and which cluster it belongs to. */
+
+/** The address of the member that has served the page, with a slash at its end. */
+export const pageBase = new URL('.', location.href).href;
+
+/** Below a path, the page is behind a proxy. It then stays there, and does not go to the addresses of the members. */
+export const isBelowPath = pageBase !== `${location.origin}/`;
+
+const [name = '', colour = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');
+
+/** From `--console-label`. */
+export const clusterLabel = name === '' ? undefined : { name, colour };

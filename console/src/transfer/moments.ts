@@ -1,0 +1,41 @@
+import { type Client, KeyHistory } from '@lockstep/client';
+import { isInternal, jobOfKey } from '../keys/key-index.ts';
+import { bytesOf, countOf, keyText } from '../page/wording.ts';
+
+const changesRead = 1_000;
+const momentsMax = 4;
+
+/** A second in which keys of a folder were changed. */
+export interface Moment {
+  /** Milliseconds since the Unix epoch. */
+  readonly time: number;
+  /** `14 keys deleted by ada` */
+  readonly what: string;
+}
+
+/** Returns the last moments, newest first, to which a user may want to return. @throws any error of a read. */
+export async function lastMoments(client: Client, prefix: string): Promise<Moment[]> {
+  const options = { limit: changesRead, keysOnly: true };
+  const { events, more } = await new KeyHistory(client).changes({ prefix }, options);
+  const bySecond = new Map<number, typeof events>();
+  for (const event of events) {
+    const time = event.kv.writtenAt?.getTime();
+    if (time === undefined || isInternal(event.prevKv ?? event.kv)) continue;
+    if (jobOfKey(event.kv.wireKey) !== undefined) continue;
+    bySecond.set(time, [...(bySecond.get(time) ?? []), event]);
+  }
+  return [...bySecond].slice(0, momentsMax).map(([time, changes]) => {
+    const keys = [
+      ...new Set(changes.map(({ kv }) => keyText(bytesOf(kv.wireKey)).slice(prefix.length))),
+    ];
+    const authors = [...new Set(changes.flatMap(({ kv }) => kv.author ?? []))];
+    const isCut = more && changes.at(-1) === events.at(-1);
+    const subject =
+      keys.length === 1 ? keys[0] : `${isCut ? 'at least ' : ''}${countOf(keys.length, 'key')}`;
+    const verb = changes.every(({ type }) => type === 'delete') ? 'deleted' : 'written';
+    return {
+      time,
+      what: `${subject} ${verb}${authors.length === 0 ? '' : ` by ${authors.join(', ')}`}`,
+    };
+  });
+}

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dots, maskedText } from './secrets.ts';
+
+test('a value is hidden whole if the name of its key tells of a secret', () => {
+  const names = ['db/password', 'DB_PASS', 'stripe/apiKey', 'tls.key', 'app/secrets/a', 'token'];
+  for (const key of names) assert.equal(maskedText('12345', key).text, dots, key);
+  for (const key of ['token-ttl', 'bypass', 'password/min-length', 'sort-key']) {
+    assert.equal(maskedText('12345', key).text, '12345', key);
+  }
+  assert.equal(maskedText('true', 'require-password').text, 'true');
+});
+
+test('only the secret parts of other values are hidden', () => {
+  for (const [text, shown] of [
+    ['postgres://app:p@ss@db:5432/shop', 'postgres://app:•@db:5432/shop'],
+    ['{"user":"a","dbPassword": "x\\"y","port":1}', '{"user":"a","dbPassword": "•","port":1}'],
+    ['{"tokens":["a","b"],"pwd":1234}', '{"tokens":•,"pwd":•}'],
+    ['user: a\npassword: two words\nport: 1', 'user: a\npassword: •\nport: 1'],
+    ['db:\n  secret: |\n    one\n    two\n  port: 1', 'db:\n  secret: |•\n  port: 1'],
+    ["HOST=a\nAPI_KEY='abc'", 'HOST=a\nAPI_KEY=•'],
+    ['Server=db;Password=abc;Port=1', 'Server=db;Password=•;Port=1'],
+    ['-----BEGIN PRIVATE KEY-----\nAAAA\n-----END', '-----BEGIN PRIVATE KEY-----•-----END'],
+    [`use ghp_${'a'.repeat(36)}`, 'use •'],
+    ['https://example.com:8443/a@b', 'https://example.com:8443/a@b'],
+  ] as const) {
+    assert.equal(maskedText(text).text, shown.replaceAll('•', dots));
+  }
+});

@@ -1,0 +1,63 @@
+/** Finds what looks like a secret. This keeps secrets off a shared screen; it is no protection against the user. */
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
+
+/** Has the same length for every secret. */
+export const dots = '••••••••';
+
+const word = `(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])(?:pass|pwd?)|secret|token|credential|(?:api|access|private|secret|signing|encryption|license|master)[-_. ]?key)s?`;
+/** `token` is a secret, and `token-ttl` is not. All keys of a folder `secrets` are. */
+const secretName = new RegExp(
+  String.raw`${word}(?:[-_.]?(?:\d+|hash|base64|base|value))?$|(?:^|/)(?:secrets?|credentials|passwords|tokens)/|\.key$`,
+  'i',
+);
+const harmless = /^(?:true|false|on|off|null|""|''|)$/;
+
+/** The first group of each pattern stays visible. */
+const patterns = [
+  /(-----BEGIN [A-Z ]{0,20}PRIVATE KEY[A-Z ]{0,10}-----)[\s\S]+?(?=-----END|$)/g,
+  // The password in a URL.
+  /(:\/\/[^\s:/@"]{0,200}:)[^\s/"]{1,500}(?=@)/g,
+  // A field of JSON.
+  new RegExp(String.raw`(${word}"\s{0,9}:\s{0,9}")(?:[^"\\]|\\.)+`, 'gi'),
+  new RegExp(String.raw`(${word}"\s{0,9}:\s{0,9})(?:\d+|\[[^\]{]{1,9999}\])`, 'gi'),
+  // A block or a line of YAML, a line of .env, or a part of a connection string.
+  new RegExp(String.raw`^(( {0,40})[\w.-]{0,80}${word}: [|>][-+]?)(?:\r?\n\2 .*)+`, 'gim'),
+  new RegExp(
+    String.raw`^([ \t-]{0,40}(?:export )?[\w.-]{0,80}${word} ?(?:= ?|: ))(?![|>][-+]?•)\S.*`,
+    'gim',
+  ),
+  new RegExp(String.raw`(${word}=)[^\s;&"]+`, 'gi'),
+  // Tokens that tell their kind.
+  /()\b(?:eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]+|(?:gh[pousr]_|github_pat_|glpat-|xox[abprs]-|[sr]k_(?:live|test)_|sk-)[\w-]{16,}|AKIA[A-Z\d]{16})/g,
+  /(Bearer )[\w.~+/=-]{12,}/g,
+];
+
+export interface Masked {
+  readonly text: string;
+  /** What the dots stand for. */
+  readonly secrets: readonly string[];
+}
+
+/** Replaces the secrets in a text with dots. @param key the key that has the text as its value. */
+export function maskedText(text: string, key = ''): Masked {
+  if (secretName.test(key) && !harmless.test(text)) return { text: dots, secrets: [text] };
+  const secrets: string[] = [];
+  const hide = (whole: string, lead: string): string => {
+    const secret = whole.slice(lead.length);
+    if (secret === dots || harmless.test(secret)) return whole;
+    secrets.push(secret);
+    return lead + dots;
+  };
+  return { text: patterns.reduce((rest, one) => rest.replace(one, hide), text), secrets };
+}
+
+/** Like {@link maskedText}. Bytes that are no text are hidden only by the name of their key. */
+export function maskedValue(
+  value: ByteString,
+  key: ByteString,
+): { readonly value: ByteString; readonly secrets: readonly string[] } {
+  const text = textFromBytes(value);
+  if (text === undefined && !secretName.test(key)) return { value, secrets: [] };
+  const masked = maskedText(text ?? value, key);
+  return { value: bytesFromText(masked.text) ?? value, secrets: masked.secrets };
+}

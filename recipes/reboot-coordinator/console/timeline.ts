@@ -1,0 +1,65 @@
+import type { HistoryEntry, HistoryKind } from '@lockstep/reboot-coordinator/policy';
+
+/** A longer pause between two reboots of a group ends a rollout. */
+const rolloutGapMs = 6 * 3_600_000;
+
+const stepKinds = ['granted', 'draining', 'rebooting', 'verifying', 'overdue', 'failed'] as const;
+const endKinds: readonly HistoryKind[] = ['done', 'given back', 'released', 'decommissioned'];
+
+export interface Step {
+  readonly kind: (typeof stepKinds)[number];
+  readonly from: number;
+  /** Undefined while it lasts. */
+  to: number | undefined;
+}
+
+export interface Reboot {
+  readonly host: string;
+  readonly name: string;
+  readonly from: number;
+  readonly steps: Step[];
+  /** What has ended it. A reboot whose end is not in the history ends with its last step. */
+  end?: Pick<HistoryEntry, 'kind' | 'at'>;
+}
+
+/** Returns a reboot as it is if its host holds no slot any more. */
+export function ended(reboot: Reboot): Reboot {
+  const last = reboot.steps.at(-1);
+  if (reboot.end !== undefined || last === undefined) return reboot;
+  const steps = reboot.steps.with(-1, { ...last, to: last.from });
+  return { ...reboot, steps, end: { kind: last.kind, at: last.from } };
+}
+
+/** Returns the reboots of the last rollout of each group, oldest first. @param entries oldest first. */
+export function rolloutsIn(
+  entries: readonly HistoryEntry[],
+): ReadonlyMap<string, readonly Reboot[]> {
+  const rollouts = new Map<string, Reboot[]>();
+  const open = new Map<string, Reboot>();
+  const movedAt = new Map<string, number>();
+  for (const entry of entries) {
+    const { kind, at, host, name = host, group } = entry;
+    const step = stepKinds.find((one) => one === kind);
+    if (!host || !name || !group || (step === undefined && !endKinds.includes(kind))) continue;
+    if (kind === 'granted') {
+      const reboot = { host, name, from: at, steps: [] };
+      const earlier = (rollouts.get(group) ?? []).map((one) =>
+        one.host === host ? ended(one) : one,
+      );
+      const isNew = at - (movedAt.get(group) ?? 0) > rolloutGapMs;
+      rollouts.set(group, [...earlier.filter(({ end }) => !isNew || end === undefined), reboot]);
+      open.set(host, reboot);
+    }
+    movedAt.set(group, at);
+    const reboot = open.get(host);
+    if (reboot === undefined) continue;
+    const last = reboot.steps.at(-1);
+    if (last !== undefined) last.to = at;
+    if (step !== undefined) reboot.steps.push({ kind: step, from: at, to: undefined });
+    else {
+      reboot.end = entry;
+      open.delete(host);
+    }
+  }
+  return rollouts;
+}
