@@ -1,0 +1,195 @@
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, type TestContext, test } from 'node:test';
+import { Auth, Client, KeyHistory } from '@lockstep/client';
+import { inspectJob } from '@lockstep/election';
+import { inspectMutex } from '@lockstep/locks';
+import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
+import type { Page } from 'playwright-core';
+import { noBrowser } from '../support/browser.ts';
+import { button, ConsoleSuite, confirm, logIn, shows } from './support/console-page.ts';
+import { stageFailingJob, stageFleet, stageStuckLock } from './support/night.ts';
+
+describe('the actions of the console', { skip: noBrowser }, () => {
+  const suite = new ConsoleSuite();
+  const keys = new FleetKeys();
+  let root: Client;
+  let operator: Operator;
+
+  before(async () => {
+    await suite.started;
+    root = new Client({
+      endpoints: suite.address,
+      auth: { name: 'root', password: 'secret' },
+      callTimeoutMs: 20_000,
+    });
+    operator = new Operator(root, { by: 'the test' });
+    const auth = new Auth(root);
+    for (const name of ['root', 'ada', 'guest']) await auth.addUser(name, 'secret');
+    await auth.grantRole('root', 'root');
+    for (const [name, right] of [
+      ['ada', 'readwrite'],
+      ['guest', 'read'],
+    ] as const) {
+      await auth.addRole(name);
+      await auth.grantPermission(name, right, { prefix: '' });
+      await auth.grantRole(name, name);
+    }
+    await auth.enable();
+  });
+  after(() => root?.close());
+  beforeEach(async () => {
+    await root.delete({ prefix: '' });
+    await stageFleet(root);
+  });
+
+  async function openAs(t: TestContext, name: string, fragment: string): Promise<Page> {
+    const page = await suite.open(t, fragment);
+    await logIn(page, name, 'secret');
+    await button(page, 'Log out').waitFor();
+    return page;
+  }
+
+  const group = (page: Page, name: string) => page.getByRole('region', { name: `Group ${name}` });
+  const details = (page: Page) => page.getByRole('region', { name: 'Host', exact: true });
+  const concern = (page: Page, title: string) => page.locator('.concern', { hasText: title });
+  const hostStatus = async (id: string) =>
+    (await operator.status()).hosts.find((host) => host.id === id);
+
+  async function lastOrder(): Promise<string> {
+    const [{ kind, host, group: name, by, reason } = assert.fail()] = await operator.history({
+      limit: 1,
+    });
+    return `${kind} ${host ?? name} by ${by}: ${reason ?? ''}`;
+  }
+
+  test('pauses and resumes a group, only after a question that says what happens', async (t) => {
+    const page = await openAs(t, 'ada', 'fleet');
+    await button(group(page, 'web'), 'Pause…').click();
+    await page.getByRole('dialog').getByText('No host of the group gets a slot').waitFor();
+    await page.keyboard.press('Escape');
+    assert.equal(await root.get(keys.groupPause('web')), undefined);
+    await button(group(page, 'web'), 'Pause…').click();
+    await confirm(page, 'Pause', 'the sale');
+    assert.equal(await lastOrder(), 'paused web by ada in the console: the sale');
+    await button(group(page, 'web'), 'Resume…').click();
+    await confirm(page, 'Resume');
+    assert.equal(await lastOrder(), 'resumed web by ada in the console: ');
+    assert.equal(await root.get(keys.groupPause('web')), undefined);
+  });
+
+  test('pauses, resumes and reboots a host', async (t) => {
+    const page = await openAs(t, 'ada', 'fleet/web-1');
+    await button(details(page), 'Pause…').click();
+    await confirm(page, 'Pause');
+    assert.equal((await hostStatus('web-1'))?.paused?.by, 'ada in the console');
+    await button(details(page), 'Resume…').click();
+    await confirm(page, 'Resume');
+    assert.equal((await hostStatus('web-1'))?.paused, undefined);
+    await button(details(page), 'Reboot now…').click();
+    await confirm(page, 'Reboot now', 'a new kernel');
+    assert.equal(await lastOrder(), 'ordered web-1 by ada in the console: a new kernel');
+    assert.equal((await hostStatus('web-1'))?.position, 1);
+  });
+
+  test('orders no reboot of a host whose check has turned red since the question', async (t) => {
+    const page = await openAs(t, 'ada', 'fleet/web-1');
+    await button(details(page), 'Reboot now…').click();
+    await root.modify(keys.host('web-1'), (kv) =>
+      JSON.stringify({ ...JSON.parse(`${kv?.value}`), unfit: 'disk full' }),
+    );
+    await button(page.getByRole('dialog'), 'Reboot now').click();
+    await shows(page.locator('#dialog-fault'), [/^Nothing was ordered, .* disk full/]);
+    assert.equal(await root.get(keys.now('web-1')), undefined);
+  });
+
+  test('removes a failed host whose agent is gone, with a reason', async (t) => {
+    await root.delete(keys.alive('db-1'));
+    const page = await openAs(t, 'ada', '');
+    await button(concern(page, 'db-1 has failed'), 'Remove…').click();
+    await button(page.getByRole('dialog'), 'Remove').click();
+    await page.locator('#reason:invalid:focus').waitFor();
+    await confirm(page, 'Remove', 'its board is broken');
+    assert.equal(
+      await lastOrder(),
+      'decommissioned db-1 by ada in the console: its board is broken',
+    );
+    await page.getByText('Nothing needs attention.').waitFor();
+  });
+
+  test('shows the progress and the timeline of a rollout, and links to the host that blocks another', async (t) => {
+    const page = await openAs(t, 'ada', 'fleet/db-2');
+    await shows(group(page, 'web').locator('.rollout'), [
+      '5 of 9 up to date · 2 in progress · 2 waiting',
+    ]);
+    await shows(group(page, 'db').locator('.timeline li'), ['db-1 failed for 38 min']);
+    await details(page).getByRole('link', { name: 'db-1' }).click();
+    await shows(details(page), [
+      /^db-1 .*failed for 38 min The check "postgres" stayed red.* Reboot for /,
+    ]);
+  });
+
+  test('pauses and resumes a job', async (t) => {
+    t.after(stageFailingJob(root, 'mail', 'smtp').end);
+    const page = await openAs(t, 'ada', 'jobs');
+    await button(page, 'Pause…').click();
+    await confirm(page, 'Pause');
+    assert.equal((await inspectJob(root, 'mail')).pause?.by, 'ada in the console');
+    await page.getByText('by ada in the console').waitFor();
+    await button(page, 'Resume…').click();
+    await confirm(page, 'Resume');
+    assert.equal((await inspectJob(root, 'mail')).pause, undefined);
+  });
+
+  test('disables the actions of a user who may only read', async (t) => {
+    t.after((await stageStuckLock(root, 'deploy')).end);
+    t.after(stageFailingJob(root, 'mail', 'smtp').end);
+    const page = await openAs(t, 'guest', '');
+    await shows(page.locator('.concern button:disabled'), [
+      'Release slot…',
+      'Run now…',
+      'Pause…',
+      'Release…',
+    ]);
+    assert.equal(await page.locator('.concern button:enabled, .log .undo').count(), 0);
+  });
+
+  test("handles a night's incident on the first page, and records who did what", async (t) => {
+    for (const host of ['smtp.internal', 'smpt.internal']) await root.put('config/smtp', host);
+    const lock = await stageStuckLock(root, 'deploy');
+    t.after(lock.end);
+    t.after(stageFailingJob(root, 'mail', 'config/smtp').end);
+    const page = await openAs(t, 'ada', '');
+    await shows(page.locator('.concern h3 a'), [
+      'Host db-1 has failed',
+      'Job mail has failed',
+      'Group db stands still',
+      'Long wait for the lock deploy',
+    ]);
+    await shows(page.locator('header .count'), ['4 need attention']);
+
+    await button(concern(page, 'db-1 has failed'), 'Release slot…').click();
+    await confirm(page, 'Release slot', 'postgres is up again');
+    assert.equal(await lastOrder(), 'released db-1 by ada in the console: postgres is up again');
+
+    await button(concern(page, 'lock deploy'), 'Release…').click();
+    await confirm(page, 'Release');
+    await lock.next;
+    assert.equal((await inspectMutex(root, 'deploy')).holder?.identity, 'worker-2');
+
+    await concern(page, 'Job mail').getByText('ENOTFOUND smpt.internal').waitFor();
+    await button(page, 'Undo this change of config/smtp').first().click();
+    await confirm(page, 'Undo');
+    const [undone] = (await new KeyHistory(root).changes('config/smtp')).events;
+    assert.deepEqual([undone?.kv.value, undone?.kv.author], ['smtp.internal', 'ada']);
+
+    await button(concern(page, 'Job mail'), 'Run now…').click();
+    await confirm(page, 'Run now');
+    await page.getByText('Nothing needs attention.').waitFor();
+    assert.equal((await inspectJob(root, 'mail')).lastRun?.state, 'succeeded');
+    await shows(page.locator('.deeds li:nth-child(-n+3)'), [
+      /^Started a run of the job mail just now by ada/,
+      /^Took the lock deploy from worker-1 just now by ada/,
+      /^Released the slot of db-1 “postgres is up again” just now by ada/,
+    ]);
+  });
+});
