@@ -116,6 +116,31 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await page.getByText('Nothing needs attention.').waitFor();
   });
 
+  test('lists a blocked version once and a broken group with its reason, and resumes both', async (t) => {
+    await root.delete(keys.host('db-1'));
+    for (const host of ['db-7', 'db-8', 'db-9']) {
+      const failure = {
+        host,
+        group: 'db',
+        at: Date.now(),
+        reason: 'no disk',
+        version: '6.1.0-32-amd64',
+      };
+      await root.put(keys.failure('db', host), JSON.stringify(failure));
+    }
+    await root.put(keys.breaker('db'), '{}');
+    const page = await openAs(t, 'ada', '');
+    await shows(page.locator('.concern h3 a'), [
+      'Version 6.1.0-32-amd64 is blocked',
+      'Group db stands still',
+    ]);
+    for (const title of ['Version', 'Group db']) {
+      await button(concern(page, title).first(), 'Resume…').click();
+      await confirm(page, 'Resume');
+    }
+    await page.getByText('Nothing needs attention.').waitFor();
+  });
+
   test('shows the progress and the timeline of a rollout, and links to the host that blocks another', async (t) => {
     const page = await openAs(t, 'ada', 'fleet/db-2');
     await shows(group(page, 'web').locator('.rollout'), [

@@ -43,8 +43,12 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
   });
   after(() => root?.close());
 
-  async function openPage(t: TestContext, fragment = 'keys'): Promise<Page> {
-    const page = await suite.open(t, fragment);
+  async function openPage(
+    t: TestContext,
+    fragment = 'keys',
+    complaints: RegExp[] = [],
+  ): Promise<Page> {
+    const page = await suite.open(t, fragment, { complaints });
     await page.getByRole('heading', { name: 'Log in' }).waitFor();
     // The tab of the test before has left its cookie.
     await page.context().clearCookies();
@@ -160,7 +164,8 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
   });
 
   test('leaves no password in a tab that has gone elsewhere, and no login once the cookie has expired', async (t) => {
-    const page = await openPage(t);
+    // For the other address, the browser asks for /favicon.ico.
+    const page = await openPage(t, 'keys', [/status of 404/]);
     await logIn(page, 'root', rootUser.password);
     await row(page, 'motto').waitFor();
     await page.goto(`http://${suite.address}/console.svg`);

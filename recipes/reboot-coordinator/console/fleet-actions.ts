@@ -50,7 +50,7 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
     title: `Resume the group ${group}`,
     effects: [
       ...(paused === undefined ? [] : [`Ends the pause (by ${orderText(paused)}).`]),
-      'Hosts get slots again, within the limit and the windows. Earlier failures no longer count for the breaker.',
+      'Hosts get slots again, within the limit and the windows. Its earlier failures no longer count, for its breaker or against a version.',
     ],
     risk: isBreakerOpen
       ? 'Failed reboots have stopped this group. If their cause remains, more hosts will fail.'
@@ -60,6 +60,21 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
     run: order(
       (operator, reason) => operator.resume({ group }, reason),
       `The group ${group} continues.`,
+    ),
+  };
+}
+
+export function resumeVersion(version: string): Action {
+  return {
+    label: 'Resume',
+    title: `Resume the reboots into ${version}`,
+    effects: ['Earlier failures no longer block this version, in any group.'],
+    risk: 'If the version has caused the failures, more hosts will fail.',
+    key: keys.versionPause(version),
+    deed: `resumed the reboots into ${version}`,
+    run: order(
+      (operator, reason) => operator.resume({ version }, reason),
+      `Hosts may reboot into ${version} again.`,
     ),
   };
 }

@@ -1,30 +1,42 @@
 import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/description';
-import type { Block, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type { Block, FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type { Action } from '../../../console/src/actions/action.ts';
 import type { Concern } from '../../../console/src/overview/concern.ts';
 import { viewAddress } from '../../../console/src/page/address.ts';
 import { countOf, failureText } from '../../../console/src/page/wording.ts';
-import { groupActions, hostActions, resumeHost } from './fleet-actions.ts';
+import { groupActions, hostActions, resumeHost, resumeVersion } from './fleet-actions.ts';
 import type { FleetPicture, GroupPicture } from './fleet-picture.ts';
 
-/** Returns the hosts and groups that do not go on without a person. */
-export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
-  const ofFleet = ({ message }: Block): Concern => ({
+/** Returns the hosts, versions and groups that do not go on without a person. */
+export function fleetConcerns(
+  { status, groups }: FleetPicture,
+  blockedVersions: Iterable<string>,
+): Concern[] {
+  const ofFleet = (title: string, detail: string, actions: readonly Action[] = []): Concern => ({
     level: 'bad',
-    title: 'Reboots are blocked',
+    title,
     address: viewAddress('fleet'),
-    detail: failureText(message),
+    detail,
     since: undefined,
-    actions: [],
+    actions,
   });
-  const blocks = [...status.blocks, ...(status.versionBlocks ?? [])];
+  const block = status.blocks.find((one) => one.isLasting && !endsSoon(one, status.hosts));
+  const detail = 'Too many reboots into it have failed, so no host reboots into it.';
   return [
-    ...blocks
-      .filter(({ isLasting }) => isLasting)
-      .slice(0, 1)
-      .map(ofFleet),
     ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
-    ...groups.flatMap((group) => groupConcern(group, status.at) ?? []),
+    ...[...blockedVersions].map((one) =>
+      ofFleet(`Version ${one} is blocked`, detail, [resumeVersion(one)]),
+    ),
+    ...(block === undefined ? [] : [ofFleet('The fleet stands still', failureText(block.message))]),
+    ...groups.flatMap((group) => groupConcern(group, status) ?? []),
   ];
+}
+
+/** An agent that has just started counts as down until its checks have stayed green. */
+function endsSoon({ kind }: Block, hosts: readonly HostStatus[]): boolean {
+  const isStarting = ({ isAlive, unfit, grant }: HostStatus): boolean =>
+    isAlive && !unfit && !grant;
+  return (kind === 'full' || kind === 'fleet_full') && hosts.filter(isDown).every(isStarting);
 }
 
 export function hostConcern(host: HostStatus, now: number): Concern | undefined {
@@ -61,13 +73,16 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
   return refusal === undefined ? undefined : concern('has two machines', refusal, []);
 }
 
-function groupConcern({ status, hosts }: GroupPicture, now: number): Concern | undefined {
+function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Concern | undefined {
   const { name, standstill, isBreakerOpen, blocks, waiting } = status;
-  const block = standstill?.block ?? blocks.find(({ kind }) => kind === 'breaker_open');
-  if (block === undefined) return undefined;
+  const block = blocks.find(({ kind }) => kind === 'breaker_open') ?? standstill?.block;
+  if (block === undefined || endsSoon(block, hosts)) return undefined;
+  // A reason of the whole fleet has one line, and not one for each group.
+  if (block.kind === 'version_blocked' || fleet.blocks.some(({ kind }) => kind === block.kind))
+    return undefined;
   const blocker = block.kind === 'full' ? hosts.find(isDown) : undefined;
   // A failed host has a line of its own, with its actions.
-  const isOnlyHere = blocker?.isAlive === false && hostConcern(blocker, now) === undefined;
+  const isOnlyHere = blocker?.isAlive === false && hostConcern(blocker, fleet.at) === undefined;
   const count = waiting === 0 ? '' : `${countOf(waiting, 'host waits', 'hosts wait')}. `;
   return {
     level: isBreakerOpen ? 'bad' : 'warn',

@@ -81,7 +81,7 @@ lockstep reboot agent --group web</pre>
 function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
   const busy = hosts.filter(({ state }) => state !== 'idle' && state !== 'done');
   const place = ({ state, position = 0 }: HostStatus) =>
-    state === 'failed' || state === 'overdue' ? -1 : position;
+    state === 'failed' || state === 'overdue' ? -1 : state === 'waiting' ? 1 + position : 0;
   const inOrder = busy.toSorted((a, b) => place(a) - place(b));
   const line = (host: HostStatus) => html`
     <li class="standing ${host.state}">
@@ -124,7 +124,7 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     );
   };
   return html`
-    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">Nothing is granted: ${message}</p>`)}
+    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">Nothing is granted: ${withHostLinks(message, picture)}</p>`)}
     ${blocks.length > blocksShown ? html`<p class="quiet">${countText(blocks.length - blocksShown)} more reasons</p>` : nothing}
     ${versionBlocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">${failureText(message)}</p>`)}
     ${fleet.historyFault && html`<p class="quiet">There is no timeline. ${fleet.historyFault}</p>`}
@@ -177,7 +177,7 @@ function groupSection(
         <div class="actions">${actionButtons(console, groupActions(status))}</div>
       </div>
       ${progress(hosts)}
-      ${sentencesOf(status).map((text) => html`<p class="notice">${withHostLinks(failureText(text), picture)}</p>`)}
+      ${sentencesOf(status).map((text) => html`<p class="notice">${withHostLinks(console.shownText(failureText(text)), picture)}</p>`)}
       <ul class="cells">${repeat(
         drawn,
         ({ id }) => id,
@@ -189,7 +189,12 @@ function groupSection(
 
 function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
   const texts = blocks.filter(isWorthASentence).map(({ message }) => message);
-  if (standstill !== undefined && !isWorthASentence(standstill.block)) {
+  // A blocked version is named above the groups.
+  if (
+    standstill &&
+    !isWorthASentence(standstill.block) &&
+    standstill.block.kind !== 'version_blocked'
+  ) {
     texts.push(`${standstill.name} cannot reboot: ${standstill.block.message}`);
   }
   return heldBack === undefined ? texts : [...texts, heldBack];

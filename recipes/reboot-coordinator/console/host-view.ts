@@ -79,10 +79,10 @@ export function hostDetail(
     </p>
     ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
     ${trouble(console, host, at)}
-    ${host.whyNot === undefined ? nothing : whyNot(host, host.whyNot, picture)}
+    ${host.whyNot === undefined ? nothing : whyNot(console, host, host.whyNot, picture)}
     <div class="actions">${actionButtons(console, hostActions(host))}</div>
-    <dl class="pairs">${facts(host)}</dl>
-    ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map(historyItem)}</ol></section>`}
+    <dl class="pairs">${facts(console, host)}</dl>
+    ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(console, entry))}</ol></section>`}
     ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>Open its record</a></p>`}`;
 }
 
@@ -101,7 +101,12 @@ function trouble(console: Console, host: HostStatus, now: number): TemplateResul
     </div>`;
 }
 
-function whyNot(host: HostStatus, blocks: readonly Block[], picture: FleetPicture): TemplateResult {
+function whyNot(
+  console: Console,
+  host: HostStatus,
+  blocks: readonly Block[],
+  picture: FleetPicture,
+): TemplateResult {
   const reason = ({ kind, message, until }: Block) => {
     const sharesLimit = (other: HostStatus): boolean =>
       kind === 'fleet_full' ||
@@ -118,15 +123,15 @@ function whyNot(host: HostStatus, blocks: readonly Block[], picture: FleetPictur
       .slice(0, holdersShown)
       .map((one, at) => html`${at === 0 ? '' : ', '}${hostLink(one)}`);
     return html`
-      <li><span>${withHostLinks(message, picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
+      <li><span>${withHostLinks(console.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
         ${until === undefined ? nothing : html`<span class="quiet">until ${momentText(until)}</span>`}</li>`;
   };
   return html`<div class="why-not"><h3>Why it has no slot yet</h3><ul>${blocks.map(reason)}</ul></div>`;
 }
 
-function historyItem(entry: HistoryEntry): TemplateResult {
+function historyItem(console: Console, entry: HistoryEntry): TemplateResult {
   const { kind, at, by } = entry;
-  const reason = entryReason(entry);
+  const reason = console.shownText(entryReason(entry));
   return html`
     <li class=${kind === 'failed' || kind === 'overdue' ? 'deleted' : ''}>
       <p><span class="verb">${kind}</span>${reason === '' ? nothing : `: ${reason}`}</p>
@@ -134,10 +139,12 @@ function historyItem(entry: HistoryEntry): TemplateResult {
     </li>`;
 }
 
-function facts(host: HostStatus): readonly (TemplateResult | typeof nothing)[] {
+function facts(console: Console, host: HostStatus): readonly (TemplateResult | typeof nothing)[] {
   const { request, grant, failure, paused, loop, position } = host;
   const fact = (name: string, value: string | undefined) =>
-    value === undefined || value === '' ? nothing : html`<dt>${name}</dt><dd>${value}</dd>`;
+    value === undefined || value === ''
+      ? nothing
+      : html`<dt>${name}</dt><dd>${console.shownText(value)}</dd>`;
   const moment = (time: number | undefined) => (time === undefined ? undefined : momentText(time));
   return [
     fact('Reboot for', request?.reason),

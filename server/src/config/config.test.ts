@@ -299,3 +299,11 @@ test('contradictory or empty join settings are refused and explained', () => {
   ];
   for (const [raw, expected] of cases) assert.throws(() => resolveConfig(raw), expected);
 });
+
+test('the label of the console is a name with at most one of five colours', () => {
+  assert.equal(resolveConfig({ consoleLabel: 'eu west:red' }).consoleLabel, 'eu west:red');
+  assert.throws(
+    () => resolveConfig({ consoleLabel: 'eu:pink' }),
+    /--console-label must be .* :red, :orange/,
+  );
+});
