@@ -61,10 +61,14 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await button(page, 'Edit').click();
     await editor(page).fill('mine');
     // The page loads its other parts by itself, in case it has to move.
-    await page.waitForFunction(() =>
-      performance.getEntries().some(({ name }) => name.includes('dialog-view')),
+    const files: string[] = await page.evaluate(async () =>
+      (await fetch('console-files.json')).json(),
     );
-    await page.waitForLoadState('networkidle');
+    await page.waitForFunction(
+      (parts) =>
+        parts.every((part) => performance.getEntries().some(({ name }) => name.endsWith(part))),
+      files.filter((file) => file.endsWith('.js') && !file.includes('worker')),
+    );
     await cluster.member(0).kill();
     await shows(page.locator('.notices .notice'), [
       /^Member a is down\. 2 of 3 members are left: one more loss stops writes\. This page has moved to [bc]\.$/,

@@ -67,6 +67,8 @@ describe('the console behind the nginx of the manual', { skip: noBrowser || noPr
     await shows(page.locator('.plan'), ['{ "port": 443 }']);
     await page.goto(`http://${proxy}/lockstep#fleet`);
     await page.getByText('No hosts are registered').waitFor();
+    // Otherwise the page would outlive its member, and complain.
+    await page.close();
   });
 
   test('names the missing --allow-origin', async (t) => {
