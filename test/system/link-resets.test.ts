@@ -6,14 +6,15 @@ import { startBehindNetwork } from '../support/real-cluster.ts';
 
 const seconds = Number(process.env.LOCKSTEP_RESET_SECONDS ?? 5);
 
-test('a follower whose link to the leader is reset every second causes no election', async (t) => {
+test('a follower whose link to the leader is reset every second causes no election, and its writes go on', async (t) => {
   const cluster = await startBehindNetwork(t);
   const before = await cluster.leader();
   const follower = cluster.others(before.leader)[0] ?? assert.fail();
   await using client = new Client({
     endpoints: follower.address,
     learnEndpoints: false,
-    callTimeoutMs: 30_000,
+    // The member waits 5 s for a write that was lost.
+    callTimeoutMs: 4_500,
   });
   let resets = 0;
   for (let second = 0; second < seconds; second++) {

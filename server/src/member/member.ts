@@ -568,6 +568,7 @@ export class Member {
       up: (peer, other) => {
         this.#reports.peerUp(peer.id, peer.address);
         this.raft.connected(peer.id);
+        if (peer.id === this.raft.leader) this.proposals.relinked(this.raft.term);
         if (this.raft.role === 'leader') this.#registration.bind(other);
         this.wakeUp();
       },

@@ -34,6 +34,8 @@ interface Waiting {
   readonly payload: Uint8Array;
   readonly done: (outcome: Outcome) => void;
   readonly deadlineTick: number;
+  /** True if the command runs once even if its client repeats it. */
+  readonly isNumbered: boolean;
   /** The term in which the command was proposed; undefined while it waits for a leader. */
   term: number | undefined;
   batch: number;
@@ -163,6 +165,7 @@ export class Proposals {
       payload,
       done,
       deadlineTick,
+      isNumbered: once !== undefined,
       term: undefined,
       batch: 0,
       version,
@@ -298,6 +301,17 @@ export class Proposals {
     this.#appliedTerm = term;
     for (const waiting of this.#waiting.list()) {
       if (waiting.term !== undefined) this.#settle(waiting, { ok: false, code: 'leader_changed' });
+    }
+  }
+
+  /**
+   * Called when the link to the leader of `term` is open again, and may have lost commands. Clients that can repeat theirs safely
+   * need not wait for the timeout.
+   */
+  relinked(term: number): void {
+    for (const waiting of this.#waiting.list()) {
+      if (waiting.isNumbered && waiting.term === term)
+        this.#settle(waiting, { ok: false, code: 'timeout' });
     }
   }
 
