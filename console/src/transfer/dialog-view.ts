@@ -1,4 +1,9 @@
-import { bytesFromArray, bytesFromText, emptyBytes } from '@lockstep/client/protocol';
+import {
+  type ByteString,
+  bytesFromArray,
+  bytesFromText,
+  emptyBytes,
+} from '@lockstep/client/protocol';
 import { type Difference, isOfShape, keyIn, listed, summary } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
@@ -9,6 +14,7 @@ import { parentOf } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
 import { checkbox, choice, clusterTag, fault, tool, typedIn, withEnd } from '../page/parts.ts';
 import { countOf, countText, failureText, keyText, momentText } from '../page/wording.ts';
+import { isSecretName } from '../values/secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
 import type { Job } from './comparisons.ts';
 import { Export, type ExportedFile } from './export.ts';
@@ -93,7 +99,7 @@ function transferContent(
     <h2 id="dialog-title">${verbOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
     ${job.kind === 'restore' ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
-      ${plan ? guard([plan, showsSecrets], () => planList(plan, showsSecrets)) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
+      ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
     </div>
     ${fault('dialog-fault', transfer.fault)}
     <div class="bar">
@@ -185,19 +191,26 @@ function summaryOf(plan: Plan): string {
   );
 }
 
-function planList({ shown, changes, retyped, notes }: Plan, showsSecrets: boolean): TemplateResult {
+/** Returns the key by whose name a value is hidden. A secret stays hidden when it is copied to a harmless name. */
+function secretKeyOf(job: Job, key: ByteString): ByteString {
+  return 'from' in job && isSecretName(job.from) ? (job.from as ByteString) : key;
+}
+
+type HiddenKey = (key: ByteString) => ByteString | undefined;
+
+function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: HiddenKey): TemplateResult {
   const rest = changes.filter((change) => !isOfShape(change)).length - shown.length;
   return html`
     ${notes.length === 0 ? nothing : html`<p class="notice">${listed(notes, ' ')}</p>`}
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
-      ${shown.map((one) => planItem(one, showsSecrets))}
+      ${shown.map((one) => planItem(one, hiddenKey))}
       ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${key}</span><p class="quiet">${how}</p></li>`)}
     </ul>
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}</p>`}`;
 }
 
-function planItem(difference: Difference, showsSecrets: boolean): TemplateResult {
+function planItem(difference: Difference, hiddenKey: HiddenKey): TemplateResult {
   const { type, current, target } = difference;
   const key = bytesFromArray(keyIn(difference));
   const name = keyText(key);
@@ -205,7 +218,7 @@ function planItem(difference: Difference, showsSecrets: boolean): TemplateResult
     <li>
       <span class="tag ${{ add: 'good', change: 'warn', delete: 'bad' }[type]}">${type}</span>
       <span class="name" title=${name}>${withEnd(name)}</span>
-      ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value), { hiddenKey: showsSecrets ? undefined : key })}
+      ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value), { hiddenKey: hiddenKey(key) })}
     </li>`;
 }
 

@@ -3,7 +3,16 @@ import { test } from 'node:test';
 import { dots, maskedText } from './secrets.ts';
 
 test('a value is hidden whole if the name of its key tells of a secret', () => {
-  const names = ['db/password', 'DB_PASS', 'stripe/apiKey', 'tls.key', 'app/secrets/a', 'token'];
+  const names = [
+    'db/password',
+    'DB_PASS',
+    'stripe/apiKey',
+    'tls.key',
+    'app/secrets/a',
+    'token',
+    'dbPass',
+    'password-copy',
+  ];
   for (const key of names) assert.equal(maskedText('12345', key).text, dots, key);
   for (const key of ['token-ttl', 'bypass', 'password/min-length', 'sort-key']) {
     assert.equal(maskedText('12345', key).text, '12345', key);
@@ -16,6 +25,16 @@ test('only the secret parts of other values are hidden', () => {
     ['postgres://app:p@ss@db:5432/shop', 'postgres://app:•@db:5432/shop'],
     ['{"user":"a","dbPassword": "x\\"y","port":1}', '{"user":"a","dbPassword": "•","port":1}'],
     ['{"tokens":["a","b"],"pwd":1234}', '{"tokens":•,"pwd":•}'],
+    ['postgres://app:ab/cd@db', 'postgres://app:•@db'],
+    ['{"secrets":{"a":"}","b":{"c":[1]}},"port":1}', '{"secrets":•,"port":1}'],
+    ['{"text":"{\\"password\\":\\"x\\"}"}', '{"text":"{\\"password\\":\\"•\\"}"}'],
+    ['[{"name":"DB_PASSWORD", "value":"x"}]', '[{"name":"DB_PASSWORD", "value":"•"}]'],
+    [
+      '- name: DB_PASSWORD\n  value: x\n- name: A\n  value: b',
+      '- name: DB_PASSWORD\n  value: •\n- name: A\n  value: b',
+    ],
+    ['secrets:\n  a: x\n  b: y\nport: 1', 'secrets:•\nport: 1'],
+    ['app:\n  tokens:\n  - x\n  - y\n  port: 1', 'app:\n  tokens:•\n  port: 1'],
     ['user: a\npassword: two words\nport: 1', 'user: a\npassword: •\nport: 1'],
     ['db:\n  secret: |\n    one\n    two\n  port: 1', 'db:\n  secret: |•\n  port: 1'],
     ["HOST=a\nAPI_KEY='abc'", 'HOST=a\nAPI_KEY=•'],
