@@ -7,7 +7,7 @@ import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
 import { button, ConsoleSuite, confirm, logIn, shows } from './support/console-page.ts';
-import { stageFailingJob, stageFleet, stageStuckLock } from './support/night.ts';
+import { stageFailingJob, stageFleet, stageStuckLock, writeHost } from './support/night.ts';
 
 describe('the actions of the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -98,8 +98,84 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       JSON.stringify({ ...JSON.parse(`${kv?.value}`), unfit: 'disk full' }),
     );
     await button(page.getByRole('dialog'), 'Reboot now').click();
-    await shows(page.locator('#dialog-fault'), [/^Nothing was ordered, .* disk full/]);
+    await shows(page.locator('#dialog-fault'), [/^Nothing was done, .* read the question again/]);
+    await shows(page.locator('dialog .notice'), [/disk full/]);
     assert.equal(await root.get(keys.now('web-1')), undefined);
+  });
+
+  test('ends only the pause that its question has named', async (t) => {
+    await operator.pause({ group: 'web' }, 'mine');
+    const page = await openAs(t, 'ada', 'fleet');
+    await button(group(page, 'web'), 'Resume…').click();
+    await operator.pause({ group: 'web' }, 'do not resume');
+    await button(page.getByRole('dialog'), 'Resume').click();
+    await page.getByRole('dialog').getByText('do not resume').waitFor();
+    assert.notEqual(await root.get(keys.groupPause('web')), undefined);
+    await confirm(page, 'Resume');
+    assert.equal(await root.get(keys.groupPause('web')), undefined);
+  });
+
+  test('releases no later slot, and removes no host that is back', async (t) => {
+    await root.delete(keys.alive('db-1'));
+    const page = await openAs(t, 'ada', 'fleet/db-1');
+    for (const label of ['Remove', 'Release slot']) {
+      await button(details(page), `${label}…`).click();
+      const grant = { id: label, at: Date.now(), startBy: Date.now() + 60_000 };
+      await writeHost(root, 'db-1', [[0, 'rebooting']], { grant });
+      await page.locator('#reason').fill('it is stuck');
+      await button(page.getByRole('dialog'), label).click();
+      await shows(page.locator('#dialog-fault'), [/^Nothing was done, .* look at it again/]);
+      assert.equal((await hostStatus('db-1'))?.grant?.id, label);
+      await page.keyboard.press('Escape');
+    }
+  });
+
+  test('lists each host that gets no reboot although it has not failed, and a paused fleet', async (t) => {
+    await root.delete({ prefix: keys.hosts });
+    const unknownNeed = { since: Date.now(), why: 'exit 7' };
+    const request = {
+      at: Date.now(),
+      reason: 'update',
+      isAsking: true,
+      gaveBack: 'the drain failed',
+    };
+    await writeHost(root, 'web-1', [[1, 'done']], { unknownNeed, name: 'first' });
+    await writeHost(root, 'web-2', [], { request });
+    await writeHost(root, 'db-1', [[1, 'done']], { unfit: 'disk full' });
+    for (const id of ['db-2', 'db-3', 'db-4', 'db-5']) {
+      await writeHost(root, id, [[1, 'done']]);
+      await root.delete(keys.alive(id));
+    }
+    await operator.pause('fleet', 'restored');
+    const page = await openAs(t, 'ada', '');
+    await shows(page.locator('.concern h3 a'), [
+      'The fleet is paused',
+      '4 hosts are not connected',
+      'Host db-1 is down',
+      'Host first cannot tell whether it needs a reboot',
+      'Host web-2 gave its slot back',
+    ]);
+    await button(concern(page, 'fleet is paused'), 'Resume…').click();
+    await confirm(page, 'Resume');
+    assert.equal(await root.get(keys.fleetPause), undefined);
+    await page.evaluate("location.hash = '#fleet/first'");
+    await details(page).getByText('exit 7').first().waitFor();
+  });
+
+  test('records no release of a lock whose holder had left, and hides a secret that is duplicated', async (t) => {
+    const lock = await stageStuckLock(root, 'deploy');
+    t.after(lock.end);
+    await root.put('secrets/a', 'swordfish');
+    const page = await openAs(t, 'ada', '');
+    await button(concern(page, 'lock deploy'), 'Release…').click();
+    await root.delete((await inspectMutex(root, 'deploy')).holder?.key ?? '');
+    await confirm(page, 'Release');
+    await page.getByText('Nothing was changed.').first().waitFor();
+    assert.equal(await root.get('.lockstep-console/last-action'), undefined);
+    await page.evaluate("location.hash = '#keys/secrets/a'");
+    await button(page, 'Duplicate').click();
+    await page.getByRole('dialog').getByRole('textbox').fill('plain');
+    await shows(page.locator('.plan li'), [/^add plain .*•/]);
   });
 
   test('removes a failed host whose agent is gone, with a reason', async (t) => {
@@ -211,9 +287,10 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await confirm(page, 'Run now');
     await page.getByText('Nothing needs attention.').waitFor();
     assert.equal((await inspectJob(root, 'mail')).lastRun?.state, 'succeeded');
-    await shows(page.locator('.deeds li:nth-child(-n+3)'), [
+    await shows(page.locator('.deeds li:nth-child(-n+4)'), [
       /^Started a run of the job mail just now by ada/,
       /^Took the lock deploy from worker-1 just now by ada/,
+      /^Told worker-1 to give up the lock deploy just now by ada/,
       /^Released the slot of db-1 “postgres is up again” just now by ada/,
     ]);
   });

@@ -4,7 +4,7 @@ import type { Console } from '../console.ts';
 import type { Dialog } from '../page/dialog.ts';
 import { clusterTag, fault, readOnlyText, typedIn } from '../page/parts.ts';
 import { failureText, nameText } from '../page/wording.ts';
-import type { Action } from './action.ts';
+import { type Action, isSameQuestion } from './action.ts';
 import { actionKey } from './action-log.ts';
 
 /** Returns a button for each action, which opens its question. */
@@ -24,7 +24,7 @@ export function actionButtons(
 class Question implements Dialog {
   readonly size = 'small';
   readonly #console: Console;
-  readonly #action: Action;
+  #action: Action;
   #reason = '';
   /** Set while the action runs. */
   #progress: string | undefined;
@@ -40,7 +40,7 @@ class Question implements Dialog {
     const isRunning = this.#progress !== undefined;
     const submit = (event: Event) => {
       event.preventDefault();
-      if (!isRunning) this.#console.attempt(() => this.#run());
+      if (this.#progress === undefined) this.#console.attempt(() => this.#run());
     };
     const type = (event: Event) => {
       this.#reason = typedIn(event);
@@ -83,30 +83,43 @@ class Question implements Dialog {
     const console = this.#console;
     const { client, currentUser, actionLog, toast } = console;
     const reason = this.#reason.trim();
-    let logging: Promise<string> | undefined;
-    const log = (): Promise<string> => {
-      logging ??= (
-        this.#mayLog ? actionLog.add(this.#action.deed, reason) : Promise.resolve()
-      ).then(
+    const log = (deed: string): Promise<string> =>
+      (this.#mayLog ? actionLog.add(deed, reason) : Promise.resolve()).then(
         () => '',
         (error: unknown) => ` It could not be recorded. ${failureText(error)}`,
       );
-      return logging;
-    };
-    const begun = (sentence: string): void => {
+    const begun = (sentence: string, deed: string): void => {
       this.#show(sentence);
-      log().catch(() => {});
+      void log(deed);
     };
     this.#show('Working…');
     try {
+      await this.#confirm();
       const by = `${currentUser.name ?? 'somebody'} in the console`;
       const result = await this.#action.run({ client, by, reason, begun });
-      toast.show({ text: nameText(result) + (await log()) });
+      const isDone = typeof result === 'string';
+      const text = isDone
+        ? nameText(result) + (await log(this.#action.deed))
+        : nameText(result.nothingDone);
+      toast.show({ text });
       if (console.dialog === this) console.showDialog(undefined);
     } catch (error) {
       if (console.dialog !== this) throw error;
       this.#show(undefined, failureText(error, 'do this'));
     }
+  }
+
+  /** @throws Error if the question is out of date. It then shows the present one, if there is one. */
+  async #confirm(): Promise<void> {
+    const asked = this.#action;
+    const { current, title } = asked;
+    if (current === undefined) return;
+    const now = (await current(this.#console.client)).find((one) => one.title === title);
+    if (now !== undefined && isSameQuestion(asked, now)) return;
+    const isReworded = now !== undefined && !isSameQuestion({ ...asked, basis: now.basis }, now);
+    if (isReworded) this.#action = now;
+    const advice = isReworded ? 'read the question again' : 'cancel, and look at it again';
+    throw new Error(`nothing was done, because the state has changed meanwhile: ${advice}`);
   }
 
   #show(progress: string | undefined, failure?: string): void {

@@ -15,8 +15,15 @@ export interface Action {
   readonly key: string;
   /** For the log, after the name of the author: `paused the group web`. */
   readonly deed: string;
+  /** Facts that the decision of the user depends on, beside the texts of the question. */
+  readonly basis?: unknown;
+  /**
+   * Reads the actions that fit their subject now. This action runs only if it is among them, unchanged. Without this function,
+   * `run` must check that itself.
+   */
+  readonly current?: ((client: Client) => Promise<readonly Action[]>) | undefined;
   /** Resolves with a sentence about the result. */
-  run(context: ActionContext): Promise<string>;
+  run(context: ActionContext): Promise<string | { readonly nothingDone: string }>;
 }
 
 export interface ActionContext {
@@ -24,6 +31,21 @@ export interface ActionContext {
   /** The name of the author. */
   readonly by: string;
   readonly reason: string;
-  /** Called when the action has taken effect, but is not over. */
-  begun(sentence: string): void;
+  /** Called when a first step has taken effect. @param deed logs this step. */
+  begun(sentence: string, deed: string): void;
+}
+
+/** Returns actions that are compared with the result of `current` before they run. */
+export function rechecked(
+  actions: readonly Action[],
+  current: NonNullable<Action['current']>,
+): Action[] {
+  return actions.map((action) => ({ ...action, current }));
+}
+
+export function isSameQuestion(one: Action, other: Action): boolean {
+  const [first, second] = [one, other].map(({ title, effects, risk, basis }) =>
+    JSON.stringify([title, effects, risk, basis]),
+  );
+  return first === second;
 }

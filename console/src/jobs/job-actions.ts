@@ -1,6 +1,6 @@
 /** What `lockstep jobs run`, `pause` and `resume` do, and when a job needs them. */
 import type { JobStatus } from '@lockstep/election';
-import type { Action } from '../actions/action.ts';
+import { type Action, rechecked } from '../actions/action.ts';
 import type { ShownLock } from '../locks/lock-board.ts';
 import { clientText, recipes } from '../locks/lock-state.ts';
 import type { Concern } from '../overview/concern.ts';
@@ -10,15 +10,21 @@ import { viewAddress } from '../page/address.ts';
 const lateAfterMs = 60_000;
 
 export function jobActions(job: JobStatus): Action[] {
-  return [...(job.leader === undefined ? [] : [runNow(job)]), job.pause ? resume(job) : pause(job)];
+  const actions = [
+    ...(job.leader === undefined ? [] : [runNow(job)]),
+    job.pause ? resume(job) : pause(job),
+  ];
+  return rechecked(actions, async (client) =>
+    jobActions(await (await recipes.load()).inspectJob(client, job.name)),
+  );
 }
 
-function runNow({ name, leader, lastRun }: JobStatus): Action {
+function runNow({ name, leader }: JobStatus): Action {
   return {
     label: 'Run now',
     title: `Run the job ${name} now`,
     effects: [
-      `${leader && clientText(leader)} starts one run${lastRun?.state === 'running' ? ', if the run in progress ends within 10 s' : ''}.`,
+      `${leader && clientText(leader)} starts one run, unless a run is in progress and does not end within 10 s.`,
       'The schedule does not change, and a pause stays.',
     ],
     key: `${name}.run-now/request-0`,
@@ -48,16 +54,20 @@ function pause({ name }: JobStatus): Action {
   };
 }
 
-function resume({ name }: JobStatus): Action {
+function resume({ name, pause: paused }: JobStatus): Action {
   return {
     label: 'Resume',
     title: `Resume the job ${name}`,
-    effects: ['The job runs on its schedule again.', 'The runs of the pause are not made up for.'],
+    effects: [
+      `Ends the pause (by ${paused?.by}), so that the job runs on its schedule again.`,
+      'The runs of the pause are not made up for.',
+    ],
+    basis: paused?.at,
     key: `${name}.job-pause`,
     deed: `resumed the job ${name}`,
     async run({ client }) {
       const wasPaused = await (await recipes.load()).resumeJob(client, name);
-      return `${name} ${wasPaused ? 'is resumed' : 'was not paused'}.`;
+      return wasPaused ? `${name} is resumed.` : { nothingDone: `${name} was not paused.` };
     },
   };
 }

@@ -20,7 +20,8 @@ export interface IndexLimits {
 }
 
 /** The records of the default fleet, and those beside them; see `FleetKeys`. */
-const ofReboots = /^reboot(?:\.(?:history|coordinator|notified|untold))?\//;
+const ofReboots =
+  /^reboot(?:\.(?:history|coordinator|notified|untold))?\/|^reboot\.coordinator\.door$/;
 const ofJob = /^\{"(?:number":\d+,"startedAt|pausedBy)":/;
 const ofSemaphore = /^\{"limit":\d+,"declared":/;
 

@@ -38,7 +38,7 @@ export function leasesPanel(console: Console): TemplateResult {
 function row(console: Console, lease: ShownLease, at: number): TemplateResult {
   const { id, name, keys } = lease;
   const isChosen = console.address.name === id;
-  const mayWrite = keys?.every((key) => console.currentUser.mayWrite(key)) ?? true;
+  const mayWrite = keys?.every((key) => console.currentUser.mayWrite(key)) ?? false;
   const ask = () => {
     console.leases.askToRevoke(id);
     focus('revoke-no');

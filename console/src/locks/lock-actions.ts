@@ -39,9 +39,12 @@ export function release(name: string, holder: LockHolder): Action {
       const onTold = (waitMs: number): void =>
         begun(
           `The holder was told to stop, and has ${secondsText(waitMs / 1000)}. Keep this page open until then.`,
+          `told ${who} to give up the lock ${name}`,
         );
       const { freeLock } = await recipes.load();
-      return `${who} ${outcomes[await freeLock(client, holder, { by, onTold })]}`;
+      const outcome = await freeLock(client, holder, { by, onTold });
+      const sentence = `${who} ${outcomes[outcome]}`;
+      return outcome === 'gone' ? { nothingDone: sentence } : sentence;
     },
   };
 }

@@ -1,8 +1,13 @@
 /** The orders of `lockstep reboot` that the console can give. */
 import type { Operator } from '@lockstep/reboot-coordinator';
 import { hostName, orderText } from '@lockstep/reboot-coordinator/description';
-import { FleetKeys, type GroupStatus, type HostStatus } from '@lockstep/reboot-coordinator/policy';
-import type { Action } from '../../../console/src/actions/action.ts';
+import {
+  FleetKeys,
+  type FleetStatus,
+  type GroupStatus,
+  type HostStatus,
+} from '@lockstep/reboot-coordinator/policy';
+import { type Action, rechecked } from '../../../console/src/actions/action.ts';
 import { OnDemand } from '../../../console/src/page/on-demand.ts';
 
 export const operatorCode = new OnDemand(() => import('./operator.ts'));
@@ -20,11 +25,40 @@ function order(
   };
 }
 
+/** @param actionsIn returns the same actions from a later status. */
+function ofStatus(
+  actions: readonly Action[],
+  actionsIn: (status: FleetStatus) => readonly Action[],
+): Action[] {
+  return rechecked(actions, async (client) => {
+    const { Operator } = await operatorCode.load();
+    return actionsIn(await new Operator(client, { by: '' }).status());
+  });
+}
+
+export function fleetActions({ blocks }: FleetStatus): Action[] {
+  const paused = blocks.find(({ kind }) => kind === 'paused');
+  if (paused === undefined) return [];
+  const resume: Action = {
+    label: 'Resume',
+    title: 'Resume the whole fleet',
+    effects: [
+      `Ends this pause: ${paused.message.replace(/; lockstep reboot .*/, '')}.`,
+      'The earlier failures of all groups no longer count. Pauses of single groups and hosts stay.',
+    ],
+    key: keys.fleetPause,
+    deed: 'resumed the whole fleet',
+    run: order((operator, reason) => operator.resume('fleet', reason), 'The fleet continues.'),
+  };
+  return ofStatus([resume], fleetActions);
+}
+
 export function groupActions(group: GroupStatus): Action[] {
   if (group.policy === undefined) return [];
-  return [
-    group.paused !== undefined || group.isBreakerOpen ? resumeGroup(group) : pauseGroup(group),
-  ];
+  const isStopped = group.paused !== undefined || group.isBreakerOpen;
+  return ofStatus([isStopped ? resumeGroup(group) : pauseGroup(group)], ({ groups }) =>
+    groups.filter(({ name }) => name === group.name).flatMap(groupActions),
+  );
 }
 
 function pauseGroup({ name: group }: GroupStatus): Action {
@@ -64,11 +98,18 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
   };
 }
 
-export function resumeVersion(version: string): Action {
-  return {
+export function versionActions(version: string, status: FleetStatus): Action[] {
+  const reasons = (status.versionBlocks ?? []).filter(({ message }) => message.includes(version));
+  const pause = reasons
+    .find(({ kind }) => kind === 'paused')
+    ?.message.replace(/; lockstep reboot .*/, '');
+  const resume: Action = {
     label: 'Resume',
     title: `Resume the reboots into ${version}`,
-    effects: ['Earlier failures no longer block this version, in any group.'],
+    effects: [
+      ...(pause === undefined ? [] : [`Ends this pause: ${pause}.`]),
+      'Earlier failures no longer block this version, in any group.',
+    ],
     risk: 'If the version has caused the failures, more hosts will fail.',
     key: keys.versionPause(version),
     deed: `resumed the reboots into ${version}`,
@@ -77,16 +118,20 @@ export function resumeVersion(version: string): Action {
       `Hosts may reboot into ${version} again.`,
     ),
   };
+  return ofStatus([resume], (later) => versionActions(version, later));
 }
 
 /** Returns the actions that fit the state of a host, the likeliest first. */
 export function hostActions(host: HostStatus): Action[] {
   const { grant, paused, isQuarantined, isAlive } = host;
-  return [
+  const actions = [
     ...(isAlive ? [] : [remove(host)]),
     grant === undefined ? rebootNow(host) : release(host),
     paused !== undefined || isQuarantined ? resumeHost(host) : pauseHost(host),
   ];
+  return ofStatus(actions, ({ hosts }) =>
+    hosts.filter(({ id }) => id === host.id).flatMap(hostActions),
+  );
 }
 
 function pauseHost(host: HostStatus): Action {
@@ -104,13 +149,14 @@ function pauseHost(host: HostStatus): Action {
   };
 }
 
-export function resumeHost(host: HostStatus): Action {
-  const [{ id, isQuarantined }, name] = [host, hostName(host)];
+function resumeHost(host: HostStatus): Action {
+  const [{ id, isQuarantined, paused }, name] = [host, hostName(host)];
   return {
     label: 'Resume',
     title: `Resume the host ${name}`,
     effects: [
-      `Ends its ${isQuarantined ? 'quarantine' : 'pause'}, so that it can get a slot again.`,
+      ...(paused === undefined ? [] : [`Ends the pause (by ${orderText(paused)}).`]),
+      `${isQuarantined ? 'Ends its quarantine, so that it' : 'It'} can get a slot again.`,
       'Cancels an earlier order to reboot now.',
     ],
     key: keys.hostPause(id),
@@ -121,16 +167,6 @@ export function resumeHost(host: HostStatus): Action {
 
 function rebootNow(host: HostStatus): Action {
   const [{ id, group, unfit, paused }, name] = [host, hostName(host)];
-  const send = async (operator: Operator, reason: string): Promise<void> => {
-    // The order for a red host passes the limits, so the user must have seen the warning.
-    const now = (await operator.status()).hosts.find((one) => one.id === id);
-    if (unfit === undefined && now?.unfit !== undefined) {
-      throw new Error(
-        `nothing was ordered, because a check of ${name} has turned red meanwhile: ${now.unfit}`,
-      );
-    }
-    await operator.now(id, reason);
-  };
   return {
     label: 'Reboot now',
     title: `Reboot ${name} now`,
@@ -144,7 +180,10 @@ function rebootNow(host: HostStatus): Action {
       `A check is red (${unfit}), so it goes although other hosts are down, and even if it still serves.`,
     key: keys.now(id),
     deed: `ordered a reboot of ${name}`,
-    run: order(send, `${name} is the next host of ${group} to reboot.`),
+    run: order(
+      (operator, reason) => operator.now(id, reason),
+      `${name} is the next host of ${group} to reboot.`,
+    ),
   };
 }
 
@@ -166,6 +205,7 @@ function release(host: HostStatus): Action {
         ? 'Do this only if the host cannot give the slot back itself. It does so when its checks stay green.'
         : 'If the host is still down, one more host than the limit may be down at the same time.',
     needsReason: true,
+    basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
     deed: `released the slot of ${name}`,
     run: order(
@@ -187,6 +227,7 @@ function remove(host: HostStatus): Action {
     ],
     risk: `Do this only if the group can serve without ${name} while another host reboots.`,
     needsReason: true,
+    basis: [host.grant?.id, host.bootId],
     key: keys.host(id),
     deed: `removed the host ${name}`,
     run: order((operator, reason) => operator.decommission(id, reason), `${name} is removed.`),

@@ -90,8 +90,11 @@ export class FleetBoard {
     return this.#fault;
   }
 
+  /** The id of the host that the address names by its id or its name. */
   get chosen(): string | undefined {
-    return this.#chosen;
+    const given = this.#chosen;
+    if (given === undefined || this.#picture?.hosts.has(given) !== false) return given;
+    return this.#picture.status.hosts.find(({ name }) => name === given)?.id ?? given;
   }
 
   get active(): string | undefined {

@@ -4,7 +4,7 @@ import type { Action } from '../../../console/src/actions/action.ts';
 import type { Concern } from '../../../console/src/overview/concern.ts';
 import { viewAddress } from '../../../console/src/page/address.ts';
 import { countOf, failureText } from '../../../console/src/page/wording.ts';
-import { groupActions, hostActions, resumeHost, resumeVersion } from './fleet-actions.ts';
+import { fleetActions, groupActions, hostActions, versionActions } from './fleet-actions.ts';
 import type { FleetPicture, GroupPicture } from './fleet-picture.ts';
 
 /** Returns the hosts, versions and groups that do not go on without a person. */
@@ -21,14 +21,19 @@ export function fleetConcerns(
     actions,
   });
   const block = status.blocks.find((one) => one.isLasting && !endsSoon(one, status.hosts));
+  const paused = status.blocks.find(({ kind }) => kind === 'paused');
   const detail = 'Too many reboots into it have failed, so no host reboots into it.';
   return [
     ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
     ...[...blockedVersions].map((one) =>
-      ofFleet(`Version ${one} is blocked`, detail, [resumeVersion(one)]),
+      ofFleet(`Version ${one} is blocked`, detail, versionActions(one, status)),
     ),
     ...(block === undefined ? [] : [ofFleet('The fleet stands still', failureText(block.message))]),
+    ...(paused === undefined
+      ? []
+      : [ofFleet('The fleet is paused', failureText(paused.message), fleetActions(status))]),
     ...groups.flatMap((group) => groupConcern(group, status) ?? []),
+    ...warningsOf(status),
   ];
 }
 
@@ -66,7 +71,7 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
     return concern(
       'is quarantined',
       `${countOf(loop?.boots ?? 0, 'reboot')} for ${loop?.cause} did not help`,
-      [resumeHost(host)],
+      hostActions(host).slice(-1),
     );
   }
   const [refusal] = refusalTexts(host, now);
@@ -81,8 +86,6 @@ function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Conc
   if (block.kind === 'version_blocked' || fleet.blocks.some(({ kind }) => kind === block.kind))
     return undefined;
   const blocker = block.kind === 'full' ? hosts.find(isDown) : undefined;
-  // A failed host has a line of its own, with its actions.
-  const isOnlyHere = blocker?.isAlive === false && hostConcern(blocker, fleet.at) === undefined;
   const count = waiting === 0 ? '' : `${countOf(waiting, 'host waits', 'hosts wait')}. `;
   return {
     level: isBreakerOpen ? 'bad' : 'warn',
@@ -91,10 +94,63 @@ function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Conc
     detail: count + failureText(block.message),
     since: standstill?.since,
     link: blocker && `Show ${hostName(blocker)}`,
-    actions: isBreakerOpen
-      ? groupActions(status)
-      : isOnlyHere
-        ? hostActions(blocker).slice(0, 1)
-        : [],
+    // The host that blocks it has a line of its own, with its actions.
+    actions: isBreakerOpen ? groupActions(status) : [],
   };
+}
+
+/** Why a host that has not failed gets no reboot. */
+interface Warning {
+  /** Completes "Host web-1", and "4 hosts". */
+  readonly what: readonly [one: string, several: string];
+  /** Returns undefined if the warning does not apply. */
+  why(host: HostStatus): string | undefined;
+}
+
+const warnings: readonly Warning[] = [
+  {
+    what: ['is not connected', 'are not connected'],
+    why: ({ isAlive }) => (isAlive ? undefined : 'its agent gives no sign of life'),
+  },
+  {
+    what: ['is down', 'are down'],
+    why: ({ unfit }) => unfit && `a check is red: ${unfit}`,
+  },
+  {
+    what: ['cannot tell whether it needs a reboot', 'cannot tell whether they need a reboot'],
+    why: ({ unknownNeed }) => unknownNeed?.why,
+  },
+  {
+    what: ['gave its slot back', 'gave their slots back'],
+    why: ({ request }) => request?.gaveBack,
+  },
+];
+
+/** More hosts with the same warning share a line. */
+const linesMax = 3;
+
+/** A paused host gets no warning, because somebody has seen to it. */
+function warningsOf({ hosts, at }: FleetStatus): Concern[] {
+  let left = hosts.filter(
+    (host) => !host.grant && !host.paused && hostConcern(host, at) === undefined,
+  );
+  return warnings.flatMap(({ what: [one, several], why }): Concern[] => {
+    const found = left.filter((host) => why(host) !== undefined);
+    left = left.filter((host) => why(host) === undefined);
+    const concerns = found.slice(0, linesMax).map(
+      (host): Concern => ({
+        level: 'warn',
+        title: `Host ${hostName(host)} ${one}`,
+        address: viewAddress('fleet', host.id),
+        detail: failureText(why(host)),
+        since: undefined,
+        actions: host.isAlive ? [] : hostActions(host).slice(0, 1),
+      }),
+    );
+    const [first] = concerns;
+    if (first === undefined || found.length <= linesMax) return concerns;
+    const title = `${countOf(found.length, 'host')} ${several}`;
+    const detail = `${found.slice(0, linesMax).map(hostName).join(', ')} and others. The first: ${first.detail}`;
+    return [{ ...first, title, detail, actions: [] }];
+  });
 }

@@ -9,6 +9,7 @@ import {
   marksOf,
   orderText,
   signText,
+  unknownNeedText,
 } from '@lockstep/reboot-coordinator/description';
 import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
@@ -88,7 +89,8 @@ export function hostDetail(
 
 function trouble(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
   const concern = hostConcern(host, now);
-  const delay = delayText(host) ?? (host.unfit && `a check is red: ${host.unfit}`);
+  const delay =
+    delayText(host) ?? (host.unfit && `a check is red: ${host.unfit}`) ?? unknownNeedText(host);
   const text = concern?.detail ?? (delay && failureText(delay));
   if (!text) return nothing;
   // For a host whose agent is gone, the advice is the command for the first button.
