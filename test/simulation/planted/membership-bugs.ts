@@ -122,6 +122,6 @@ export const membershipBugs: readonly PlantedBug[] = [
       },
     ],
     effect: 'A member that lost its disk rejoins under its old id and votes again.',
-    seeds: 200,
+    seeds: 600,
   },
 ];
