@@ -160,6 +160,8 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     assert.equal(await root.get(keys.fleetPause), undefined);
     await page.evaluate("location.hash = '#fleet/first'");
     await details(page).getByText('exit 7').first().waitFor();
+    await shows(group(page, 'db').locator('.rollout'), ['0 of 5 up to date · 5 down or unknown']);
+    await page.locator('[data-host=db-1]').getByText('a check is red').waitFor();
   });
 
   test('records no release of a lock whose holder had left, and hides a secret that is duplicated', async (t) => {

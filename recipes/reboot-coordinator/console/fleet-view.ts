@@ -212,7 +212,7 @@ function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResu
   return html`
     ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
     ${isBreakerOpen ? tag('bad', 'breaker open', '') : nothing}
-    ${paused === undefined ? nothing : tag('warn', `paused by ${orderText(paused)}`, momentText(paused.at))}
+    ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${momentText(paused.until)}`} by ${orderText(paused)}`, momentText(paused.at))}
     ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${momentText(window.until)}`, window.message)}`;
 }
 
@@ -224,7 +224,18 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
   const isTabbed = id === tabbed;
   const isChosen = id === chosen;
   const time = secondsText((now - since) / 1000);
-  const seen = [state, name, version, time, isAlive, paused, isQuarantined, isTabbed, isChosen];
+  const seen = [
+    state,
+    name,
+    version,
+    time,
+    isAlive,
+    paused,
+    isQuarantined,
+    isTabbed,
+    isChosen,
+    doubtOf(host),
+  ];
   return guard(
     seen,
     () => html`
@@ -241,10 +252,16 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
   );
 }
 
+/** Returns what is wrong with a host whose state does not say so. */
+function doubtOf({ grant, unfit, unknownNeed }: HostStatus): string | undefined {
+  if (grant !== undefined) return undefined;
+  return unfit ? 'a check is red' : unknownNeed && 'cannot tell';
+}
+
 function markLines(host: HostStatus): TemplateResult | typeof nothing {
-  const found = marksOf(host);
-  if (found.length === 0) return nothing;
-  const line = (mark: HostSign) => html`
-    <span class="mark ${mark}">${signIcon(mark)}${signText(mark)}</span>`;
-  return html`<span class="marks">${found.map(line)}</span>`;
+  const [found, doubt] = [marksOf(host), doubtOf(host)];
+  if (found.length === 0 && doubt === undefined) return nothing;
+  const line = (mark: HostSign, text = signText(mark)) => html`
+    <span class="mark ${mark}">${signIcon(mark)}${text}</span>`;
+  return html`<span class="marks">${found.map((mark) => line(mark))}${doubt && line('failed', doubt)}</span>`;
 }

@@ -19,10 +19,12 @@ const parts = [
   ['rebooting', 'in progress'],
   ['failed', 'failed or overdue'],
   ['waiting', 'waiting'],
+  ['absent', 'down or unknown'],
 ] as const;
 
-function partOf({ state }: HostStatus): (typeof parts)[number][0] {
-  if (state === 'idle' || state === 'done') return 'done';
+function partOf({ state, isAlive, unfit, unknownNeed }: HostStatus): (typeof parts)[number][0] {
+  if (state === 'idle' || state === 'done')
+    return isAlive && !unfit && !unknownNeed ? 'done' : 'absent';
   if (state === 'failed' || state === 'overdue') return 'failed';
   return state === 'waiting' ? 'waiting' : 'rebooting';
 }
