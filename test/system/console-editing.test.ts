@@ -111,6 +111,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.client.put('merge/a', limits({ limit51: 5100 }));
     await shows(page.locator('#conflict :is(del, ins)'), ['"limit51": 51,', '"limit51": 5100,']);
     await button(page, 'Merge both changes').click();
+    await editor(page).press('Control+Z');
     await suite.client.put('merge/a', limits({ limit51: 5100, limit3: 7, limit9: 900 }));
     await shows(page.locator('#conflict .lost'), ['"limit3": 7,']);
     await button(page, 'Merge the rest').click();
@@ -262,6 +263,61 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await page.reload();
     await page.getByText('The store no longer has older versions.').waitFor();
     await shows(page.locator('.history .change'), [/^Changed/]);
+  });
+
+  test('restores a version with the type that it had', async (t) => {
+    const file = join(temporaryDirectory(), 'app.json');
+    const command = (...words: string[]) => lockstep([...words, '--endpoints', suite.address]);
+    for (const text of ['{"pin":"1234","debug":false}', '{"debug":"verbose"}']) {
+      await writeFile(file, text);
+      await command('import', file, 'kinds/', '--delete', '--yes');
+    }
+    const page = await suite.open(t, 'keys/kinds/debug');
+    await button(page, 'Restore version 1').click();
+    await confirm(page, 'Restore');
+    await page.evaluate("location.hash = '#keys/kinds/pin'");
+    await button(page, 'Restore').click();
+    await confirm(page, 'Restore');
+    const { stdout } = await command('export', 'kinds/');
+    assert.deepEqual(JSON.parse(stdout), { debug: false, pin: '1234' });
+  });
+
+  test('undoes a whole change, also the keys that the page does not list, and shows its deletions first', async (t) => {
+    const names = Array.from({ length: 250 }, (_, at) => `k${at}`);
+    await suite.client.txn({
+      large: true,
+      success: names.map((name) => op.put(`moved/a/${name}`, name)),
+    });
+    const moves = names.flatMap((name) => [
+      op.delete(`moved/a/${name}`),
+      op.put(`moved/b/${name}`, name),
+    ]);
+    await suite.client.txn({ large: true, success: moves });
+    const page = await suite.open(t, 'keys/moved/b/');
+    await page.locator('.log .undo').first().click();
+    await shows(plan(page).first().locator('.tag'), ['delete']);
+    await confirm(page, 'Undo');
+    assert.deepEqual(
+      await suite.values('moved/'),
+      Object.fromEntries(names.map((name) => [`a/${name}`, name])),
+    );
+  });
+
+  test('switches no other flag when the chosen key is deleted, and the same one when rows move', async (t) => {
+    for (const name of ['b', 'c', 'd']) await suite.client.put(`cursor/${name}`, 'true');
+    const page = await suite.open(t, 'keys/cursor/');
+    await row(page, 'd').waitFor();
+    const press = (key: string) => page.locator('#key-rows').press(key);
+    await press('Home');
+    await suite.client.delete('cursor/b');
+    await row(page, 'b').waitFor({ state: 'detached' });
+    await press(' ');
+    await press('End');
+    await suite.client.put('cursor/a', 'true');
+    await row(page, 'a').waitFor();
+    await press(' ');
+    await page.getByText('cursor/d is now false').first().waitFor();
+    assert.deepEqual(await suite.values('cursor/'), { a: 'true', c: 'true', d: 'false' });
   });
 
   test('restores a key that was deleted before the page was opened', async (t) => {

@@ -43,6 +43,7 @@ const theme = EditorView.theme({
 export class CodeEditor {
   readonly #view: EditorView;
   readonly #mode = new Compartment();
+  readonly #history = new Compartment();
   #state: FieldState;
 
   /** @param root a shadow root. CodeMirror adds its styles to that in a way that the content security policy allows. */
@@ -61,7 +62,12 @@ export class CodeEditor {
       extensions: [
         this.#mode.of(modeOf(state)),
         keymap.of([...standardKeymap, ...historyKeymap]),
-        [history(), lineNumbers(), highlightSpecialChars(), EditorView.lineWrapping],
+        [
+          this.#history.of(history()),
+          lineNumbers(),
+          highlightSpecialChars(),
+          EditorView.lineWrapping,
+        ],
         [syntaxHighlighting(colours), theme, report],
       ],
     });
@@ -73,7 +79,10 @@ export class CodeEditor {
     if (state.text !== before.text) {
       this.#view.dispatch({
         changes: { from: 0, to: this.#view.state.doc.length, insert: state.text },
+        effects: this.#history.reconfigure([]),
       });
+      // The undo steps begin anew: going back before a merge would drop the change of somebody else.
+      this.#view.dispatch({ effects: this.#history.reconfigure(history()) });
     }
     if (state.isJson !== before.isJson || state.label !== before.label) {
       this.#view.dispatch({ effects: this.#mode.reconfigure(modeOf(state)) });

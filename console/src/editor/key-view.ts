@@ -12,7 +12,7 @@ import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
 import { fault, readOnlyTag, tool, writingTool, written } from '../page/parts.ts';
 import { bytesText, countText, keyText, nameText } from '../page/wording.ts';
-import { startTransfer } from '../transfer/start-view.ts';
+import { startRestore, startTransfer } from '../transfer/start-view.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { bestForm } from '../values/value-form.ts';
 import { differenceBox, flagSwitch, formChoice, valueBox } from '../values/value-view.ts';
@@ -77,7 +77,7 @@ function standing(console: Console, open: OpenKey): TemplateResult {
       <div class="actions"><button ?disabled=${!mayWrite} @click=${edit}>Create it</button></div></div>`;
   }
   const restore = () => {
-    open.restore(shown);
+    startRestore(console, open, shown);
     focus('key-title');
   };
   return html`

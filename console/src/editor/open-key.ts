@@ -131,16 +131,6 @@ export class OpenKey {
     return this.#state === 'present' || (this.#state === 'absent' && version.lease === noLease);
   }
 
-  restore(version: KeyValue): void {
-    this.#writer.start({
-      key: this.key,
-      seen: this.#kv,
-      value: valueIn(version),
-      outcome: 'is restored',
-    });
-    this.showVersion(undefined);
-  }
-
   /** Starts an edit with the value on display. */
   edit(): void {
     const value = valueIn(this.shown);

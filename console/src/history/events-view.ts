@@ -2,11 +2,11 @@ import { type ByteString, textFromBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
-import { folderOf, fragmentOf, keyAddress, parentOf } from '../page/address.ts';
+import { fragmentOf, keyAddress } from '../page/address.ts';
 import { icon } from '../page/icons.ts';
 import { checkbox, withEnd, written } from '../page/parts.ts';
 import { countOf, keyText } from '../page/wording.ts';
-import { startTransfer } from '../transfer/start-view.ts';
+import { startUndo } from '../transfer/start-view.ts';
 import { idOf, type LoggedEvent } from './event-log.ts';
 
 /** Shows the last changes of the folder, or of all keys in a view of its own. */
@@ -55,17 +55,6 @@ function row(console: Console, event: LoggedEvent, at: number): TemplateResult {
         ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
       </span>
       <span class="change"><span class="verb">${verb}</span> ${written(event, now)}</span>
-      ${canUndo ? html`<button class="plain undo" aria-label="Undo this change of ${name}" @click=${() => undo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
+      ${canUndo ? html`<button class="plain undo" aria-label="Undo this change of ${name}" @click=${() => startUndo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
     </li>`;
-}
-
-/** Undoes the whole revision, as far as it is in the folder that the listed keys of the revision share. */
-function undo(console: Console, { key, modRevision: revision }: LoggedEvent): void {
-  const { events } = console.recent.log;
-  const keys = events.filter((one) => one.modRevision === revision).map((one) => one.key);
-  let folder = folderOf(key);
-  while (!keys.every((one) => one.startsWith(folder))) folder = parentOf(folder);
-  const exact = keys.length === 1;
-  const from = textFromBytes(exact ? key : folder) ?? '';
-  startTransfer(console, { kind: 'revert', from, exact, revision });
 }

@@ -7,6 +7,7 @@ import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
 import { written } from '../page/parts.ts';
 import { bytesOf } from '../page/wording.ts';
+import { startRestore } from '../transfer/start-view.ts';
 import { differenceBox } from '../values/value-view.ts';
 import { type KeyChange, verbOf } from './key-change.ts';
 
@@ -43,7 +44,7 @@ function version(console: Console, open: OpenKey, change: KeyChange): TemplateRe
     focus('key-title');
   };
   const restore = () => {
-    open.restore(kv);
+    startRestore(console, open, kv);
     focus('key-title');
   };
   const actions = html`

@@ -12,8 +12,8 @@ export class KeyBrowser {
   readonly feed: KeyFeed;
   /** The folders whose subfolders the tree shows. */
   readonly expanded = new Set<ByteString>();
-  /** The position of the row that the keyboard has chosen; -1 for none. */
-  active = -1;
+  /** The row that the keyboard has chosen, and where it was last. */
+  #active: { readonly id: string; at: number } | undefined;
   /** How far the table is scrolled, in pixels. */
   scrollTop = 0;
   #address = viewAddress('keys');
@@ -36,6 +36,23 @@ export class KeyBrowser {
   /** The last address of the view, also while another view is shown. */
   get address(): Address {
     return this.#address;
+  }
+
+  /** The position of the chosen row; -1 for none. The choice stays with its key when rows move, and ends when the key is deleted. */
+  get active(): number {
+    const active = this.#active;
+    if (active === undefined) return -1;
+    const { rows } = this.listing;
+    const row = rows[active.at];
+    if (row === undefined || idOf(row) !== active.id)
+      active.at = rows.findIndex((one) => idOf(one) === active.id);
+    if (active.at < 0) this.#active = undefined;
+    return active.at;
+  }
+
+  set active(at: number) {
+    const row = at < 0 ? undefined : this.listing.rows[at];
+    this.#active = row && { id: idOf(row), at };
   }
 
   get showsSecrets(): boolean {

@@ -9,8 +9,10 @@ import {
   type Comparison,
   type Difference,
   inKeyOrder,
+  isOfShape,
   keyIn,
   overlap,
+  planOf,
   StoredKeys,
 } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
@@ -25,7 +27,7 @@ export type Job =
       /** A folder, or a key if `exact` is set. For an import, the folder that is proposed. */
       readonly from: string;
       readonly exact?: boolean;
-      /** For `revert`: the change to undo. */
+      /** For `revert`: the change to undo. For the `restore` of a key: the version to return to. */
       readonly revision?: number;
     }
   | { readonly kind: 'undo'; readonly comparison: Comparison };
@@ -102,14 +104,15 @@ export function isRecord(kv: Parameters<typeof isInternal>[0]): boolean {
 /** Compares as `lockstep revert` does with `--at` or `--change`, but leaves the records of programs alone. */
 async function reversal(
   client: Client,
-  { from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
-  { time, isPartial }: Choices,
+  { kind, from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
+  { time, isPartial }: Pick<Choices, 'time' | 'isPartial'>,
   note: (sentence: string) => void,
 ): Promise<Comparison | undefined> {
-  const moment = revision !== undefined ? revision - 1 : time && new Date(time);
+  const until = kind === 'revert' ? revision : undefined;
+  const moment = until !== undefined ? until - 1 : (revision ?? (time && new Date(time)));
   if (!moment) return undefined;
   const selector = exact ? { key: from } : { prefix: from };
-  const request = { selector, moment, until: revision, isPartial, note };
+  const request = { selector, moment, until, isPartial, note };
   const comparison = await revertComparison(client, request);
   const textOf = (bytes: Uint8Array): string => textFromBytes(bytesFromArray(bytes)) ?? '';
   const isOfProgram = ({ current, target }: Difference): boolean =>
@@ -117,6 +120,22 @@ async function reversal(
       ? isRecord({ wireKey: textOf(target.key), wireValue: textOf(target.value), lease: noLease })
       : isRecord(current);
   return { ...comparison, includes: (one) => !isOfProgram(one) && comparison.includes(one) };
+}
+
+/** Returns false if a restore certainly changes only values, and not the types that their document has for them. */
+export async function mayRetype(
+  client: Client,
+  job: Exclude<Job, { kind: 'undo' }>,
+): Promise<boolean> {
+  try {
+    const comparison = await reversal(client, job, { time: undefined, isPartial: false }, () => {});
+    return (
+      comparison === undefined ||
+      (await planOf(client, comparison, () => {})).changes.some(isOfShape)
+    );
+  } catch {
+    return true;
+  }
 }
 
 function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {

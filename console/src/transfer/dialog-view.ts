@@ -16,10 +16,13 @@ import { checkbox, choice, clusterTag, fault, tool, typedIn, withEnd } from '../
 import { countOf, countText, failureText, keyText, momentText } from '../page/wording.ts';
 import { isSecretName } from '../values/secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
+import { scopeOfChange } from './change-scope.ts';
 import type { Job } from './comparisons.ts';
 import { Export, type ExportedFile } from './export.ts';
 import { lastMoments, type Moment } from './moments.ts';
 import { type Plan, Transfer } from './transfer.ts';
+
+export { mayRetype } from './comparisons.ts';
 
 const formatLabels: Readonly<Record<DocumentFormat, string>> = {
   json: 'JSON',
@@ -32,7 +35,7 @@ const previewCharactersMax = 50_000;
 export function showTransfer(console: Console, job: Job): void {
   const transfer = new Transfer(console.client, job, console.changed);
   let moments: readonly Moment[] = [];
-  if (job.kind === 'restore') {
+  if (job.kind === 'restore' && !job.exact) {
     // Without them, the user can still enter a time.
     lastMoments(console.client, job.from).then(
       (found) => {
@@ -48,6 +51,18 @@ export function showTransfer(console: Console, job: Job): void {
     staysOpen: () => transfer.state === 'writing' || transfer.choices.text !== '',
     close: () => transfer.close(),
   });
+}
+
+export async function showUndo(
+  console: Console,
+  change: Parameters<typeof scopeOfChange>[2],
+): Promise<void> {
+  const scope = await scopeOfChange(
+    console.client,
+    console.currentUser.rangesIn(emptyBytes),
+    change,
+  );
+  showTransfer(console, { kind: 'revert', ...scope, revision: change.modRevision });
 }
 
 export function showExport(console: Console, folder: string): void {
@@ -97,7 +112,7 @@ function transferContent(
         : 'Enter the new name.';
   return html`
     <h2 id="dialog-title">${verbOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
-    ${job.kind === 'restore' ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job)}
+    ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
       ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
     </div>
@@ -116,7 +131,7 @@ function fields(
   transfer: Transfer,
   { kind, exact }: Exclude<Job, { kind: 'undo' }>,
 ): TemplateResult | typeof nothing {
-  if (kind === 'delete' || kind === 'revert') return nothing;
+  if (kind === 'delete' || kind === 'revert' || kind === 'restore') return nothing;
   const { to, deletes } = transfer.choices;
   const label =
     kind === 'import'
@@ -207,7 +222,7 @@ function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: HiddenKey
       ${shown.map((one) => planItem(one, hiddenKey))}
       ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${key}</span><p class="quiet">${how}</p></li>`)}
     </ul>
-    ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}</p>`}`;
+    ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}; deletions and changes are listed first</p>`}`;
 }
 
 function planItem(difference: Difference, hiddenKey: HiddenKey): TemplateResult {

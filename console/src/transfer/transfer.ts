@@ -175,11 +175,17 @@ export class Transfer {
       notes.add(note),
     );
     if (comparison === undefined) return undefined;
-    const shown: Difference[] = [];
+    const first: Difference[] = [];
+    const byType: Record<Difference['type'], Difference[]> = { delete: [], change: [], add: [] };
+    let count = 0;
     const plan = await planOf(this.#client, comparison, (difference) => {
       signal.throwIfAborted();
-      if (shown.length < shownMax) shown.push(difference);
+      count++;
+      for (const list of [first, byType[difference.type]])
+        if (list.length < shownMax) list.push(difference);
     });
+    // If not all can be shown, additions matter least, because they lose no value.
+    const shown = count <= shownMax ? first : Object.values(byType).flat().slice(0, shownMax);
     return { ...plan, shown, notes: [...notes] };
   }
 }

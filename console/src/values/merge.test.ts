@@ -23,3 +23,12 @@ test('merge() keeps the own lines where both have changed a place, and reports t
   assert.deepEqual(merged('abc', 'aBc', 'ac'), ['aBc', '', 1]);
   assert.deepEqual(merged('ab', 'axb', 'ayb'), ['axb', 'y', 1]);
 });
+
+test('merge() does not take a setting that both have added, in different places', () => {
+  const { text, lost } = merge('a: 1\nb: 2', 'wait: 5\na: 1\nb: 2', 'a: 1\nb: 2\nwait: 60');
+  assert.deepEqual([text, lost], ['wait: 5\na: 1\nb: 2', ['wait: 60']]);
+  assert.equal(
+    merge('a:\n x: 1\nb:\n x: 1', 'a:\n x: 2\nb:\n x: 1', 'a:\n x: 1\nb:\n x: 3').collisions,
+    0,
+  );
+});

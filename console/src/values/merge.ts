@@ -26,7 +26,9 @@ export function merge(base: string, mine: string, theirs: string): Merged {
   const own = editsOf(lines, mine.split('\n'));
   const other = editsOf(lines, theirs.split('\n'));
   const others = other.filter((one) => !own.some((edit) => isSame(edit, one)));
-  const lost = others.filter((one) => own.some((edit) => collide(edit, one)));
+  const lost = others.filter((one) =>
+    own.some((edit) => collide(edit, one) || addSameName(lines, edit, one)),
+  );
   const edits = [...own, ...others.filter((one) => !lost.includes(one))];
   let [result, at]: [string[], number] = [[], 0];
   for (const edit of edits.sort((a, b) => a.from - b.from || a.to - b.to)) {
@@ -69,4 +71,19 @@ function isSame(a: Edit, b: Edit): boolean {
 /** Two insertions at one place collide, because their order is unknown. */
 function collide(a: Edit, b: Edit): boolean {
   return (a.from < b.to && b.from < a.to) || (a.from === b.from && a.to === b.to);
+}
+
+/** Two edits also collide in different places if both add the same setting, as in `"timeout": 5` or `TIMEOUT=5`. */
+function addSameName(base: readonly string[], a: Edit, b: Edit): boolean {
+  const [one = [], other = []] = [a, b].map(({ from, to, lines }) => {
+    const replaced = new Set(namesIn(base.slice(from, to)));
+    return namesIn(lines).filter((name) => !replaced.has(name));
+  });
+  const names = new Set(one);
+  return other.some((name) => names.has(name));
+}
+
+/** The indentation is part of a name. */
+function namesIn(lines: readonly string[]): string[] {
+  return lines.flatMap((line) => /^\s*"?[\w. -]{1,200}"?(?=[:=])/.exec(line)?.[0] ?? []);
 }

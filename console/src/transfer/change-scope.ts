@@ -1,0 +1,35 @@
+import { type Client, KeyHistory, WatchEvent } from '@lockstep/client';
+import { type ByteString, textFromBytes } from '@lockstep/client/protocol';
+import { isInternal } from '../keys/key-index.ts';
+import { type KeyRange, selectorOf } from '../keys/key-range.ts';
+import { folderOf, parentOf } from '../page/address.ts';
+import { bytesOf } from '../page/wording.ts';
+
+/**
+ * Returns the key, or else the folder, that has all keys of a revision. The page may list only some of them, such as one half of
+ * a rename.
+ * @param readable the keys that the user may read.
+ */
+export async function scopeOfChange(
+  client: Client,
+  readable: readonly KeyRange[],
+  { key, modRevision }: { readonly key: ByteString; readonly modRevision: number },
+): Promise<{ readonly from: string; readonly exact: boolean }> {
+  const keys = new Set([key]);
+  for (const range of readable) {
+    const kv = { key: '', value: '', createRevision: 0, modRevision, version: 0 };
+    // No key is empty, so the changes before this one begin with all of its revision.
+    let before: WatchEvent | undefined = new WatchEvent({ type: 'delete', kv });
+    while (before?.revision === modRevision) {
+      const options = { before, keysOnly: true, limit: 1_000 } as const;
+      const { events, more } = await new KeyHistory(client).changes(selectorOf(range), options);
+      for (const { revision, kv: written } of events)
+        if (revision === modRevision && !isInternal(written)) keys.add(bytesOf(written.wireKey));
+      before = more ? events.at(-1) : undefined;
+    }
+  }
+  let folder = folderOf(key);
+  for (const one of keys) while (!one.startsWith(folder)) folder = parentOf(folder);
+  const exact = keys.size === 1;
+  return { from: textFromBytes(exact ? key : folder) ?? '', exact };
+}
