@@ -33,8 +33,6 @@ interface Holding {
 
 /** Most locks are released before, and need no watch. A watch starts at the token of the lock, so it misses no event. */
 const watchAfterMs = 100;
-/** The member should not have to end a watch while the next holder waits for the release. */
-const unwatchAfterMs = 20;
 const keysPerWatch = 64;
 /** The delay before a refused watch is retried. */
 const retryMs = 1_000;
@@ -160,7 +158,8 @@ export class HeldLocks {
       if (known === undefined) continue;
       known.leave = () => {
         left.delete(lock);
-        if (left.size === 0) this.#session.client.clock.after(unwatchAfterMs, () => stop.abort());
+        // Later, because the next holder waits for the release.
+        if (left.size === 0) this.#session.client.clock.after(0, () => stop.abort());
       };
     }
     const byKey = new Map(group.flatMap((lock) => lock.keys.map((key) => [key, lock])));

@@ -27,7 +27,8 @@ export function checkedName(name: string): string {
 /** What a queue entry belongs to. Entries of released versions and of `etcdctl lock` have no kind. */
 export type QueueKind = 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job';
 
-const idStart = nanoid(13);
+/** Made at the first use, because Cloudflare Workers give no random bytes while a module loads. */
+let idStart: string | undefined;
 let entries = 0;
 
 /**
@@ -35,6 +36,7 @@ let entries = 0;
  * member keeps the keys of released locks next to each other in its index.
  */
 export function newEntryId(lease: LeaseId, kind: QueueKind | undefined): string {
+  idStart ??= nanoid(13);
   const id = idStart + (entries++).toString(36).padStart(8, '0');
   return `${leaseInHex(lease)}.${kind === undefined ? '' : `${kind}-`}${id}`;
 }

@@ -257,7 +257,7 @@ export const groupRows = {
   },
   checks: {
     kind: 'checks',
-    help: 'health check of each host; a host that fails it counts as down',
+    help: 'check that must pass after a reboot',
     unset: 'none beside those of the agents',
     remove: 'remove the checks of the group',
   },
