@@ -101,9 +101,8 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await root.put('secret/a', 'x', { lease: id });
     await page.getByRole('link', { name: 'Leases' }).click();
     await page.getByText('with keys that you may not read').waitFor();
-    await page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` }).click();
-    await page.getByRole('button', { name: 'Revoke', exact: true }).click();
-    await page.getByText(/You may not delete all keys of this lease/).waitFor();
+    const revoke = page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` });
+    assert.equal(await revoke.isDisabled(), true);
     await page.getByRole('link', { name: 'Fleet' }).click();
     await page.getByText(/You may not read the records of the fleet/).waitFor();
     await root.leases.revoke(id);
