@@ -28,7 +28,7 @@ test('a semaphore keeps its limit when processes of all versions compete and res
 });
 
 test('each of several locks has one holder when processes of all versions acquire them together', async (t) => {
-  const { entries } = await contendForSeveral(t, 4, size);
+  const { entries } = await contendForSeveral(t, 5, size);
   assert.ok(entries > 10, `${entries} acquisitions of the least used lock`);
 });
 

@@ -6,8 +6,8 @@ import { crashPoints } from './crash-points.ts';
 import { planOf } from './plan.ts';
 import { simulate } from './simulate.ts';
 
-/** The first seed of each group. Together, the sixty seeds reach all situations but the rare ones. */
-const groups = [41, 56, 71, 86];
+/** The first seed of each group. Together, these seeds reach all situations but the rare ones. */
+const groups = [41, 56, 71, 86, 101];
 const seedsPerGroup = 15;
 
 /** Situations that the fixed seeds may miss; longer runs must reach them. */
