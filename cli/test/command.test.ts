@@ -160,6 +160,18 @@ test('health exits with 1 if an endpoint is unhealthy', async (t) => {
   assert.match(stdout.toString(), /is unhealthy: .*no leader/);
 });
 
+test('health and status warn of endpoints that belong to separate clusters', async (t) => {
+  const [{ member: one }, { member: two }] = [await start(t), await start(t)];
+  for (const verb of ['health', 'status']) {
+    const warning = async () =>
+      (await lockstep([verb, '--endpoints', `${one.address},${two.address}`])).stderr;
+    two.clusterId = one.clusterId;
+    assert.equal(await warning(), '');
+    two.clusterId = '78';
+    assert.match(await warning(), new RegExp(`2 separate clusters.*\\n.*\\n.*78: ${two.address}`));
+  }
+});
+
 test('move-leader accepts the name of a member, and lists the members if the name is unknown', async (t) => {
   const store = new TestStore();
   const one = await FakeMember.start({ store, memberId: '1' });

@@ -11,7 +11,7 @@ import {
   verb,
   withClient,
 } from '../shell/index.ts';
-import { endpointsToCheck } from './status.ts';
+import { endpointsToCheck, separateClusters } from './status.ts';
 
 interface Finding {
   readonly endpoint: string;
@@ -39,7 +39,11 @@ export function healthVerb(path: string): Verb {
       if (alive && cluster) throw new UsageError('--alive and --cluster exclude each other');
       if (alive) return aliveness(context);
       const endpoints = await endpointsToCheck(context, cluster);
-      const findings = await Promise.all(endpoints.map((endpoint) => probe(context, endpoint)));
+      const probes = await Promise.all(endpoints.map((endpoint) => probe(context, endpoint)));
+      const findings = probes.map(({ finding }) => finding);
+      const ids = probes.flatMap(({ finding, clusterId }) =>
+        clusterId === undefined ? [] : [[finding.endpoint, clusterId] as const],
+      );
       return {
         json: findings,
         text: findings.map((finding) => sentence(context.io, finding)),
@@ -47,6 +51,7 @@ export function healthVerb(path: string): Verb {
           head: ['endpoint', 'healthy', 'took', 'reason'],
           rows: findings.map(cells),
         }),
+        warnings: separateClusters(ids),
         exitCode: findings.every(({ healthy }) => healthy) ? exitCodes.ok : exitCodes.refused,
       };
     },
@@ -61,26 +66,31 @@ async function aliveness({ timeoutMs }: Context): Promise<Answer> {
   return { text: '', warnings: [reason], exitCode: exitCodes.refused };
 }
 
-async function probe(context: Context, endpoint: string): Promise<Finding> {
+async function probe(
+  context: Context,
+  endpoint: string,
+): Promise<{ finding: Finding; clusterId: string | undefined }> {
   // The time of the read must not include loading the client.
   await import('@lockstep/client');
   const start = performance.now();
   let reason = '';
+  let clusterId: string | undefined;
   try {
-    await withClient(context, read, { endpoints: [endpoint] });
+    clusterId = await withClient(context, read, { endpoints: [endpoint] });
   } catch (error) {
     // Join the lines for a table cell.
     const { message } = describeFailure(error, { endpoints: [endpoint] });
     reason = message.replace(/\n\s*\(/g, ' (').replace(/\n\s*/g, '; ');
   }
   const tookMs = Math.round((performance.now() - start) * 10) / 10;
-  return { endpoint, healthy: reason === '', tookMs, reason };
+  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, clusterId };
 }
 
-async function read(client: Client): Promise<void> {
+/** Resolves to the id of the cluster. */
+async function read(client: Client): Promise<string> {
   const { DeniedError, LockstepError, Maintenance, Members } = await import('@lockstep/client');
   try {
-    await client.range('health', { countOnly: true });
+    return (await client.range('health', { countOnly: true })).header.clusterId;
   } catch (error) {
     if (!(error instanceof DeniedError)) throw error;
     // Without the permission to read, list the members: every user may, and it requires a quorum too. Corrupt members also
@@ -91,6 +101,7 @@ async function read(client: Client): Promise<void> {
     if (alarms.some((one) => one.alarm === 'corrupt' && isOwn(one))) {
       throw new LockstepError('corrupt', 'etcdserver: corrupt cluster');
     }
+    return header.clusterId;
   }
 }
 

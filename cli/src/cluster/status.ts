@@ -54,8 +54,26 @@ async function statusOf(context: Context, endpoints: readonly string[]): Promise
     text: () => rows.map(sentence),
     table: () =>
       rows.length === 0 ? [] : [{ head, rows: rows.map(cells) }, ...rows.flatMap(errorLines)],
+    warnings: separateClusters(
+      rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId]),
+    ),
     exitCode,
   };
+}
+
+/** Returns a warning if the endpoints are not of one cluster, as after a start without `initial-cluster`. */
+export function separateClusters(
+  ids: readonly (readonly [endpoint: string, clusterId: string])[],
+): string[] {
+  const clusters = new Map<string, string[]>();
+  for (const [endpoint, id] of ids) clusters.set(id, [...(clusters.get(id) ?? []), endpoint]);
+  if (clusters.size < 2) return [];
+  const lines = [...clusters].map(
+    ([id, endpoints]) => `\n  cluster ${id}: ${endpoints.join(', ')}`,
+  );
+  return [
+    `these endpoints belong to ${clusters.size} separate clusters, which do not share keys or locks; members of one cluster need the same --initial-cluster${lines.join('')}`,
+  ];
 }
 
 /** Returns the given endpoints, or those of all members for `--cluster` and `--discovery-srv`. */
