@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { Auth } from '@lockstep/client';
+import { Auth, Client } from '@lockstep/client';
 import { inspectJob, type JobTask, PeriodicJob } from '@lockstep/election';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
 import { rowsOf } from './support/outcomes.ts';
@@ -97,8 +97,21 @@ describe('jobs', () => {
     await auth.grantRole('joe', 'mail');
     await auth.enable();
     const { stderr, exitCode } = await member.at('--user', 'joe:pw', 'jobs');
-    assert.match(stderr, /permission denied\n.* others add a prefix: lockstep jobs PREFIX/);
+    assert.match(stderr, /permission denied\n.* a prefix whose keys you may read/);
     assert.equal(exitCode, 1);
     assert.match(await show('mail/', '--user', 'joe:pw'), /^mail\/send\n/);
+  });
+
+  test('a user with the rights of one job sees this job by its name', async (t) => {
+    const root = new Client({
+      endpoints: member.client.endpoint,
+      auth: { name: 'root', password: 'pw' },
+    });
+    t.after(() => root.close());
+    await root.put('bill.last-run', JSON.stringify({ number: 1, startedAt: 0 }));
+    for (const prefix of ['bill/', 'bill.'])
+      await new Auth(root).grantPermission('mail', 'read', { prefix });
+    assert.match(await show('bill', '--user', 'joe:pw'), /^bill\n/);
+    assert.equal((await member.at('--user', 'joe:pw', 'jobs', 'bil')).exitCode, 1);
   });
 });

@@ -53,8 +53,7 @@ const orders: Readonly<Record<string, Order>> = {
   async run(client, name) {
     const { DeadlineError } = await import('@lockstep/client');
     const { inspectJob, runJobNow } = await import('@lockstep/election');
-    const { leader, lastRun, nextAt } = await inspectJob(client, name);
-    if ((leader ?? lastRun ?? nextAt) === undefined)
+    if (!exists(await inspectJob(client, name)))
       throw new UsageError(`there is no job ${JSON.stringify(name)}`);
     const run = await runJobNow(client, name).catch((error: unknown) => {
       // The store has answered, so the advice for its timeouts would mislead.
@@ -87,22 +86,33 @@ function orderOf(word: string): Order {
 }
 
 async function list(context: Context, prefix: string): Promise<Answer> {
-  const { DeniedError } = await import('@lockstep/client');
-  const { listJobs } = await import('@lockstep/election');
-  const found = await withClient(context, (client) => listJobs(client, { prefix })).catch(
-    (error: unknown) => {
-      if (prefix !== '' || !(error instanceof DeniedError)) throw error;
-      const hint =
-        'all jobs are listed only for users who can read all keys; others add a prefix: lockstep jobs PREFIX';
-      throw new DeniedError(error.code, `${error.message}\n  ${hint}`, { cause: error });
-    },
-  );
+  const found = await withClient(context, (client) => readableJobs(client, prefix));
   return {
     json: found.map(reply),
     text: () => (found.length === 0 ? nothing(prefix) : found.map(sentences).join('')),
     table: () => ({ head, rows: found.map(row) }),
     warnings: found.length === 0 && context.io.stderr.isTTY === true ? [hintFor(prefix)] : [],
   };
+}
+
+/** The user of a job may read its keys, but not all keys that begin with its name. Such a user gets this one job. */
+async function readableJobs(client: Client, prefix: string): Promise<readonly JobStatus[]> {
+  const { DeniedError } = await import('@lockstep/client');
+  const { inspectJob, listJobs } = await import('@lockstep/election');
+  try {
+    return await listJobs(client, { prefix });
+  } catch (error) {
+    if (!(error instanceof DeniedError)) throw error;
+    const job = prefix === '' ? undefined : await inspectJob(client, prefix).catch(() => undefined);
+    if (job !== undefined && exists(job)) return [job];
+    const hint =
+      'give the whole name of a job, or a prefix whose keys you may read, such as: lockstep jobs mail/';
+    throw new DeniedError(error.code, `${error.message}\n  ${hint}`, { cause: error });
+  }
+}
+
+function exists({ leader, lastRun, nextAt }: JobStatus): boolean {
+  return (leader ?? lastRun ?? nextAt) !== undefined;
 }
 
 function nothing(prefix: string): string {
