@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { describe, test } from 'node:test';
+import { PeriodicJob } from '@lockstep/election';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
 
@@ -24,6 +25,18 @@ describe('unlock', () => {
     assert.match(stdout.toString(), /has stopped/);
     assert.equal(exitCode, 0);
     assert.equal((await member.at('unlock', 'a')).stdout.toString(), 'the lock "a" is free\n');
+  });
+
+  test('names the leader of a job that has the name of the lock', async (t) => {
+    const runs = new EventEmitter();
+    const hasStarted = once(runs, 'run');
+    const options = { everyMs: 3_600_000, identity: 'host-1', task: () => void runs.emit('run') };
+    const job = new PeriodicJob(member.client, 'report', options);
+    const running = job.run();
+    t.after(() => Promise.all([job.stop(), running]));
+    await hasStarted;
+    const { stderr } = await member.at('unlock', 'report', '--yes');
+    assert.match(stderr, /^lockstep: a job or an election of this name is led by host-1.*\n$/);
   });
 
   test('takes a permit only from the holder with the token', async () => {

@@ -38,8 +38,10 @@ lockstep unlock nightly --holder 42 --yes`,
     const title = `the lock "${printableText(name)}"`;
     return withClient(context, async (client) => {
       const holders = await holdersOf(client, name);
-      if (holders.length === 0)
-        return { json: { name, holder: null, outcome: 'free' }, text: `${title} is free\n` };
+      if (holders.length === 0) {
+        const json = { name, holder: null, outcome: 'free' };
+        return { json, text: `${title} is free\n`, warnings: await leadersNamed(client, name) };
+      }
       const [holder, another] = holders.filter((one) => token === undefined || one.token === token);
       if (holder === undefined || (another !== undefined && token === undefined)) {
         const why =
@@ -89,6 +91,17 @@ async function holdersOf(client: Client, name: string): Promise<readonly LockHol
     ),
   ]);
   return [...(holder === undefined ? [] : [holder]), ...holders, ...permits];
+}
+
+/** Returns a warning for an election or a job of this name, which the user may have meant. */
+async function leadersNamed(client: Client, name: string): Promise<string[]> {
+  const { inspectElection } = await import('@lockstep/election');
+  // The user of a lock may lack the right to read these keys.
+  const leader = (await inspectElection(client, name).catch(() => undefined))?.leader;
+  if (leader === undefined) return [];
+  return [
+    `a job or an election of this name is led by ${holderName(leader)}; "unlock" frees only locks, so restart that process if it is stuck`,
+  ];
 }
 
 function describe(holder: LockHolder): string {
