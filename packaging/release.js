@@ -94,9 +94,9 @@ function runScript(name, ...flags) {
 /** Fills in release-notes.md. `{*.deb}` is the file whose name ends so; a line about a file that was omitted is dropped. */
 async function notesOf(values, files) {
   const commit = currentCommit();
-  const changes = hasUncommittedChanges() ? ' with changes that were not committed' : '';
-  const source = commit === undefined ? 'a copy of the sources' : `commit ${commit}${changes}`;
-  const known = { ...values, source, arch: process.arch };
+  const uncommitted = hasUncommittedChanges() ? ' with changes that were not committed' : '';
+  const source = commit === undefined ? 'a copy of the sources' : `commit ${commit}${uncommitted}`;
+  const known = { ...values, source, arch: process.arch, changes: await changesOf(values.version) };
   const textOf = (name) =>
     name[0] === '*' ? files.find((file) => file.endsWith(name.slice(1))) : known[name];
   const template = await readFile(join(root, 'packaging/release-notes.md'), 'utf8');
@@ -106,6 +106,16 @@ async function notesOf(values, files) {
     .filter((line) => [...line.matchAll(placeholder)].every(([, name]) => textOf(name)))
     .map((line) => line.replace(placeholder, (_, name) => textOf(name)))
     .join('\n');
+}
+
+/** Returns the section of the manual about the upgrade to this version, without its links. */
+async function changesOf(version) {
+  const page = 'docs/operate/upgrade.md';
+  const minor = version.split('.').slice(0, 2).join('.');
+  const sections = (await readFile(join(root, page), 'utf8')).split(/^(?=## )/m);
+  const section = sections.find((one) => /^## From \S+ to (\S+)/.exec(one)?.[1] === minor);
+  if (section === undefined) throw new Error(`${page} has no section "From ... to ${minor}"`);
+  return section.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').trim();
 }
 
 /** In the format of `sha256sum`. */

@@ -23,6 +23,9 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   const files = readdirSync(cwd);
   const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
+  const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
+  assert.match(notes, /^## From 1\.0 to 1\.1\n.*^### Node services\n/ms);
+  assert.doesNotMatch(notes, /\]\(/, 'links into the manual would not work');
   for (const page of ['dist/release/RELEASE-NOTES.md', 'docs/operate/install.md']) {
     const text = readFileSync(join(clone, page), 'utf8');
     const named = text.match(/lockstep[\w.-]*\d[\w.-]*\.(tgz|deb|rpm|tar\.gz|json)\b/g) ?? [];
