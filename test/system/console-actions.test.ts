@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, type TestContext, test } from 'node:test';
 import { Auth, Client, KeyHistory } from '@lockstep/client';
-import { inspectJob } from '@lockstep/election';
+import { inspectJob, runJobNow } from '@lockstep/election';
 import { inspectMutex } from '@lockstep/locks';
 import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
 import type { Page } from 'playwright-core';
@@ -241,6 +241,19 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await button(page, 'Resume…').click();
     await confirm(page, 'Resume');
     assert.equal((await inspectJob(root, 'mail')).pause, undefined);
+  });
+
+  test('asks again if somebody else has started a run of the job since the question', async (t) => {
+    t.after(stageFailingJob(root, 'twice', 'smtp').end);
+    const page = await openAs(t, 'ada', 'jobs');
+    await button(page.locator('tbody', { hasText: 'twice' }), 'Run now…').click();
+    const { number } = await runJobNow(root, 'twice');
+    await button(page.getByRole('dialog'), 'Run now').click();
+    await page
+      .getByRole('dialog')
+      .getByText(`number ${number}, was already started by hand`)
+      .waitFor();
+    assert.equal((await inspectJob(root, 'twice')).lastRun?.number, number);
   });
 
   test('disables the actions of a user who may only read', async (t) => {

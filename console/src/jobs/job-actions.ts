@@ -19,13 +19,17 @@ export function jobActions(job: JobStatus): Action[] {
   );
 }
 
-function runNow({ name, leader }: JobStatus): Action {
+function runNow({ name, leader, lastRun }: JobStatus): Action {
   return {
     label: 'Run now',
     title: `Run the job ${name} now`,
     effects: [
       `${leader && clientText(leader)} starts one run, unless a run is in progress and does not end within 10 s.`,
       'The schedule does not change, and a pause stays.',
+      // Two people may answer the same alarm.
+      ...(lastRun?.isRequested
+        ? [`The last run, number ${lastRun.number}, was already started by hand.`]
+        : []),
     ],
     key: `${name}.run-now/request-0`,
     deed: `started a run of the job ${name}`,
