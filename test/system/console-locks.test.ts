@@ -137,6 +137,8 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
       .locator('.lease', { hasText: 'lease/a' })
       .getByText(/left of 8 min/)
       .waitFor();
+    await button(page, 'Revoke build · worker-1').click();
+    await page.getByText('two may work at the same time').waitFor();
     await button(page, 'Revoke lease/a').click();
     await page.getByText('Revoke the lease of lease/a? 1 key will be deleted with it.').waitFor();
     assert.deepEqual(await suite.values('lease/'), { a: '1', b: '1' });

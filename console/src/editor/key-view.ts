@@ -7,11 +7,12 @@ import { keyed } from 'lit-html/directives/keyed.js';
 import type { Console } from '../console.ts';
 import { historySection } from '../history/history-view.ts';
 import { verbOf } from '../history/key-change.ts';
+import { lockWarning } from '../locks/lock-warning.ts';
 import { type Address, folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
 import { fault, readOnlyTag, tool, writingTool, written } from '../page/parts.ts';
-import { bytesText, countText, keyText, nameText } from '../page/wording.ts';
+import { bytesText, countText, keyText } from '../page/wording.ts';
 import { startRestore, startTransfer } from '../transfer/start-view.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { bestForm } from '../values/value-form.ts';
@@ -127,9 +128,7 @@ function deleteQuestion(open: OpenKey): TemplateResult {
     focus('key-title');
   };
   const queue = open.kv && queueOfEntry(open.kv);
-  const effect = queue
-    ? html`It belongs to a client of the lock or election ${nameText(queue.name)}. The next client starts at once, so two may work at the same time. <a href=${fragmentOf(viewAddress('locks', queue.name))}>Release the lock</a> instead: that tells the holder first.`
-    : 'Programs that follow it notice at once.';
+  const effect = queue ? lockWarning(queue.name) : 'Programs that follow it notice at once.';
   return html`
     <div class="notice" role="group" aria-label="Delete this key?">
       <p><strong>Delete this key?</strong> ${effect}</p>

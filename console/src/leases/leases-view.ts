@@ -1,6 +1,9 @@
+import { textFromBytes } from '@lockstep/client/protocol';
+import { queueOfEntry } from '@lockstep/locks/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
+import { lockWarning } from '../locks/lock-warning.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { focus } from '../page/drawing.ts';
 import { columnHeads, fault, timeLeft, withEnd } from '../page/parts.ts';
@@ -67,11 +70,15 @@ function keysOf({ id, keys }: ShownLease): unknown {
   return html`${links}${keys.length > keysShown ? html`<span class="quiet">${countText(keys.length - keysShown)} more</span>` : nothing}`;
 }
 
-function question({ leases }: Console, { name, keys }: ShownLease): TemplateResult {
+function question({ leases }: Console, { id, name, keys }: ShownLease): TemplateResult {
+  const queue = keys
+    ?.map((key) => queueOfEntry({ wireKey: textFromBytes(key) ?? '', lease: id }))
+    .find(Boolean);
   return html`
     <div class="notice" role="group" aria-label="Revoke ${name}?">
       <p><strong>Revoke ${keys?.length ? 'the lease of' : nothing} ${name}?</strong>
-        ${keys?.length === 0 ? 'It has no keys.' : `${keys === undefined ? 'Its keys' : countOf(keys.length, 'key')} will be deleted with it.`}</p>
+        ${keys?.length === 0 ? 'It has no keys.' : `${keys === undefined ? 'Its keys' : countOf(keys.length, 'key')} will be deleted with it.`}
+        ${queue === undefined ? nothing : lockWarning(queue.name)}</p>
       <div class="actions">
         <button class="danger" @click=${() => leases.revoke()}>Revoke</button>
         <button id="revoke-no" @click=${() => leases.askToRevoke(undefined)}>Keep it</button>

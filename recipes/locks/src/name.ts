@@ -79,7 +79,10 @@ export interface QueueId {
 }
 
 /** Returns the lock or election to which a key belongs, or undefined if it is no queue entry. Does not use the value. */
-export function queueOfEntry({ wireKey, lease }: KeyValue): QueueId | undefined {
+export function queueOfEntry({
+  wireKey,
+  lease,
+}: Pick<KeyValue, 'wireKey' | 'lease'>): QueueId | undefined {
   if (typeof wireKey !== 'string' || lease === noLease) return undefined;
   const end = wireKey.lastIndexOf('/');
   const last = wireKey.slice(end + 1);
