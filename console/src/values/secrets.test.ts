@@ -35,6 +35,8 @@ test('only the secret parts of other values are hidden', () => {
     ],
     ['secrets:\n  a: x\n  b: y\nport: 1', 'secrets:•\nport: 1'],
     ['app:\n  tokens:\n  - x\n  - y\n  port: 1', 'app:\n  tokens:•\n  port: 1'],
+    ['db: {user: a, password: two words, port: 1}', 'db: {user: a, password: •, port: 1}'],
+    ['<user>a</user><password>b</password>', '<user>a</user><password>•</password>'],
     ['user: a\npassword: two words\nport: 1', 'user: a\npassword: •\nport: 1'],
     ['db:\n  secret: |\n    one\n    two\n  port: 1', 'db:\n  secret: |•\n  port: 1'],
     ["HOST=a\nAPI_KEY='abc'", 'HOST=a\nAPI_KEY=•'],

@@ -42,6 +42,9 @@ const patterns = [
     'gim',
   ),
   new RegExp(String.raw`(${word}=)[^\s;&"]+`, 'gi'),
+  // A field of YAML between braces, and an element of XML.
+  new RegExp(String.raw`([{,] ?[\w.-]{0,80}${word}: )(?:${string}|'[^']*'|[^,}\n]+)`, 'gi'),
+  new RegExp(String.raw`(<[\w.-]{0,80}${word}>)[^<]+(?=</)`, 'gi'),
   // Tokens that tell their kind.
   /()\b(?:eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]+|(?:gh[pousr]_|github_pat_|glpat-|xox[abprs]-|[sr]k_(?:live|test)_|sk-)[\w-]{16,}|AKIA[A-Z\d]{16})/g,
   /(Bearer )[\w.~+/=-]{12,}/g,
