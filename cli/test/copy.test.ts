@@ -56,7 +56,7 @@ test('rename moves the keys of a prefix in one transaction, and leaves those of 
   await run('put', 'b/held', 'pid', '--lease', '16');
   const { revision } = member.store;
   const outcome = await run('rename', 'b/', 'a/', '--yes');
-  assert.equal(outcome.stderr, 'lockstep: left out a/held, because its source has a lease\n');
+  assert.equal(outcome.stderr, 'lockstep: left out b/held, because it has a lease\n');
   assert.deepEqual(await stored(), ['a/x=1', 'a/y=2', 'a/z=3', 'b/held=pid']);
   assert.equal(member.store.revision, revision + 1);
   assert.match(

@@ -3,6 +3,7 @@ export * from './base/index.ts';
 export * from './documents/document.ts';
 export * from './documents/document-keys.ts';
 export * from './documents/layers.ts';
+export * from './documents/records.ts';
 export * from './documents/shape.ts';
 export { invalid } from './errors.ts';
 export * from './for-recipes.ts';

@@ -23,7 +23,8 @@ To find a revision, print the earlier changes: lockstep history PREFIX --prefix
 --at takes the times of the members' clocks, which "lockstep history" shows.
 A missing "/" at the end of PREFIX is added if that folder has keys, or had them then. Otherwise
 PREFIX is the start of key names, and selects no other folder. Keys with a lease stay as they are,
-and a deleted key that had a lease is not created again.
+and a deleted key that had a lease is not created again. The records of jobs, semaphores and reboots
+also stay as they are, unless you select one with --exact.
 ${guardHelp}`,
   examples: `
 # show what has changed since revision 1, and undo it

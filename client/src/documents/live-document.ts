@@ -8,6 +8,7 @@ import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
 import { folderPrefix, isReserved, jsonText } from './document.ts';
 import { doubtOfTypes, followFolders, type Layer, layeredDocument, outerIn } from './layers.ts';
+import { isProgramRecord } from './records.ts';
 
 export interface DocumentOptions extends CallOptions {
   /** A second folder, whose document has the values that the first one lacks. */
@@ -131,6 +132,7 @@ function layerIn(cache: LiveCache, folder: string, omitted: string[]): Layer {
   for (const { wireKey: key, wireValue: value, lease } of cache.entries()) {
     if (typeof key !== 'string' || !key.startsWith(folder) || isReserved(key) || lease !== noLease)
       continue;
+    if (isProgramRecord(key, value, folder)) continue;
     if (typeof value === 'string') values.push([key.slice(folder.length), value]);
     else omitted.push(key);
   }

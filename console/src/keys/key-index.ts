@@ -1,6 +1,6 @@
 import { KeyValue } from '@lockstep/client';
-import { reservedStart } from '@lockstep/client/internal';
-import { type ByteString, noLease, type WireBytes } from '@lockstep/client/protocol';
+import { isProgramRecord, reservedStart } from '@lockstep/client/internal';
+import { type ByteString, noLease } from '@lockstep/client/protocol';
 import { bytesOf, keyText } from '../page/wording.ts';
 
 export interface Entry {
@@ -19,17 +19,6 @@ export interface IndexLimits {
   readonly characters: number;
 }
 
-/** The records of the default fleet, and those beside them; see `FleetKeys`. */
-const ofReboots =
-  /^reboot(?:\.(?:history|coordinator|notified|untold))?\/|^reboot\.coordinator\.door$/;
-const ofJob = /^\{"(?:number":\d+,"startedAt|pausedBy)":/;
-const ofSemaphore = /^\{"limit":\d+,"declared":/;
-
-/** Returns the name of the job whose record or pause may have this key. */
-export function jobOfKey(key: WireBytes): string | undefined {
-  return typeof key === 'string' ? /^(.+)\.(?:last-run|job-pause)$/s.exec(key)?.[1] : undefined;
-}
-
 /** Returns true for the keys of programs: of locks, jobs, leases and reboots, schemas, and the descriptions of documents. */
 export function isInternal({
   wireKey,
@@ -38,13 +27,7 @@ export function isInternal({
 }: Pick<KeyValue, 'wireKey' | 'wireValue' | 'lease'>): boolean {
   if (lease !== noLease) return true;
   if (typeof wireKey !== 'string') return false;
-  const isLimit =
-    wireKey.endsWith('/limit') && typeof wireValue === 'string' && ofSemaphore.test(wireValue);
-  const isOfJob =
-    jobOfKey(wireKey) !== undefined && typeof wireValue === 'string' && ofJob.test(wireValue);
-  return (
-    isLimit || isOfJob || ofReboots.test(wireKey) || `/${wireKey}`.includes(`/${reservedStart}`)
-  );
+  return isProgramRecord(wireKey, wireValue) || `/${wireKey}`.includes(`/${reservedStart}`);
 }
 
 /** The first keys of a range in byte order, with their values as far as the limits allow. Later keys are only counted. */

@@ -1,7 +1,7 @@
 /** What each kind of work on many keys compares. The command `lockstep` compares the same. */
 
 import type { Client } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
+import { isReserved } from '@lockstep/client/internal';
 import { bytesFromArray, noLease, textFromBytes } from '@lockstep/client/protocol';
 import {
   bytesOfText,
@@ -18,7 +18,6 @@ import {
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { copyComparison, revertComparison } from '@lockstep/editing/moves';
 import { DocumentFile } from '@lockstep/editing/read';
-import { isInternal } from '../keys/key-index.ts';
 import { keyText } from '../page/wording.ts';
 
 export type Job =
@@ -77,11 +76,7 @@ export async function comparisonOf(
     const file = new DocumentFile(bytesOfText(text), format, to);
     if (file.isEmpty) throw new Error('the file has no values');
     for (const text of file.notes) noteOf(text);
-    const comparison = await file.comparison(client, deletes, noteOf);
-    // An export of the page lacks the keys of programs.
-    const isKept = ({ type, current }: Difference): boolean =>
-      type === 'delete' && isRecord(current);
-    return { ...comparison, includes: (one) => !isKept(one) && comparison.includes(one) };
+    return file.comparison(client, deletes, noteOf);
   }
   if (to === from || (exact && to === '')) return undefined;
   if (overlap(from, to, exact))
@@ -96,12 +91,7 @@ export async function comparisonOf(
   });
 }
 
-/** Returns true for a key of a program, which is no part of a document. */
-export function isRecord(kv: Parameters<typeof isInternal>[0]): boolean {
-  return isInternal(kv) && describedFolder(String(kv.wireKey)) === undefined;
-}
-
-/** Compares as `lockstep revert` does with `--at` or `--change`, but leaves the records of programs alone. */
+/** Compares as `lockstep revert` does with `--at` or `--change`, but leaves the schemas alone. */
 async function reversal(
   client: Client,
   { kind, from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
@@ -114,12 +104,9 @@ async function reversal(
   const selector = exact ? { key: from } : { prefix: from };
   const request = { selector, moment, until, isPartial, note };
   const comparison = await revertComparison(client, request);
-  const textOf = (bytes: Uint8Array): string => textFromBytes(bytesFromArray(bytes)) ?? '';
-  const isOfProgram = ({ current, target }: Difference): boolean =>
-    current === undefined
-      ? isRecord({ wireKey: textOf(target.key), wireValue: textOf(target.value), lease: noLease })
-      : isRecord(current);
-  return { ...comparison, includes: (one) => !isOfProgram(one) && comparison.includes(one) };
+  const isOfSchema = (one: Difference): boolean =>
+    isReserved(textFromBytes(bytesFromArray(keyIn(one))) ?? '');
+  return { ...comparison, includes: (one) => !isOfSchema(one) && comparison.includes(one) };
 }
 
 /** Returns false if a restore certainly changes only values, and not the types that their document has for them. */

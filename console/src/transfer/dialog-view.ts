@@ -268,7 +268,9 @@ function exportContent(console: Console, exported: Export): TemplateResult {
         <p>${tool('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
       </div></div>`
     : html`<pre class="plan file" tabindex="0" role="group" aria-label="Content of the file">${file?.text.slice(0, previewCharactersMax)}</pre>`;
-  const problems = file?.problems.map((problem) => failureText(problem)) ?? [];
+  const problems = [file?.problems ?? [], file?.doubt ?? []]
+    .flat()
+    .map((problem) => failureText(problem));
   return html`
     <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${folder}</code>`}</h2>
     <div class="bar">

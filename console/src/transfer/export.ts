@@ -1,9 +1,9 @@
 import type { Client, KeyValue } from '@lockstep/client';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { type ExportedFolder, readFolder, renderedFile } from '@lockstep/editing/write';
+import { isInternal } from '../keys/key-index.ts';
 import { bytesOf, bytesText, failureText } from '../page/wording.ts';
 import { maskedValue } from '../values/secrets.ts';
-import { isRecord } from './comparisons.ts';
 
 /** The size of the largest file that the page imports or exports. */
 export const fileBytesMax = 16 * 1024 * 1024;
@@ -13,6 +13,8 @@ export interface ExportedFile {
   readonly text: string;
   /** A sentence for each key that the format cannot hold. */
   readonly problems: readonly string[];
+  /** A warning if the user may not read the types. */
+  readonly doubt: string | undefined;
 }
 
 /** The keys of a folder as a file, as `lockstep export` writes it. */
@@ -66,11 +68,11 @@ export class Export {
   }
 
   async #render(): Promise<void> {
-    const { values, outer } = await this.#values;
+    const { values, outer, doubt } = await this.#values;
     const { format, upcase } = this;
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
     const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
-    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems };
+    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems, doubt };
   }
 }
 
@@ -81,13 +83,13 @@ async function valuesIn(
   taken: (kv: KeyValue) => void,
 ): Promise<ExportedFolder> {
   let bytes = 0;
-  const takes = (kv: KeyValue): boolean => {
+  const onKey = (kv: KeyValue): void => {
     bytes += kv.keyBytes.length + kv.valueBytes.length;
-    if (!isRecord(kv)) taken(kv);
-    if (bytes <= fileBytesMax) return !isRecord(kv);
+    if (!isInternal(kv)) taken(kv);
+    if (bytes <= fileBytesMax) return;
     throw new Error(
       `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep export PREFIX FILE"`,
     );
   };
-  return readFolder(client, { prefix, signal, takes });
+  return readFolder(client, { prefix, signal, onKey });
 }

@@ -1,5 +1,6 @@
 import { type Client, KeyHistory } from '@lockstep/client';
-import { isInternal, jobOfKey } from '../keys/key-index.ts';
+import { jobOfKey } from '@lockstep/client/internal';
+import { isInternal } from '../keys/key-index.ts';
 import { bytesOf, countOf, keyText } from '../page/wording.ts';
 
 const changesRead = 1_000;

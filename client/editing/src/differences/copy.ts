@@ -12,7 +12,7 @@ import {
 import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, printableText, textOf } from '../printable.ts';
-import { type Comparison, type Range, withValues } from './difference.ts';
+import { type Comparison, isRecordAmong, type Range, withValues } from './difference.ts';
 import { mayWrite } from './guarded-write.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
@@ -63,7 +63,9 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
         return current.lease === noLease && (deletes || isSource(current.keyBytes));
       // The key of a process would stay for ever without its lease.
       if (target.lease !== noLease)
-        note(`left out ${printable(target.key)}, because its source has a lease`);
+        note(
+          `left out ${printableText(from)}${printable(target.key.subarray(bytesOfText(to).length))}, because it has a lease`,
+        );
       else if (current === undefined || current.lease === noLease) return true;
       else if (renames)
         throw new Error(
@@ -107,7 +109,8 @@ async function shapesAfter(
   const copied = new Set<string>();
   async function* notingKeys(): AsyncGenerator<StoredPair> {
     for await (const pair of source.pairs()) {
-      if (pair.lease === noLease) copied.add(textOf(pair.key) ?? '');
+      if (pair.lease === noLease && !isRecordAmong([selector], pair))
+        copied.add(textOf(pair.key) ?? '');
       yield pair;
     }
   }

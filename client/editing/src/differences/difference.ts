@@ -1,5 +1,5 @@
 import { type Client, type KeyValue, type Operation, op } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
+import { describedFolder, isProgramRecord } from '@lockstep/client/internal';
 import { type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { textOf } from '../printable.ts';
@@ -100,6 +100,13 @@ export function inKeyOrder(selectors: readonly Range[]): Range[] {
   );
 }
 
+/** Returns true for the record of a running program, which a change of the selected keys must leave alone. */
+export function isRecordAmong(selectors: readonly Range[], { key, value }: TargetPair): boolean {
+  const name = textOf(key) ?? '';
+  const selected = selectors.map(startOf).find((start) => name.startsWith(start));
+  return isProgramRecord(name, textOf(value), selected);
+}
+
 /** Yields the included differences between one revision of the store and the target, in byte order of the keys. */
 export async function* differencesOf<Pair extends TargetPair>(
   client: Client,
@@ -112,6 +119,8 @@ export async function* differencesOf<Pair extends TargetPair>(
     ({ keyBytes }) => keyBytes,
     target.pairs(),
   )) {
+    const sides = [current && { key: current.keyBytes, value: current.valueBytes }, wanted];
+    if (sides.some((pair) => pair && isRecordAmong(selectors, pair))) continue;
     const difference = differenceOf(current, wanted);
     if (difference === undefined)
       current && compared.kept.set(bytesFromArray(current.keyBytes), current.modRevision);

@@ -12,6 +12,7 @@ import {
   describedBy,
   describedFolder,
   foldersAbove,
+  jobOfKey,
   joined,
   type Shape,
   shapeName,
@@ -31,6 +32,7 @@ import {
   type Comparison,
   type Difference,
   isOfShape,
+  isRecordAmong,
   keyIn,
   type Range,
   sideBySide,
@@ -267,7 +269,7 @@ class PastKeys implements Target<StoredPair> {
     for await (const chunk of this.#chunks(this.#request.selector)) {
       this.#check(chunk);
       for (const { keyBytes: key, valueBytes: value, lease } of chunk.kvs) {
-        yield { key, value, lease };
+        if (!isRecordAmong([this.#request.selector], { key, value })) yield { key, value, lease };
       }
     }
   }
@@ -314,6 +316,8 @@ class PastKeys implements Target<StoredPair> {
   #check({ unknown, complete }: PastChunk): void {
     for (const kv of unknown) {
       this.#unknown.add(kv.keyBytes.join());
+      // A job writes its record so often that the history may not reach back far.
+      if (jobOfKey(kv.wireKey) !== undefined && 'prefix' in this.#request.selector) continue;
       // The store does not keep the history of keys with a lease.
       if (kv.lease === '0') this.#forgotten(startOf(kv), ', so it stays as it is');
     }

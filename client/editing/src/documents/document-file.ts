@@ -5,6 +5,7 @@ import {
   describedFolder,
   documentOf,
   foldersAbove,
+  isProgramRecord,
   isReserved,
   shapeName,
   shapeOf,
@@ -147,6 +148,7 @@ export class DocumentFile {
       const [name, text] = [textOf(keyBytes)?.slice(this.#prefix.length), textOf(valueBytes)];
       if (name === undefined || !(deletes || name === shapeName || firsts.has(firstOf(name))))
         continue;
+      if (isProgramRecord(this.#prefix + name, text, this.#prefix)) continue;
       if (text === undefined) binary.add(name);
       else values.set(name, text);
     }

@@ -1,5 +1,5 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import { doubtOfTypes, isReserved, type Shape } from '@lockstep/client/internal';
+import { doubtOfTypes, isProgramRecord, isReserved, type Shape } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
 import { currentKey, hiddenShapesAbove, outerShape } from '../differences/stored-shapes.ts';
 import { printableText, textOf } from '../printable.ts';
@@ -15,20 +15,22 @@ export interface ExportedFolder {
 export interface ExportRequest {
   readonly prefix: string;
   readonly signal?: AbortSignal | undefined;
-  /** Returns whether a key is exported. It may throw, to end the read. */
-  readonly takes?: ((kv: KeyValue) => boolean) | undefined;
+  /** Called with each key that is exported. It may throw, to end the read. */
+  readonly onKey?: ((kv: KeyValue) => void) | undefined;
 }
 
 /** Reads a folder at one revision, without schemas and the keys of running processes. */
 export async function readFolder(
   client: Client,
-  { prefix, signal, takes = () => true }: ExportRequest,
+  { prefix, signal, onKey }: ExportRequest,
 ): Promise<ExportedFolder> {
   const values: NamedValue[] = [];
   const scan = client.scan({ prefix }, { signal });
   for await (const kv of scan) {
-    if (kv.lease === noLease && !isReserved(textOf(kv.keyBytes) ?? '') && takes(kv))
-      values.push(namedValue(kv, prefix));
+    if (kv.lease !== noLease || isReserved(textOf(kv.keyBytes) ?? '')) continue;
+    if (isProgramRecord(kv.wireKey, kv.wireValue, prefix)) continue;
+    onKey?.(kv);
+    values.push(namedValue(kv, prefix));
   }
   const outer = await outerShape(currentKey(client, scan.revision), prefix);
   return { values, outer, doubt: await doubtAbout(client, prefix, values, outer) };

@@ -1,0 +1,29 @@
+/** The keys in which running programs keep their state. They can lie between settings, and are no part of them. */
+import type { WireBytes } from '@lockstep/client/protocol';
+
+/** The records of the default fleet, and those beside them; see `FleetKeys`. */
+const ofReboots =
+  /^reboot(?:\.(?:history|coordinator|notified|untold))?\/|^reboot\.coordinator\.door$/;
+const ofJob = /^\{"(?:number":\d+,"startedAt|pausedBy)":/;
+const ofSemaphore = /^\{"limit":\d+,"declared":/;
+
+/** Returns the name of the job whose record or pause may have this key. */
+export function jobOfKey(key: WireBytes): string | undefined {
+  return typeof key === 'string' ? /^(.+)\.(?:last-run|job-pause)$/s.exec(key)?.[1] : undefined;
+}
+
+/**
+ * Returns true for the last run or the pause of a job, the limit of a semaphore, and the records of reboots.
+ * @param selected the key or the folder that the user has named. A user who names a record, or a folder of the fleet, means it.
+ */
+export function isProgramRecord(
+  key: WireBytes | undefined,
+  value: WireBytes | undefined,
+  selected = '',
+): boolean {
+  if (typeof key !== 'string' || key === selected) return false;
+  if (ofReboots.test(key)) return !ofReboots.test(selected);
+  if (typeof value !== 'string') return false;
+  if (key.endsWith('/limit')) return ofSemaphore.test(value);
+  return jobOfKey(key) !== undefined && ofJob.test(value);
+}
