@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Auth, Client, Maintenance, Members } from '@lockstep/client';
 import { memberFaultOf } from '../../recipes/reboot-coordinator/src/store/member-health.ts';
 import { startGateways } from '../support/gateways.ts';
-import { until } from '../support/processes.ts';
+import { lockstep, until } from '../support/processes.ts';
 
 test('a gateway starts before a cluster with authentication, and serves its users', async (t) => {
   const { gateways, endpoints } = await startGateways(t, { members: 1, gateways: 1 });
@@ -45,6 +45,18 @@ test('a gateway transfers the leadership, and reports members that do not answer
   await second?.kill();
   const fault = await until('the gateway has found the fault', () => memberFaultOf(client));
   assert.match(fault, /^the member b does not answer at http:.* \(connection refused\)$/);
+  const { code, stdout } = await lockstep(['health', '--cluster', '--endpoints', endpoints.join()]);
+  assert.match(stdout, /^b is unhealthy: the member b does not answer/m);
+  assert.equal(code, 1);
+});
+
+test('after a drain, a gateway reports a member that has frozen just now', async (t) => {
+  const { members: etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
+  await using client = new Client({ endpoints });
+  await until('all members are healthy', async () => (await memberFaultOf(client)) === undefined);
+  etcd[2]?.pause();
+  assert.match((await memberFaultOf(client, {}, 'b')) ?? '', /does not answer|do not answer/);
+  etcd[2]?.resume();
 });
 
 test("etcd's clients find the gateway in the member list, so that they stay at it", async (t) => {

@@ -97,3 +97,28 @@ for (const { title, writes } of [
     assert.match(printed, /compacted/, 'a watch of etcdctl does not wait for the lost revisions');
   });
 }
+
+test('the first write after a restore is not confirmed as part of the old history', {
+  skip,
+}, async (t) => {
+  const { member, gateways, endpoints } = await scene(t);
+  const [address = ''] = endpoints;
+  const file = join(temporaryDirectory(), 'snapshot');
+  await member.save(file);
+  const put = () =>
+    http(address, '/v1/kv.put', { method: 'POST', body: '{"key":"cfg","value":""}' });
+  for (let lost = 0; lost < 20; lost++) await put();
+  const before = await clusterIdOf(address);
+  gateways[0]?.pause();
+  await member.kill();
+  await member.restore(file);
+  await member.run();
+  const early = Array.from({ length: 5 }, () => put().catch(() => undefined));
+  gateways[0]?.resume();
+  const later = await until('a write succeeds', async () => {
+    const answer = await put();
+    return answer.status === 200 && answer;
+  });
+  for (const answer of [...(await Promise.all(early)), later])
+    assert.doesNotMatch(answer?.body ?? '', new RegExp(`"clusterId":"${before}"`));
+});

@@ -85,6 +85,29 @@ export class ClusterHistory {
     if (this.#isReplaced) throw new TableError('no_leader', 'the cluster has a new history');
   }
 
+  /**
+   * Holds back the result of a write until the history is confirmed. The write itself may have opened the connection to a
+   * restored cluster, whose locks are free although their holders still work.
+   * @throws TableError (rejects) `timeout`, because the write has run.
+   */
+  async confirmWrite(user: UpstreamUser | undefined): Promise<void> {
+    try {
+      await this.confirm(user);
+    } catch (error) {
+      // That no user can read an earlier change must not stop all writes.
+      if (error instanceof TableError && error.code === 'invalid_auth_token') return;
+      throw new TableError(
+        'timeout',
+        'the gateway cannot confirm that the cluster still has its history',
+      );
+    }
+  }
+
+  /** False if a connection was lost since the last confirmation, or the history is new. */
+  get isConfirmed(): boolean {
+    return this.#confirmed === this.#losses && !this.#isReplaced;
+  }
+
   async #confirm(user: UpstreamUser | undefined, kv: KeyValue | undefined): Promise<void> {
     const [losses, witnesses] = [this.#losses, this.#witnesses];
     for (const seen of [...witnesses, kv && { kv, user }]) {

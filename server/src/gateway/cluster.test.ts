@@ -91,6 +91,32 @@ test('a learner that refuses to tell its status is healthy', async (t) => {
   assert.deepEqual(connections.health, new Map([['1', {}]]));
 });
 
+test('a member is healthy only if it answers itself, at any of its URLs', async (t) => {
+  const start = (memberId: string, clusterId: string) => {
+    const status = create(StatusResponseSchema, { header: { memberId, clusterId }, leader: '1' });
+    return startMember(t, () => ({ message: toBinary(StatusResponseSchema, status) }));
+  };
+  const [a, b, foreign] = [await start('1', '7'), await start('2', '7'), await start('4', '8')];
+  const members = [
+    { ID: '2', name: 'b', clientURLs: [a, b] },
+    { ID: '3', name: 'c', clientURLs: [a] },
+    { ID: '4', name: 'd', clientURLs: [foreign] },
+  ];
+  const header = { clusterId: '7' };
+  const calls = { call: async () => ({ members, header }) } as unknown as UpstreamCalls;
+  const connections = new MemberConnections(calls, undefined);
+  t.after(() => connections.close());
+  await connections.check(undefined);
+  assert.deepEqual(
+    [...connections.health.values()].map(({ fault }) => fault),
+    [
+      undefined,
+      `the member c does not answer at ${a} (another member answers there)`,
+      `the member d does not answer at ${foreign} (another cluster answers there)`,
+    ],
+  );
+});
+
 test('a member whose Raft has stopped is left, and may have run the request', async (t) => {
   const cluster = await clusterOf(t, { code: grpcCodes.unknown, text: 'raft: stopped' }, {});
   await assert.rejects(cluster.call(KV.method.put, {}, undefined), { code: 'server_stopped' });

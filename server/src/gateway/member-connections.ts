@@ -7,7 +7,7 @@ import {
 } from '@lockstep/client/protocol';
 import type { ClientPorts, EtcdTls } from '../etcd/client/dialing.ts';
 import { EtcdClient } from '../etcd/client/etcd-client.ts';
-import { Cluster, Maintenance, type Member } from '../etcd/gen/rpc_pb.ts';
+import { Cluster, Maintenance, type Member, type StatusResponse } from '../etcd/gen/rpc_pb.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { tableErrorOf } from './errors.ts';
@@ -24,6 +24,11 @@ export class MemberConnections {
   readonly #ports: ClientPorts;
   readonly #clients = new Map<string, EtcdClient>();
   #health: ReadonlyMap<MemberId, MemberHealth> = new Map();
+  /** The URL at which each member has last answered. */
+  readonly #urls = new Map<MemberId, string>();
+  #last: { readonly members: readonly Member[]; readonly clusterId?: string | undefined } = {
+    members: [],
+  };
 
   constructor(calls: UpstreamCalls, tls: EtcdTls | undefined, ports: ClientPorts = {}) {
     this.#ports = ports;
@@ -41,31 +46,68 @@ export class MemberConnections {
    * @throws TableError (rejects) if the cluster does not return its members.
    */
   async check(user: UpstreamUser | undefined): Promise<void> {
-    const { members } = await this.#calls.call(Cluster.method.memberList, {}, user);
+    const { members, header } = await this.#calls.call(Cluster.method.memberList, {}, user);
     const found = await Promise.all(
-      members.map(async (member) => [member.ID, await this.#healthOf(member)] as const),
+      members.map(async (one) => [one.ID, await this.#healthOf(one, header?.clusterId)] as const),
     );
     this.#health = new Map(found);
+    this.#last = { members, clusterId: header?.clusterId };
     const urls = new Set(members.flatMap(({ clientURLs }) => clientURLs));
-    for (const [url, client] of this.#clients) {
-      if (urls.has(url)) continue;
-      client.close();
-      this.#clients.delete(url);
+    for (const url of this.#clients.keys()) {
+      if (!urls.has(url)) this.#drop(url);
     }
   }
 
-  async #healthOf({ name, clientURLs: [url] }: Member): Promise<MemberHealth> {
-    if (url === undefined) return { fault: `the member ${name} has not started yet` };
+  /** Returns the health after asking the healthy members again. Does not wait for members that are known to be faulty. */
+  async confirmed(): Promise<ReadonlyMap<MemberId, MemberHealth>> {
+    const { members, clusterId } = this.#last;
+    const found = members.map(async (member) => {
+      const known = this.#health.get(member.ID);
+      const health = known?.fault === undefined ? await this.#healthOf(member, clusterId) : known;
+      return [member.ID, health] as const;
+    });
+    return new Map(await Promise.all(found));
+  }
+
+  /** Asks at all URLs of the member, because some may work only on its own host, such as 127.0.0.1. */
+  async #healthOf(member: Member, clusterId: string | undefined): Promise<MemberHealth> {
+    const { ID, name, clientURLs } = member;
+    if (clientURLs.length === 0) return { fault: `the member ${name} has not started yet` };
     try {
-      const status = await this.#clientOf(url).status();
+      const { url, status } = await Promise.any(
+        clientURLs.map((one) => this.#statusAt(one, ID, clusterId)),
+      );
+      this.#urls.set(ID, url);
       const applied = Number(status.raftAppliedIndex);
       const known = applied === 0 ? {} : { appliedIndex: applied };
       if (status.leader !== '0') return known;
       return { ...known, fault: `the member ${name} has no leader` };
     } catch (error) {
-      const reason = messageOf(error);
-      return { fault: `the member ${name} does not answer at ${url} (${reason})` };
+      const reasons: unknown[] = error instanceof AggregateError ? error.errors : [];
+      const places = clientURLs.map((url, at) => `${url} (${messageOf(reasons[at])})`);
+      return { fault: `the member ${name} does not answer at ${places.join(' or ')}` };
     }
+  }
+
+  /** @throws Error (rejects) unless this very member answers. A learner may not tell its id. */
+  async #statusAt(
+    url: string,
+    memberId: MemberId,
+    clusterId: string | undefined,
+  ): Promise<{ url: string; status: StatusResponse }> {
+    const status = await this.#clientOf(url).status();
+    const { header } = status;
+    if (header === undefined || (header.memberId === memberId && header.clusterId === clusterId))
+      return { url, status };
+    // Behind a load balancer, the next connection may reach the member.
+    this.#drop(url);
+    const other = header.clusterId === clusterId ? 'another member' : 'another cluster';
+    throw new Error(`${other} answers there`);
+  }
+
+  #drop(url: string): void {
+    this.#clients.get(url)?.close();
+    this.#clients.delete(url);
   }
 
   /** Transfers the leadership. Only the leader accepts this request. @throws TableError (rejects) */
@@ -74,7 +116,7 @@ export class MemberConnections {
       this.#calls.call(Cluster.method.memberList, {}, user),
       this.#calls.call(Maintenance.method.status, {}, user),
     ]);
-    const url = members.find(({ ID }) => ID === leader)?.clientURLs[0];
+    const url = this.#urls.get(leader) ?? members.find(({ ID }) => ID === leader)?.clientURLs[0];
     if (url === undefined) throw new TableError('no_leader');
     const options = { token: tokenOf(user, this.#tls, version), timeoutMs: transferMsMax };
     try {

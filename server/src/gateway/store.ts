@@ -50,7 +50,9 @@ export interface Gateway {
   /** Identifies this process in responses, as a member id does. */
   readonly id: MemberId;
   readonly clock: Clock;
-  readonly history?: Pick<ClusterHistory, 'confirm' | 'received'> | undefined;
+  readonly history?:
+    | Pick<ClusterHistory, 'confirm' | 'confirmWrite' | 'isConfirmed' | 'received'>
+    | undefined;
   /** Returns the ids that clients see; undefined if the members are Lockstep members, which have their own. */
   readonly shownIds?: (() => ShownIds) | undefined;
   /** Set if the members are Lockstep members. */
@@ -147,6 +149,8 @@ export class UpstreamStore implements GatewayStore, UserStore {
   readonly #methods: Partial<StoreHandlers> = {
     'kv.range': (request, options) => this.#read('kv.range', request, options),
     'kv.scan': (request, options) => this.#read('kv.scan', request, options),
+    'kv.put': (request, options) => this.#write('kv.put', request, options),
+    'kv.txn': (request, options) => this.#write('kv.txn', request, options),
     'cluster.members': async ({ linearizable }) => {
       if (linearizable) return this.#currentMembers();
       const { isAuthEnabled } = this.#shared.cluster;
@@ -176,6 +180,18 @@ export class UpstreamStore implements GatewayStore, UserStore {
       return { enabled: cluster.isAuthEnabled, revision: 0, stamp: cluster.stamp };
     },
   };
+
+  async #write<Name extends 'kv.put' | 'kv.txn'>(
+    name: Name,
+    request: RequestOf<Name>,
+    options: RunOptions,
+  ): Promise<Stamped<ReplyOf<Name>>> {
+    const reply = await this.#etcd.run(name, request, options);
+    const { history } = this.#shared;
+    if (history?.isConfirmed === false && !options.serializable)
+      await history.confirmWrite(this.#user);
+    return reply;
+  }
 
   #read<Name extends 'kv.range' | 'kv.scan'>(
     name: Name,
@@ -236,11 +252,13 @@ export class UpstreamStore implements GatewayStore, UserStore {
    */
   async #currentMembers(): Promise<Stamped<MemberChanged>> {
     await this.#shared.history?.confirm(this.#user);
-    const [{ members }, stamp] = await Promise.all([
+    const [{ members }, stamp, health] = await Promise.all([
       this.#etcd.run('cluster.members', { linearizable: true }),
       this.confirmLeadership(),
+      this.#shared.connections.confirmed(),
     ]);
-    return this.#known({ members, stamp });
+    this.#shared.members = members;
+    return { members: members.map((member) => withHealth(member, health)), stamp };
   }
 
   #known<Reply extends MemberChanged>(reply: Reply): Reply {

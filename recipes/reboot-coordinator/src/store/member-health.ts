@@ -20,7 +20,8 @@ export async function memberFaultOf(
   own?: string,
 ): Promise<string | undefined> {
   try {
-    const members = await new Members(client).list({ ...call, serializable: true });
+    // For a list that is not serializable, a gateway asks the members anew.
+    const members = await new Members(client).list({ ...call, serializable: own === undefined });
     const voters = members.filter(({ isLearner }) => !isLearner);
     const quorumFault = voterFault(voters.length);
     if (quorumFault !== undefined) return quorumFault;
