@@ -172,6 +172,27 @@ test('health and status warn of endpoints that belong to separate clusters', asy
   }
 });
 
+test('health --cluster fails if another member or cluster answers at the address of a member', async (t) => {
+  const store = new TestStore();
+  const one = await FakeMember.start({ store, memberId: '1' });
+  const two = await FakeMember.start({ store, memberId: '2' });
+  t.after(() => Promise.all([one.stop(), two.stop()]));
+  const check = async (second: FakeMember) => {
+    one.memberAddresses = [one.address, second.address];
+    const { exitCode, stdout } = await lockstep([
+      'health',
+      '--cluster',
+      '--endpoints',
+      one.address,
+    ]);
+    return `${exitCode} ${stdout.toString().split('\n')[1]}`;
+  };
+  assert.match(await check(two), /^0 .* is healthy/);
+  assert.match(await check(one), /^1 .* another member answers at the address of the member m2/);
+  two.clusterId = '78';
+  assert.match(await check(two), /^1 .* another cluster answers/);
+});
+
 test('move-leader accepts the name of a member, and lists the members if the name is unknown', async (t) => {
   const store = new TestStore();
   const one = await FakeMember.start({ store, memberId: '1' });

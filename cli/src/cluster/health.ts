@@ -11,13 +11,24 @@ import {
   verb,
   withClient,
 } from '../shell/index.ts';
-import { endpointsToCheck, separateClusters } from './status.ts';
+import { type CheckedCluster, clusterToCheck, separateClusters } from './status.ts';
 
 interface Finding {
   readonly endpoint: string;
   readonly healthy: boolean;
   readonly tookMs: number;
   readonly reason: string;
+}
+
+interface Probe {
+  readonly finding: Finding;
+  /** Who has answered. */
+  readonly header: Ids | undefined;
+}
+
+interface Ids {
+  readonly clusterId: string;
+  readonly memberId: string;
 }
 
 /** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
@@ -38,11 +49,11 @@ export function healthVerb(path: string): Verb {
     async run(context, { cluster, alive }) {
       if (alive && cluster) throw new UsageError('--alive and --cluster exclude each other');
       if (alive) return aliveness(context);
-      const endpoints = await endpointsToCheck(context, cluster);
-      const probes = await Promise.all(endpoints.map((endpoint) => probe(context, endpoint)));
-      const findings = probes.map(({ finding }) => finding);
-      const ids = probes.flatMap(({ finding, clusterId }) =>
-        clusterId === undefined ? [] : [[finding.endpoint, clusterId] as const],
+      const checked = await clusterToCheck(context, cluster);
+      const probes = await Promise.all(checked.endpoints.map((one) => probe(context, one)));
+      const findings = [...withIdsChecked(probes, checked), ...hiddenFaults(checked)];
+      const ids = probes.flatMap(({ finding, header }) =>
+        header === undefined ? [] : [[finding.endpoint, header.clusterId] as const],
       );
       return {
         json: findings,
@@ -58,6 +69,30 @@ export function healthVerb(path: string): Verb {
   });
 }
 
+/** A member is not healthy just because something answers at its address. */
+function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Finding[] {
+  const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
+  return probes.map(({ finding, header }, at) => {
+    const member = members[at];
+    if (member === undefined || header === undefined) return finding;
+    const isForeign = header.clusterId !== checked.clusterId;
+    if (!isForeign && header.memberId === member.memberId) return finding;
+    const reason = isForeign
+      ? `another cluster answers at the address of the member ${member.name}`
+      : `another member answers at the address of the member ${member.name}; each member needs its own --advertise`;
+    return { ...finding, healthy: false, reason };
+  });
+}
+
+/** Returns the faults that a gateway has found among its members. */
+function hiddenFaults({ members }: CheckedCluster): Finding[] {
+  return members.flatMap(({ name, memberId, health }) =>
+    health?.fault === undefined
+      ? []
+      : { endpoint: name || memberId, healthy: false, tookMs: 0, reason: health.fault },
+  );
+}
+
 /** `health --alive`: tells a container engine whether to restart the container. */
 async function aliveness({ timeoutMs }: Context): Promise<Answer> {
   const { whyNotAlive } = await import('../shell/alive.ts');
@@ -66,31 +101,27 @@ async function aliveness({ timeoutMs }: Context): Promise<Answer> {
   return { text: '', warnings: [reason], exitCode: exitCodes.refused };
 }
 
-async function probe(
-  context: Context,
-  endpoint: string,
-): Promise<{ finding: Finding; clusterId: string | undefined }> {
+async function probe(context: Context, endpoint: string): Promise<Probe> {
   // The time of the read must not include loading the client.
   await import('@lockstep/client');
   const start = performance.now();
   let reason = '';
-  let clusterId: string | undefined;
+  let header: Ids | undefined;
   try {
-    clusterId = await withClient(context, read, { endpoints: [endpoint] });
+    header = await withClient(context, read, { endpoints: [endpoint] });
   } catch (error) {
     // Join the lines for a table cell.
     const { message } = describeFailure(error, { endpoints: [endpoint] });
     reason = message.replace(/\n\s*\(/g, ' (').replace(/\n\s*/g, '; ');
   }
   const tookMs = Math.round((performance.now() - start) * 10) / 10;
-  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, clusterId };
+  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header };
 }
 
-/** Resolves to the id of the cluster. */
-async function read(client: Client): Promise<string> {
+async function read(client: Client): Promise<Ids> {
   const { DeniedError, LockstepError, Maintenance, Members } = await import('@lockstep/client');
   try {
-    return (await client.range('health', { countOnly: true })).header.clusterId;
+    return (await client.range('health', { countOnly: true })).header;
   } catch (error) {
     if (!(error instanceof DeniedError)) throw error;
     // Without the permission to read, list the members: every user may, and it requires a quorum too. Corrupt members also
@@ -101,7 +132,7 @@ async function read(client: Client): Promise<string> {
     if (alarms.some((one) => one.alarm === 'corrupt' && isOwn(one))) {
       throw new LockstepError('corrupt', 'etcdserver: corrupt cluster');
     }
-    return header.clusterId;
+    return header;
   }
 }
 

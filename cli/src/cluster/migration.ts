@@ -20,7 +20,7 @@ import {
   withClient,
   withPassword,
 } from '../shell/index.ts';
-import { endpointsToCheck } from './status.ts';
+import { clusterToCheck } from './status.ts';
 
 interface MigrationPlan {
   readonly etcd: EtcdClientOptions;
@@ -48,7 +48,7 @@ export async function runMigration(
     throw new UsageError('--prefix is not valid Unicode: it contains an unpaired surrogate');
   const auth = await withPassword(io, context.auth);
   const own: EtcdClientOptions = {
-    endpoints: await endpointsToCheck({ ...context, auth }),
+    endpoints: (await clusterToCheck({ ...context, auth })).endpoints,
     tls: context.tls(),
     callTimeoutMs: context.timeoutMs,
     user: auth,

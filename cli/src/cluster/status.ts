@@ -1,4 +1,4 @@
-import type { StatusResult } from '@lockstep/client';
+import type { MemberInfo, StatusResult } from '@lockstep/client';
 import {
   type Answer,
   type Context,
@@ -26,7 +26,7 @@ export function statusVerb(path: string): Verb {
     examples: `lockstep ${path}\nlockstep ${path} --cluster --output table`,
     table: true,
     run: async (context, { cluster }) =>
-      statusOf(context, await endpointsToCheck(context, cluster)),
+      statusOf(context, (await clusterToCheck(context, cluster)).endpoints),
   });
 }
 
@@ -76,24 +76,31 @@ export function separateClusters(
   ];
 }
 
+export interface CheckedCluster {
+  readonly endpoints: readonly string[];
+  /** Empty unless the endpoints come from the member list. */
+  readonly members: readonly (MemberInfo & { readonly endpoint: string | undefined })[];
+  readonly clusterId?: string | undefined;
+}
+
 /** Returns the given endpoints, or those of all members for `--cluster` and `--discovery-srv`. */
-export async function endpointsToCheck(
-  context: Context,
-  isCluster = false,
-): Promise<readonly string[]> {
+export async function clusterToCheck(context: Context, isCluster = false): Promise<CheckedCluster> {
   const isKnown = !context.endpoints.some((endpoint) => endpoint.startsWith('srv:'));
-  if (isKnown && !isCluster) return context.endpoints;
+  if (isKnown && !isCluster) return { endpoints: context.endpoints, members: [] };
   const { Members } = await import('@lockstep/client');
+  const { historyOf } = await import('@lockstep/client/internal');
   return withClient(context, async (client) => {
-    const members = await new Members(client).list({ serializable: true });
+    const list = await new Members(client).list({ serializable: true });
     // Members report addresses without a scheme. All members use the same scheme.
     const scheme = /^[a-z]+:\/\//.exec(client.endpoint ?? '')?.[0] ?? '';
-    const found = members
-      .map(({ clientAddress }) => clientAddress)
-      .filter((address) => address !== '')
-      .map((address) => `${scheme}${address}`);
+    const members = list.map((member) => ({
+      ...member,
+      endpoint: member.clientAddress === '' ? undefined : `${scheme}${member.clientAddress}`,
+    }));
+    const found = members.flatMap(({ endpoint }) => endpoint ?? []);
     // A gateway hides the addresses of its members.
-    return found.length > 0 || !isKnown ? found : context.endpoints;
+    const endpoints = found.length > 0 || !isKnown ? found : context.endpoints;
+    return { endpoints, members, clusterId: historyOf(client)?.clusterId };
   });
 }
 
