@@ -235,6 +235,24 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
     await own.kill();
   });
 
+  test('is unhealthy if its user may read the fleet, but may not coordinate it', async (t) => {
+    const own = await oneMember();
+    t.after(() => own.kill());
+    for (const line of [
+      ...['user add root:pw', 'user grant-role root root', 'role add reader'],
+      ...['role grant-permission reader read reboot --prefix', 'user add ada:pw'],
+      ...['user grant-role ada reader', 'auth enable'],
+    ])
+      assert.equal((await lockstep([...line.split(' '), '--endpoints', own.address])).code, 0);
+    const { program, address } = await serveReboots(own, '--user', 'ada:pw');
+    t.after(() => program.kill('SIGKILL'));
+    await program.said(/permission denied/);
+    await until('the server has read the fleet', async () =>
+      /^lockstep_reboot_up 1$/m.test((await http(address, '/metrics')).body),
+    );
+    assert.equal((await http(address, '/healthz')).status, 503);
+  });
+
   test('answers held requests when the server stops', async () => {
     const one = { what: '', host: 'one@web', status: 200, kind: '' };
     assert.equal((await curl(one, server.base)).status, 200);

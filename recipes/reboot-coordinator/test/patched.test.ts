@@ -1,10 +1,13 @@
 /** A host that needs a reboot gets one, or a person is told why not. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { Vacancy } from '../src/coordinator/vacancy.ts';
 import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
 import { Fleet, FleetKeys, FleetLock } from '../src/index.ts';
 import { fleetMetrics } from '../src/node/index.ts';
 import { applyRecord } from '../src/store/fleet-feed.ts';
+import { FleetView } from '../src/store/fleet-view.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
 import { slowly } from './support/operator-events.ts';
 
@@ -53,6 +56,28 @@ test('an agent that stays away is reported once', async (t) => {
     /^web-1 .* its agent is not connected.*$/,
   );
   assert.equal(patchReport(await fleet.status()).isPatched, false);
+});
+
+test('a group without a coordinator stands still in the metric and the history', async (t) => {
+  const end = new AbortController();
+  t.after(() => end.abort());
+  const fleet = await startFleet(t);
+  fleet.coordinators[0]?.over.abort();
+  await fleet.group('web', { limit: { count: 1 } });
+  const [machine] = fleet.addGroup('web', 2);
+  const view = new FleetView(fleet.client);
+  const vacancy = new Vacancy(fleet.client, view);
+  for (const part of [view, vacancy]) void part.run(end.signal);
+  const metrics = () => fleetMetrics({ fleet: view.fleet, ...vacancy.circumstances });
+  await fleet.pass(120_000);
+  assert.match(metrics(), /stands_still{group="web"} 0/);
+  machine?.need({ needed: 'yes', reason: 'a new kernel' });
+  await fleet.pass(300_000);
+  assert.match(metrics(), /stands_still{group="web"} 1/);
+  assert.match((await told(fleet, 'stands still')).join('\n'), /^.*no coordinator runs.*$/);
+  fleet.addCoordinator();
+  await fleet.inState('web-1', 'verifying');
+  assert.match(metrics(), /stands_still{group="web"} 0/);
 });
 
 test('each standstill of a group is reported once, also while its window is closed', async (t) => {

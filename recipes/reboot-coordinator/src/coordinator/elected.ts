@@ -76,6 +76,6 @@ async function lead(
   if (isRefusal(over.signal.reason)) throw over.signal.reason;
 }
 
-function isRefusal(error: unknown): boolean {
+export function isRefusal(error: unknown): boolean {
   return error instanceof DeniedError || error instanceof UnauthenticatedError;
 }

@@ -1,5 +1,5 @@
 import type { CallOptions, Client } from '@lockstep/client';
-import type { Block } from '../policy/block.ts';
+import { noCoordinator } from '../policy/blocks.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import type { FleetStatus } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
@@ -17,17 +17,12 @@ export async function withCoordinator(
 ): Promise<FleetStatus> {
   const isWaiting = status.hosts.some(({ state, via }) => state === 'waiting' && via === 'agent');
   if (!isWaiting || (await isCoordinated(client, fleet, call))) return status;
-  const block: Block = {
-    kind: 'no_coordinator',
-    message:
-      'no coordinator runs: start "lockstep reboot serve", or an agent without --no-coordinate',
-  };
   return {
     ...status,
-    blocks: [...status.blocks, block],
+    blocks: [...status.blocks, noCoordinator],
     hosts: status.hosts.map((host) => {
       const others = host.whyNot?.filter(({ kind }) => kind !== 'next');
-      return others === undefined ? host : { ...host, whyNot: [block, ...others] };
+      return others === undefined ? host : { ...host, whyNot: [noCoordinator, ...others] };
     }),
   };
 }

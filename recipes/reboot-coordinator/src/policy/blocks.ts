@@ -18,7 +18,15 @@ export interface Circumstances {
   readonly clockFault?: string | undefined;
   /** Why no host that runs a store member may go down now; undefined when all members are healthy. */
   readonly memberFault?: string | undefined;
+  /** True if no process is elected to grant slots. */
+  readonly lacksCoordinator?: boolean | undefined;
 }
+
+export const noCoordinator: Block = {
+  kind: 'no_coordinator',
+  message:
+    'no coordinator runs: start "lockstep reboot serve", or an agent without --no-coordinate; if one of them runs, read its log',
+};
 
 /** Leaves out undefined faults. */
 export function circumstances(

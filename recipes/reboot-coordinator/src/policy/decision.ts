@@ -6,6 +6,7 @@ import {
   hostBlocks,
   lastBlock,
   memberBlock,
+  noCoordinator,
   unknownTargetBlock,
   zoneBlock,
 } from './blocks.ts';
@@ -255,6 +256,8 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
         blocks.push({ kind: 'behind', message });
       }
       if (blocks.length > 0) return blocks;
+      if (what.lacksCoordinator && record.via === 'agent')
+        return [{ ...noCoordinator, isLasting: true }];
       const doubt = budgetInDoubt(budgetsOf(fleet, record), ignored);
       const but = doubt === undefined ? '' : `, but ${doubtText(doubt, ignored)}`;
       return [{ kind: 'next', message: `it is next${but}` }];

@@ -15,6 +15,8 @@ export interface FleetReadings {
   readonly now: number;
   /** Why no host with a member of the store may go down. */
   readonly memberFault?: string | undefined;
+  /** True if no process is elected to grant slots. */
+  readonly lacksCoordinator?: boolean | undefined;
   readonly contactAgeMs?: number | undefined;
   readonly answers?: FleetLockCounts | undefined;
   readonly notifications?: NotificationCounts | undefined;
@@ -49,7 +51,8 @@ type Sample = readonly [labels: string, value: number];
 
 /** Returns the metrics in the Prometheus text format. */
 export function fleetMetrics(readings: FleetReadings): string {
-  const { fleet, now, contactAgeMs, answers, notifications } = readings;
+  const { fleet, now, memberFault, lacksCoordinator, contactAgeMs, answers, notifications } =
+    readings;
   const page = new Page();
   page.gauge('up', 'Whether the records of the fleet have been read.', [
     ['', fleet === undefined ? 0 : 1],
@@ -60,7 +63,7 @@ export function fleetMetrics(readings: FleetReadings): string {
   }
   if (fleet !== undefined) {
     addFleetMetrics(page, fleet, now);
-    addSilenceMetrics(page, fleet, { now, memberFault: readings.memberFault });
+    addSilenceMetrics(page, fleet, { now, memberFault, lacksCoordinator });
   }
   if (answers !== undefined) {
     const help = 'FleetLock responses by call, HTTP status and kind; "ok" permits the reboot.';

@@ -23,7 +23,7 @@ export interface NotifierOptions {
   /** The name of this candidate in `lockstep inspect election`. */
   readonly identity?: string | undefined;
   /** Called with the message of each error. */
-  readonly onTrouble?: ((message: string) => void) | undefined;
+  readonly onTrouble?: ((message: string, error?: unknown) => void) | undefined;
 }
 
 /**
@@ -37,7 +37,7 @@ export class Notifier {
   readonly #client: Client;
   readonly #webhooks: readonly Webhook[];
   readonly #identity: string;
-  readonly #onTrouble: (message: string) => void;
+  readonly #onTrouble: (message: string, error?: unknown) => void;
 
   /** @throws InvalidError when a URL is invalid, or given twice. */
   constructor(client: Client, options: NotifierOptions) {

@@ -6,6 +6,8 @@ import type { Duplex } from 'node:stream';
 import type { Client } from '@lockstep/client';
 import { invalid, messageOf } from '@lockstep/client/internal';
 import { coordinate } from '../../coordinator/coordinate.ts';
+import { isRefusal } from '../../coordinator/elected.ts';
+import { Vacancy } from '../../coordinator/vacancy.ts';
 import { FleetLock } from '../../fleetlock/fleet-lock.ts';
 import { FleetView } from '../../store/fleet-view.ts';
 import { conditionCheck } from '../host/conditions.ts';
@@ -48,6 +50,8 @@ const serverPriority = 10;
 const stopMsMax = 5_000;
 /** `/healthz` returns 503 if the store has not responded for this time. */
 const contactMsMax = 15_000;
+/** `/healthz` returns 503 for this time after the store has refused the user. The next attempt is at most a minute later. */
+const refusalMs = 70_000;
 
 /** Serves FleetLock, `/metrics` and `/healthz` on one port, and runs a coordinator and webhooks. */
 export class RebootServer {
@@ -55,12 +59,16 @@ export class RebootServer {
   readonly failed: Promise<never>;
   readonly #server: Server;
   readonly #view: FleetView;
+  readonly #client: Client;
+  readonly #vacancy: Vacancy;
   readonly #notifier: Notifier | undefined;
   readonly #counts = new FleetLockCounts();
   readonly #stopping = new AbortController();
   readonly #over = new AbortController();
   readonly #work: Promise<unknown>;
   #stopped: Promise<void> | undefined;
+  /** When the store has last refused this process as coordinator or as sender of webhooks. */
+  #refusedAt = Number.NEGATIVE_INFINITY;
 
   /**
    * Starts to listen and to follow the fleet. Does not wait for the store.
@@ -80,9 +88,15 @@ export class RebootServer {
   }
 
   private constructor(client: Client, server: Server, options: RebootServerOptions) {
-    const { fleet, holdMs, identity, coordinates = true, notify = [], onTrouble } = options;
+    const { fleet, holdMs, identity, coordinates = true, notify = [] } = options;
+    const onTrouble = (message: string, error?: unknown): void => {
+      if (isRefusal(error)) this.#refusedAt = client.clock.now();
+      options.onTrouble?.(message);
+    };
+    this.#client = client;
     this.#server = server;
     this.#view = new FleetView(client, { fleet, onTrouble });
+    this.#vacancy = new Vacancy(client, this.#view);
     const fleetLock = new FleetLock(client, {
       fleet,
       holdMs,
@@ -106,7 +120,7 @@ export class RebootServer {
     });
     server.on('clientError', refuseSocket);
     const { signal } = this.#over;
-    const all = [this.#view.run(signal), fleetLock.keepTime(signal)];
+    const all = [this.#view.run(signal), this.#vacancy.run(signal), fleetLock.keepTime(signal)];
     if (coordinates) {
       const options = { fleet, identity, onTrouble, signal, priority: serverPriority };
       const checkConditions = conditionCheck(client, process.env);
@@ -145,8 +159,7 @@ export class RebootServer {
   metrics(): string {
     return fleetMetrics({
       fleet: this.#view.fleet,
-      now: this.#view.circumstances.now,
-      memberFault: this.#view.memberFault,
+      ...this.#vacancy.circumstances,
       contactAgeMs: this.#view.contactAgeMs,
       answers: this.#counts,
       notifications: this.#notifier?.counts,
@@ -181,7 +194,8 @@ export class RebootServer {
       response.end(this.metrics());
     } else {
       const age = this.#view.contactAgeMs;
-      const isHealthy = age !== undefined && age <= contactMsMax;
+      const isRefused = this.#client.clock.now() - this.#refusedAt <= refusalMs;
+      const isHealthy = age !== undefined && age <= contactMsMax && !isRefused;
       response.writeHead(isHealthy ? 200 : 503, { 'content-type': 'application/json' });
       const contactAgeSeconds = age === undefined ? null : Math.round(age / 1000);
       response.end(`${JSON.stringify({ healthy: isHealthy, contactAgeSeconds })}\n`);

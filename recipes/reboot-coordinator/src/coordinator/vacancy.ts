@@ -1,0 +1,49 @@
+import { type Client, LockstepError, pause } from '@lockstep/client';
+import type { Circumstances } from '../policy/blocks.ts';
+import { FleetClock } from '../store/fleet-clock.ts';
+import type { FleetView } from '../store/fleet-view.ts';
+import { AlertRows } from './alert-rows.ts';
+import { readCoordination } from './coordinate.ts';
+
+const checkEveryMs = 10_000;
+
+/** Notices that no coordinator is elected. Meanwhile it adds the history rows for alerts, which the coordinator would add. */
+export class Vacancy {
+  readonly #client: Client;
+  readonly #view: FleetView;
+  #isVacant = false;
+
+  constructor(client: Client, view: FleetView) {
+    this.#client = client;
+    this.#view = view;
+  }
+
+  get circumstances(): Circumstances {
+    const { circumstances, memberFault } = this.#view;
+    return { ...circumstances, memberFault, lacksCoordinator: this.#isVacant };
+  }
+
+  /** Runs until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const client = this.#client;
+    const clock = new FleetClock(client);
+    let rows = new AlertRows(client);
+    while (!signal.aborted) {
+      await pause(client.clock, checkEveryMs, signal);
+      const { fleet } = this.#view;
+      if (fleet === undefined) continue;
+      try {
+        const { isRunning } = await readCoordination(
+          { client, keys: fleet.keys, clock },
+          { signal },
+        );
+        this.#isVacant = !isRunning;
+        if (isRunning) rows = new AlertRows(client);
+        else await rows.write(fleet, this.circumstances, signal);
+      } catch (error) {
+        // The view and the elections of this process report the same errors.
+        if (!signal.aborted && !(error instanceof LockstepError)) throw error;
+      }
+    }
+  }
+}
