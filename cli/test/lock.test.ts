@@ -139,6 +139,21 @@ describe('lock and inspect lock', () => {
     assert.equal((await start()).exitCode, 3, 'runs again when the lease has expired');
   });
 
+  test('lock --once-within runs the command if an outage has kept the record of an old start', async () => {
+    for (const [minutes, exitCode] of [
+      [1.5, 0],
+      [2.5, 3],
+    ] as const) {
+      const name = newName();
+      const { id: lease } = await member.client.leases.grant({ ttl: 60 });
+      const time = new Date(Date.now() - minutes * 60_000).toISOString();
+      await member.client.put(`${name}.once/start`, `host-1 at ${time}`, { lease });
+      const start = () => at('lock', name, '--once-within', '1m', '--', 'sh', '-c', 'exit 3');
+      assert.equal((await start()).exitCode, exitCode);
+      assertEnds(await start(), 0, /was not run/);
+    }
+  });
+
   test('lock --once-within stops waiting when another host starts the command', async () => {
     const name = newName();
     await addEntry(name, 'a', 'host-1');

@@ -13,6 +13,9 @@ export interface StartLimit {
   readonly ttl: number;
 }
 
+/** The end of a record: the time of the start by the clock of its host. Version 1.0 writes only the identity. */
+const timeInRecord = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
+
 /**
  * Limits a command to one start within a time, across all hosts. A start is recorded in a key. The key has a lease of that TTL,
  * so the time is measured by the store. The lease is neither renewed nor revoked when the command exits.
@@ -42,7 +45,7 @@ export class FirstStart {
    */
   async watch(waiting: AbortController): Promise<() => void> {
     const { kvs, header } = await this.#client.range(this.#key, { signal: waiting.signal });
-    if (kvs[0] !== undefined) throw this.#startedBy(kvs[0]);
+    this.#checkIsOver(kvs[0]);
     const end = new AbortController();
     const watch = this.#client.watch({
       key: this.#key,
@@ -62,13 +65,15 @@ export class FirstStart {
 
   /** Records the start of the command under the lock. @throws AlreadyStarted; LockLostError; any error of a write. */
   async record(lock: Lock): Promise<void> {
+    const earlier = await this.#client.get(this.#key);
+    this.#checkIsOver(earlier);
     const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl });
     let isRecorded = false;
     try {
       const reply = await lock
         .txn()
-        .if(compare.createRevision(this.#key, '=', 0))
-        .do(op.put(this.#key, this.#identity, { lease }))
+        .if(compare.modRevision(this.#key, '<', (earlier?.modRevision ?? 0) + 1))
+        .do(op.put(this.#key, `${this.#identity} at ${new Date().toISOString()}`, { lease }))
         .else(op.get(this.#key))
         .commit();
       isRecorded = reply.succeeded;
@@ -78,8 +83,21 @@ export class FirstStart {
     }
   }
 
+  /**
+   * An outage, or an election in etcd, makes a lease last longer. The clocks of the hosts may differ by up to the TTL, so a
+   * start is certainly over when it is two TTLs old.
+   * @throws AlreadyStarted
+   */
+  #checkIsOver(start: KeyValue | undefined): void {
+    if (start === undefined) return;
+    const [, time = ''] = timeInRecord.exec(printable(start.valueBytes)) ?? [];
+    const isOver = Date.now() - Date.parse(time) >= 2 * this.#limit.ttl * 1_000;
+    if (!isOver) throw this.#startedBy(start);
+  }
+
   #startedBy(kv: KeyValue | undefined): AlreadyStarted {
-    const host = kv === undefined ? 'another host' : printable(kv.valueBytes);
+    const host =
+      kv === undefined ? 'another host' : printable(kv.valueBytes).replace(timeInRecord, '');
     const { onceWithin } = this.#limit;
     return new AlreadyStarted(
       `the command was not run: ${host} started it within the last ${onceWithin}`,
