@@ -1,8 +1,13 @@
 /** The rights of callers at a gateway to an etcd with users. */
 
 import assert from 'node:assert/strict';
+import { once as emitted } from 'node:events';
 import { test } from 'node:test';
+import { Client, DeniedError, Session } from '@lockstep/client';
+import { PeriodicJob } from '@lockstep/election';
+import { Mutex } from '@lockstep/locks';
 import { noEtcd as skip } from '../support/etcd-process.ts';
+import { until } from '../support/processes.ts';
 import { jwtFlag, startWithUsers } from './support/gateway-users.ts';
 
 const basic = (name: string, password: string) => `Basic ${btoa(`${name}:${password}`)}`;
@@ -37,6 +42,38 @@ test('the numbers of writes belong to one user at all gateways', { skip }, async
   assert.equal(again.reply.header?.revision, reply);
   const read = await call(second, 'kv.range', { key: 'secret' }, root);
   assert.deepEqual([read.reply.kvs[0].value, read.reply.kvs[0].version], ['important', 1]);
+});
+
+test('a lock and a job pass on if their process has lost its rights', { skip }, async (t) => {
+  const { endpoints, client, auth } = await startWithUsers(t, {});
+  const [holder, leader] = [0, 1].map(
+    () => new Client({ endpoints, auth: { name: 'ada', password: 'old' } }),
+  );
+  assert.ok(holder && leader);
+  const runs: string[] = [];
+  const startJob = (own: Client, name: string) => {
+    const job = new PeriodicJob(own, 'config/job', {
+      ttl: 3,
+      everyMs: 500,
+      task: () => void runs.push(name),
+    });
+    t.after(() => job.stop());
+    return job.run({ onError: () => {} });
+  };
+  t.after(() => Promise.all([holder, leader].map((one) => one.close({ drainMs: 0 }))));
+  const lock = await new Mutex(await Session.open(holder, { ttl: 3 }), 'config/lock').acquire();
+  const refused = assert.rejects(startJob(leader, 'ada'), DeniedError);
+  await until('the job runs', () => runs.length > 0);
+  void startJob(client, 'root');
+  await auth.revokePermission('app', { prefix: 'config/' });
+  const warned = emitted(process, 'warning');
+  await lock.release();
+  await new Mutex(client, 'config/lock')
+    .acquire({ timeoutMs: 40_000 })
+    .then((next) => next.release());
+  await until('the other replica runs the job', () => runs.includes('root'));
+  await refused;
+  assert.match(String(await warned), /cannot be deleted, so its session ends: .*permission denied/);
 });
 
 test('a numbered transaction needs the rights for all its keys', { skip }, async (t) => {

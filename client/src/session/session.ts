@@ -336,6 +336,11 @@ export class Session implements AsyncDisposable {
     this.#onLost('its lease has expired or was revoked');
   }
 
+  /** @internal Ends the session, and lets its lease expire. */
+  giveUp(cause: Error): void {
+    this.#end(new LeaseLostError(`the session is lost: ${cause.message}`, cause), 'lost');
+  }
+
   /**
    * Ends the session and revokes its lease. A restored store can attach keys to the lease that this client has deleted since
    * the backup, such as the entries of released locks. While the client renews the lease, these keys would remain.

@@ -8,6 +8,7 @@ import {
   pause,
 } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal';
+import { Refusals } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from './errors.ts';
 import { type CallEnd, callTask } from './job-call.ts';
 import { pauseSuffix } from './job-pause.ts';
@@ -95,13 +96,16 @@ export class JobRuns {
   async lead(): Promise<void> {
     const { client, name } = this.#job;
     const requests = new RunRequests(client, name, this.#onError);
+    const refusals = new Refusals(this.#term.session);
     try {
       while (!this.#stop.aborted) {
         try {
           await this.#step(requests);
+          refusals.note();
         } catch (error) {
           if (isStopReason(error, this.#stop)) return;
           this.#onError(error);
+          refusals.note(error);
           await pause(client.clock, retryMs, this.#stop);
         }
       }

@@ -23,6 +23,7 @@ export {
 } from './queue-entry.ts';
 export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run } from './reentry.ts';
+export { Refusals } from './refusals.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export { onAbort } from './shared-listener.ts';
 export {

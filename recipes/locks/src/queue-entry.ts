@@ -13,12 +13,13 @@ import {
   type Session,
   TooLargeError,
 } from '@lockstep/client';
-import { lockChannel, Turns, toWireBytes } from '@lockstep/client/internal';
+import { lockChannel, messageOf, Turns, toWireBytes, warn } from '@lockstep/client/internal';
 import { entryGone, LockLostError } from './errors.ts';
 import { newEntryId } from './name.ts';
 import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueRules } from './queue-rules.ts';
 import { atTheHead, firstView, lookAhead, type QueueView, toldView } from './queue-view.ts';
+import { Refusals } from './refusals.ts';
 import { onAbort } from './shared-listener.ts';
 import { noDeadline } from './wait-deadline.ts';
 
@@ -350,11 +351,21 @@ function removeInDoubt(session: Session, remove: () => Promise<unknown>): void {
   });
 }
 
-function runLater(session: Session, ms: number, run: () => Promise<unknown>): void {
+function runLater(
+  session: Session,
+  ms: number,
+  run: () => Promise<unknown>,
+  refusals: Refusals = new Refusals(session),
+): void {
   const attempt = (): void => {
     forget();
     if (session.lost.aborted) return;
-    run().catch(() => runLater(session, retryMs, run));
+    run().catch((error: unknown) => {
+      if (!refusals.note(error)) return runLater(session, retryMs, run, refusals);
+      warn(
+        `the key of a lock or an election cannot be deleted, so its session ends: ${messageOf(error)}`,
+      );
+    });
   };
   let cancel = (): void => {};
   // A pending timer would keep the process alive.
