@@ -8,9 +8,9 @@ import { revert } from './revert.ts';
 import { schema } from './schema.ts';
 
 const copyHelp = `
-A missing "/" at the end of FROM and TO is added, except with --exact. Keys with a lease and the records
-of jobs, semaphores and reboots belong to running programs, and stay as they are. Values keep their
-types, and a new folder gets the schema.
+A missing "/" at the end of FROM and TO is added, except with --exact. Keys with a lease and the
+records of jobs, semaphores and reboots belong to running programs, and stay as they are. Values
+keep their types, and a new folder gets the schema.
 ${guardHelp}`;
 
 export const configurationVerbs = [
