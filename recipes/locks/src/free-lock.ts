@@ -48,8 +48,8 @@ export async function freeLock(
 ): Promise<FreeOutcome> {
   const { by = processName(), signal, onTold } = checkedOptions('freeLock()', options, optionRules);
   const { key, token, lease } = holder;
-  const canBeTold = holder.process !== undefined;
-  if (canBeTold) {
+  let outcome: FreeOutcome = 'gone';
+  if (holder.process !== undefined) {
     const { kv, revision } = await client.modify(
       key,
       (now) =>
@@ -59,14 +59,21 @@ export async function freeLock(
       { signal },
     );
     if (kv?.createRevision !== token) return 'gone';
-    const waitMs = ((await client.leases.timeToLive(lease, { signal }))?.grantedTtl ?? 0) * 1_000;
+    const toldAtMs = client.clock.now();
+    const { ttl = 0, grantedTtl = 0 } = (await client.leases.timeToLive(lease, { signal })) ?? {};
+    const waitMs = grantedTtl * 1_000;
     onTold?.(waitMs);
     await untilDeleted(client, { key, revision, waitMs, signal });
+    // The key of a frozen holder is deleted too, when its lease expires.
+    const mayHaveExpired =
+      grantedTtl > 0 &&
+      client.clock.now() - toldAtMs >= ttl * 1_000 &&
+      (await client.leases.timeToLive(lease, { signal })) === undefined;
+    outcome = mayHaveExpired ? 'removed' : 'stopped';
   }
   const exists = compare.createRevision(key, '=', token);
   const { succeeded } = await client.txn().if(exists).do(op.delete(key)).commit({ signal });
-  if (succeeded) return 'removed';
-  return canBeTold ? 'stopped' : 'gone';
+  return succeeded ? 'removed' : outcome;
 }
 
 interface Told {

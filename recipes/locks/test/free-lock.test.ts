@@ -64,6 +64,19 @@ for (const [kind, [lockOf, holderOf]] of Object.entries(kinds)) {
   }
 }
 
+test('a holder whose lease expires after it was told does not count as stopped', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const operator = cluster.client();
+  const { id: lease } = await operator.leases.grant({ ttl: 10 });
+  await operator.put(`a/${BigInt(lease).toString(16)}`, '{"process":"frozen"}', { lease });
+  await cluster.advance(3_000);
+  const holder = (await inspectMutex(operator, 'a')).holder ?? assert.fail();
+  let wasTold = false;
+  const freeing = freeLock(operator, holder, { onTold: () => (wasTold = true) });
+  assert.equal(await cluster.advanceUntil(freeing, 9_000), 'removed');
+  assert.ok(wasTold);
+});
+
 test('a holder of version 1.0 is removed at once, which it notices', async (t) => {
   const cluster = await startCluster(t, 1);
   const old = await versionOf('a5d7deb');
