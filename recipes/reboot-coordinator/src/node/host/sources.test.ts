@@ -71,7 +71,15 @@ test('the needs-restarting source returns yes for exit code 1, no for 0, otherwi
   assert.match(await whyUnknown(says('exit 2')), /exit code 2/);
   assert.match(await whyUnknown(says('exit 127')), /exit code 127/);
   assert.match(await whyUnknown(says('kill -SEGV $$')), /signal SIGSEGV/);
-  assert.deepEqual(new Set(root.callsOf('needs-restarting')), new Set(['-q -r']));
+  assert.deepEqual(new Set(root.callsOf('needs-restarting')), new Set(['-q -r', '-r']));
+});
+
+test('the needs-restarting source also asks a program that has no -q', async (t) => {
+  const root = new FakeRoot(t);
+  root.program('needs-restarting', '[ "$1" = -q ] && exit 2; exit 0');
+  assert.deepEqual(await ask(root, 'needs-restarting'), no);
+  root.program('needs-restarting', '[ "$1" = -q ] && exit 2; echo Reboot is suggested; exit 1');
+  assert.equal((await ask(root, 'needs-restarting')).needed, 'yes');
 });
 
 test('the needs-restarting source returns unknown when dnf fails with exit code 1', async (t) => {

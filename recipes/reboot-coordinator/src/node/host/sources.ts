@@ -69,8 +69,10 @@ export const needsRestartingSource: Source = {
   name: 'needs-restarting',
   async ask(context) {
     const env = { ...context.env, LC_ALL: 'C' };
-    const end = await runProgram(['needs-restarting', '-q', '-r'], { ...context, env });
     const name = 'needs-restarting';
+    let end = await runProgram([name, '-q', '-r'], { ...context, env });
+    // The programs of SUSE and of yum have no -q, and exit with 2 for an unknown option.
+    if (end.code === 2) end = await runProgram([name, '-r'], { ...context, env });
     if (end.code === 1 && end.output.trim() === '') return unknown(`${name}: ${failureOf(end)}`);
     return answerOf(end, { name, yes: 1, reason: 'needs-restarting -r' });
   },
