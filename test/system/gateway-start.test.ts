@@ -140,6 +140,13 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     await auth.enable();
     await using root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
     assert.equal(await root.get('a'), undefined);
+    // The name in the certificate is no user yet.
+    const later = await startGateway(
+      t,
+      [`https://${etcd.address}`],
+      [...trusting, ...certified(own)],
+    );
+    await later.ready();
     await new Auth(root).addUser('gateway', 'unused');
     await new Auth(root).grantRole('gateway', 'root');
     await assert.rejects(anonymous.get('a'), UnauthenticatedError);

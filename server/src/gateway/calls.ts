@@ -1,9 +1,17 @@
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { ClusterId } from '@lockstep/client/protocol';
 import type { EtcdStream } from '../etcd/client/etcd-stream.ts';
-import type { Maintenance, StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
+import type { StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
 import type { UpstreamUser } from '../service/caller.ts';
-import type { ReplyOf, RequestOf, RunOptions, Stamp, Stamped, StoreMethod } from '../store.ts';
+import type {
+  ReplyOf,
+  RequestOf,
+  RunOptions,
+  SnapshotStream,
+  Stamp,
+  Stamped,
+  StoreMethod,
+} from '../store.ts';
 
 /** Sends requests to the upstream cluster, for a user or without one. */
 export interface UpstreamCalls {
@@ -52,10 +60,8 @@ export interface Upstream extends UpstreamCalls {
   refreshAuth(): Promise<void>;
   /** Resolves with the result of a linearizable read. @throws TableError (rejects) without a quorum. */
   confirmLeader(user: UpstreamUser | undefined): Promise<Stamp>;
-  /** Opens the call that returns a snapshot of the connected member. @throws TableError (rejects) */
-  openSnapshot(
-    user: UpstreamUser | undefined,
-  ): Promise<EtcdStream<typeof Maintenance.method.snapshot>>;
+  /** Begins a snapshot of the connected member. @throws TableError (rejects) */
+  openSnapshot(user: UpstreamUser | undefined): Promise<SnapshotStream>;
 }
 
 /** Sends calls for one user. */

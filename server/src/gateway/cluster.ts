@@ -7,12 +7,13 @@ import { decodeAnswer, encodeRequest } from '../etcd/client/messages.ts';
 import { KV, Maintenance, type StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
 import type { UpstreamUser } from '../service/caller.ts';
-import type { KeyRange, Stamp } from '../store.ts';
+import type { KeyRange, SnapshotStream, Stamp } from '../store.ts';
 import type { Upstream } from './calls.ts';
 import { tableErrorOf } from './errors.ts';
 import { HeldTokens } from './held-tokens.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
 import { withNewLogin } from './new-login.ts';
+import { UpstreamSnapshot } from './snapshot.ts';
 import { tokenOf } from './tokens.ts';
 
 export interface UpstreamClusterOptions extends ClientPorts {
@@ -191,15 +192,14 @@ export class UpstreamCluster implements Upstream {
     }
   }
 
-  async openSnapshot(
-    user: UpstreamUser | undefined,
-  ): Promise<EtcdStream<typeof Maintenance.method.snapshot>> {
+  async openSnapshot(user: UpstreamUser | undefined): Promise<SnapshotStream> {
     const token = tokenOf(user, this.#tls, this.#version);
     try {
-      return await this.#watches.open(
+      const call = await this.#watches.open(
         Maintenance.method.snapshot,
         token === undefined ? {} : { token },
       );
+      return await UpstreamSnapshot.begin(call, this.stamp);
     } catch (error) {
       throw this.#refusal(error, user);
     }

@@ -30,20 +30,16 @@ export class UpstreamSnapshot implements SnapshotStream {
     this.#held = first.blob;
   }
 
-  /** @param latest the stamp if the responses have no header, as those of etcd. */
+  /** @param latest the stamp if the responses have no header, as those of etcd. @throws GrpcError (rejects) */
   static async begin(call: SnapshotCall, latest: Stamp): Promise<UpstreamSnapshot> {
     const answers = call.answers();
-    try {
-      call.send({});
-      call.end();
-      const { value } = await answers.next();
-      const { blob = new Uint8Array(), remainingBytes = 0n, header } = value ?? {};
-      const totalBytes = blob.length + Number(remainingBytes);
-      const stamp = header?.revision ? stampOf(header) : latest;
-      return new UpstreamSnapshot(call, answers, { stamp, blob, totalBytes });
-    } catch (error) {
-      throw tableErrorOf(error);
-    }
+    call.send({});
+    call.end();
+    const { value } = await answers.next();
+    const { blob = new Uint8Array(), remainingBytes = 0n, header } = value ?? {};
+    const totalBytes = blob.length + Number(remainingBytes);
+    const stamp = header?.revision ? stampOf(header) : latest;
+    return new UpstreamSnapshot(call, answers, { stamp, blob, totalBytes });
   }
 
   async next(): Promise<Uint8Array | undefined> {

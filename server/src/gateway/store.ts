@@ -38,7 +38,6 @@ import { pause } from './pause.ts';
 import { PageSize, PlainStore, type SentCounts } from './plain-store.ts';
 import type { ShownIds } from './replacements.ts';
 import type { GatewayStore, UserStore } from './service.ts';
-import { UpstreamSnapshot } from './snapshot.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';
 
@@ -221,7 +220,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
         'an etcd cluster makes snapshots in its own format: run "etcdctl snapshot save" with the address of the gateway or of a member; "lockstep snapshot restore FILE" reads the file';
       throw new TableError('unsupported', sentence);
     }
-    return UpstreamSnapshot.begin(await cluster.openSnapshot(this.#user), cluster.stamp);
+    return cluster.openSnapshot(this.#user);
   }
 
   openWatchStream(sink: WatchSink): UpstreamWatchStream {

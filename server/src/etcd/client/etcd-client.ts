@@ -405,9 +405,12 @@ class CallHeaders {
 /** Stands for a leader whose id is unknown. */
 const someLeader = '1';
 
-/** Returns true if the server answered, but requires a user. */
+/** Returns true if the server answered, but requires a user. The name in a client certificate need not be one. */
 function needsUser(error: unknown): boolean {
-  return error instanceof GrpcError && /user name is empty|permission denied/.test(error.message);
+  return (
+    error instanceof GrpcError &&
+    /user name (?:is empty|not found)|permission denied/.test(error.message)
+  );
 }
 
 /**
