@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -74,6 +76,31 @@ test('snapshot save suggests --serializable without a quorum, whether the client
   store.failure = new TableError('no_leader');
   assertEnds(await lockstep(save), 1, new RegExp(`^${advice}lockstep: .*no leader`));
   assert.equal((await lockstep([...save, '--serializable'])).exitCode, 0);
+});
+
+test('snapshot save starts again if the transfer breaks off', async (t) => {
+  const { apis, store } = await openApis(t);
+  const [host, port] = apis.address.split(':');
+  let cuts = 1;
+  const proxy = createServer((socket) => {
+    const member = createConnection(Number(port), host);
+    for (const side of [socket, member]) side.on('error', () => {});
+    socket.pipe(member);
+    member.on('data', (bytes) => {
+      if (!bytes.includes('lockstep-revision') || cuts-- <= 0) return socket.write(bytes);
+      member.destroy();
+      return socket.end(bytes.subarray(0, bytes.indexOf('\r\n\r\n') + 4));
+    });
+    member.on('end', () => socket.end());
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close());
+  const file = join(directory(t), 'backup.snap');
+  const endpoint = `127.0.0.1:${proxy.address().port}`;
+  const { exitCode, stderr } = await lockstep(['snapshot', 'save', file, '--endpoints', endpoint]);
+  assert.match(stderr, /broke off after 0 bytes .*; starting again\n$/);
+  assert.equal(exitCode, 0);
+  assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
 });
 
 test('snapshot save names the file that it cannot write', async (t) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fs, { mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { restoreBackup } from '@lockstep/server/backup';
+import { recoverMember, restoreBackup } from '@lockstep/server/backup';
 import {
   everything,
   savedState,
@@ -32,6 +32,21 @@ test('a restore writes into the given directory, even through a symbolic link', 
   assert.equal(statSync(volume).ino, ino);
   assert.deepEqual(readdirSync(directory), before, 'no file is created next to the directory');
   assert.equal((await withMember(link, everything)).kvs.length, 3);
+});
+
+test('files that root restores or recovers belong to the owner of the directory', {
+  skip: process.getuid?.() !== 0,
+}, async (t) => {
+  const { directory, file } = await savedState(t);
+  const dataDir = join(directory, 'volume');
+  mkdirSync(dataDir);
+  fs.chownSync(dataDir, 65_534, 65_534);
+  const owners = () =>
+    new Set(readdirSync(dataDir).map((name) => statSync(join(dataDir, name)).uid));
+  await restoreBackup({ ...alone, file, dataDir });
+  assert.deepEqual(owners(), new Set([65_534]));
+  await recoverMember({ dataDir, segmentBytes, confirmed: true });
+  assert.deepEqual(owners(), new Set([65_534]));
 });
 
 test('a mount point can be the target of a restore and of a recovery', async (t) => {

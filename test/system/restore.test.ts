@@ -32,3 +32,16 @@ test('members restored with different options, and a new member, do not form one
     assert.equal(leaderId, null);
   }
 });
+
+test('a member that was restored alone does not start as one of three', async (t) => {
+  const { cluster, directory, file } = await saved(t);
+  await cluster.kill();
+  const [plan = assert.fail()] = await planMembers(3);
+  const dataDir = join(directory, 'alone');
+  await offline(['snapshot', 'restore', file, '--name', plan.name, '--data-dir', dataDir]);
+  const member = new MemberProcess({ ...plan, dataDir });
+  t.after(() => member.kill());
+  member.start();
+  await member.program.said(/restored as a cluster of one member, but initial-cluster names 3/);
+  await until('the member has exited', () => !member.isRunning);
+});

@@ -141,6 +141,8 @@ const nextSteps: Readonly<Record<string, string>> = {
   invalid_auth_token: 'the token has expired: log in again with --user',
   permission_denied:
     '"lockstep user get NAME" prints the roles of a user, "lockstep role get ROLE" the permissions of a role',
+  invalid_auth_management:
+    'while authentication is enabled, the user root must exist and have the role root',
   root_user_missing: 'create the user: "lockstep user add root"',
   user_not_found: '"lockstep user list" prints the existing users',
   role_not_found:

@@ -60,7 +60,9 @@ lockstep snapshot restore backup.snap --data-dir ./restored`,
 function nextStep(members: MemberConfig['initialCluster'], name: string): string[] {
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   if (others.length === 0)
-    return ['Start it with "lockstep serve", with the same name and directory'];
+    return [
+      'It is the only member. Start it with "lockstep serve", with the same name and directory',
+    ];
   return [
     `Restore ${others.join(' and ')} from the same file with the same list, then start all with "lockstep serve"`,
   ];

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { constants, existsSync } from 'node:fs';
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { Maintenance } from '@lockstep/client';
+import { Maintenance, UnavailableError } from '@lockstep/client';
 import { type Context, warn, withClient } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 
@@ -20,15 +20,39 @@ export function savedLine({ file, revision, bytes, endpoint, hash }: SavedSnapsh
   return `Saved revision ${revision} of the member at ${endpoint} as ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}`;
 }
 
-/** Verifies the data while writing a temporary file, which it syncs and renames. */
+interface SaveOptions {
+  readonly force?: boolean;
+  readonly serializable?: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** The member has begun to send a snapshot, but not finished. */
+class BrokenTransfer extends Error {}
+
+const attemptsMax = 3;
+
+/** Starts again if a member stops during the transfer; another one then answers. */
 export async function saveSnapshot(
   context: Context,
   file: string,
-  options: {
-    readonly force?: boolean;
-    readonly serializable?: boolean;
-    readonly signal: AbortSignal;
-  },
+  options: SaveOptions,
+): Promise<SavedSnapshot> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await saveOnce(context, file, options);
+    } catch (error) {
+      if (!(error instanceof BrokenTransfer)) throw error;
+      warn(context.io, `${error.message}${attempt < attemptsMax ? '; starting again' : ''}`);
+      if (attempt === attemptsMax) throw error.cause;
+    }
+  }
+}
+
+/** Verifies the data while writing a temporary file, which it syncs and renames. */
+async function saveOnce(
+  context: Context,
+  file: string,
+  options: SaveOptions,
 ): Promise<SavedSnapshot> {
   const { force = false, serializable = false, signal } = options;
   if (!force && existsSync(file)) throw alreadyExists(file);
@@ -44,13 +68,19 @@ export async function saveSnapshot(
     const saved = await withClient(context, async (client) => {
       const snapshot = await new Maintenance(client).snapshot(undefined, { serializable, signal });
       let bytes = 0;
-      for await (const piece of snapshot) {
-        decoder.push(piece);
-        await writeAll(handle, piece);
-        bytes += piece.length;
+      const endpoint = client.endpoint ?? '';
+      try {
+        for await (const piece of snapshot) {
+          decoder.push(piece);
+          await writeAll(handle, piece);
+          bytes += piece.length;
+        }
+      } catch (cause) {
+        if (!(cause instanceof UnavailableError)) throw cause;
+        throw new BrokenTransfer(`${endpoint}: ${cause.message}`, { cause });
       }
       decoder.finish();
-      return { file, revision: snapshot.revision, bytes, endpoint: client.endpoint ?? '' };
+      return { file, revision: snapshot.revision, bytes, endpoint };
     });
     await handle.sync();
     await handle.close();

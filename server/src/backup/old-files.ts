@@ -48,6 +48,16 @@ export function putBack(dataDir: string): void {
   fs.rmdirSync(old);
 }
 
+/** An operator often restores or recovers as root, but the member runs as the owner of its directory. */
+export function giveToOwner(dataDir: string): void {
+  const { uid, gid } = fs.statSync(dataDir);
+  if (process.getuid?.() !== 0 || uid === 0) return;
+  for (const name of [identityFile, 'lock.info', 'old', ...logAndSnapshots(dataDir)]) {
+    const path = join(dataDir, name);
+    if (fs.lstatSync(path, { throwIfNoEntry: false })?.uid === 0) fs.lchownSync(path, uid, gid);
+  }
+}
+
 function logAndSnapshots(directory: string): string[] {
   return fs.readdirSync(directory).filter((name) => /^(wal|snapshot)-/.test(name));
 }

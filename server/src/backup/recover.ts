@@ -13,7 +13,7 @@ import {
   readDataDirectory,
 } from '../storage/data-directory.ts';
 import { applyWholeLog, NewClusterState, recordsOf } from './new-cluster.ts';
-import { isBeingReplaced, oldFilesOf, putBack, setAside } from './old-files.ts';
+import { giveToOwner, isBeingReplaced, oldFilesOf, putBack, setAside } from './old-files.ts';
 import { makeMember, type NewMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {
@@ -109,6 +109,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     return { ...looked, clusterId, memberId, keys, revision };
   } finally {
     await lock.release();
+    giveToOwner(dataDir);
   }
 }
 

@@ -17,7 +17,7 @@ import {
 } from '../storage/data-directory.ts';
 import { readBackup } from './backup-file.ts';
 import { NewClusterState, recordsOf, restoredIds } from './new-cluster.ts';
-import { syncDirectory } from './old-files.ts';
+import { giveToOwner, syncDirectory } from './old-files.ts';
 
 /** Large enough that no revision of the old cluster is reused, as etcd recommends. */
 export const revisionBumpDefault = 1_000_000_000;
@@ -87,6 +87,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       segmentBytes: options.segmentBytes ?? segmentBytesDefault,
     }).catch(directoryFailed(disk));
     if (isNew) syncDirectory(dirname(dataDir));
+    giveToOwner(dataDir);
   } finally {
     await lock.release();
   }

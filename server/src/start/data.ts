@@ -59,7 +59,22 @@ async function openListed(config: MemberConfig, host: DataHost): Promise<OpenedD
       else reject(error);
     });
   });
-  return { recovered: await recover(config, host, place), peerAddress };
+  const recovered = await recover(config, host, place);
+  await refuseLoneRestore(config, recovered);
+  return { recovered, peerAddress };
+}
+
+/** Members that were each restored without the list of members would serve as separate clusters, and each grant the same lock. */
+async function refuseLoneRestore(config: MemberConfig, recovered: Recovered): Promise<void> {
+  const { identity, machine, wal } = recovered;
+  const isAlone = identity.origin === 'restored' && machine.members.list().length === 1;
+  if (!isAlone || !isUntouched(recovered) || config.initialCluster.length < 2) return;
+  await new Promise<void>((resolve) => wal.close(() => resolve()));
+  const list = config.initialCluster.map(({ name, address }) => `${name}=${address}`).join();
+  throw new Error(
+    `${config.dataDir} was restored as a cluster of one member, but initial-cluster names ${config.initialCluster.length}: ` +
+      `restore each member again with --initial-cluster ${list}. To run this member alone, remove the others from initial-cluster`,
+  );
 }
 
 export function recover(
