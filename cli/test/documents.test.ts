@@ -323,3 +323,42 @@ describe('with users', () => {
     }
   });
 });
+
+test('the key with the types holds no value', async (t) => {
+  const { run, pipe } = await start(t);
+  const file = 'pin: 04711234\nlist:\n  - 8812_4471\n  - "8812_4471"\n  - 7741e52\n';
+  await pipe('yaml', file, 'a', '--yes');
+  assert.doesNotMatch(`${(await run('get', 'a/.lockstep-document')).stdout}`, /\d\d/);
+  assert.equal(`${(await run('export', 'a', '--format', 'yaml')).stdout}`, file);
+});
+
+test('a YAML export has the quotes and tags that Ruby, Go and Python need', async (t) => {
+  const { run, pipe } = await start(t);
+  const texts = [':8080', '80,443', 'yEs', '0X1F'];
+  const list = `[${texts.map((text) => `"${text}"`)},1e-05,1.5e+10,"10.0.0.1"]`;
+  await pipe('json', `{"list":${list}}`, 'a', '--yes');
+  const rows = [...texts.map((text) => `"${text}"`), '!!float 1e-05', '1.5e+10', '10.0.0.1'];
+  assert.equal(
+    `${(await run('export', 'a', '--format', 'yaml')).stdout}`,
+    `list:\n${rows.map((row) => `  - ${row}\n`).join('')}`,
+  );
+});
+
+test('a change says if it gives the file of a folder another form', async (t) => {
+  const { run, pipe, folder } = await start(t);
+  const written = async () => {
+    await run('files', 'a', join(folder, 'a.json'), '--format', 'json', '--once');
+    return JSON.parse(readFileSync(join(folder, 'a.json'), 'utf8'));
+  };
+  await run('put', 'a/PORT', '80');
+  assert.doesNotMatch(`${(await pipe('env', 'PORT=80\nN=5\n', 'a', '--yes')).stdout}`, /files/);
+  assert.deepEqual(await written(), { N: '5', PORT: '80' });
+  assert.doesNotMatch(`${(await pipe('json', '{"pin":"12"}', 'b', '--yes')).stdout}`, /files/);
+  const copied = `${(await run('copy', 'b/pin', 'a/pin', '--exact', '--yes')).stdout}`;
+  assert.match(copied, /^~ a\/: .*"lockstep files --format" will write objects and numbers/m);
+  assert.deepEqual(await written(), { N: 5, PORT: 80, pin: '12' });
+  await run('put', 'c/PORT', '80');
+  const flat = `${(await run('copy', 'c', 'a', '--delete', '--yes')).stdout}`;
+  assert.match(flat, /^~ a\/: .* will write a flat list of strings/m);
+  assert.deepEqual(await written(), { PORT: '80' });
+});

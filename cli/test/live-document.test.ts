@@ -35,14 +35,14 @@ test('a live document is what was imported, and changes once for each import', a
   const live = await LiveDocument.open(client, 'app');
   assert.deepEqual(live.value, first);
   assert.throws(() => live.value['a/b'].push(2), TypeError);
-  const seen = new Set([live.value]);
-  live.subscribe(() => seen.add(live.value));
+  const seen = [live.value];
+  live.subscribe(() => seen.push(live.value));
   const second = { db: { port: '5432', pin: '123' }, added: true };
   await load('app', second);
   await client.put('app/added', 'true');
   await run(['lock', 'app/job', '--', 'true']);
   await settled(live);
-  assert.deepEqual([...seen], [first, second]);
+  assert.deepEqual(seen, [first, second]);
   assert.deepEqual(live.value, JSON.parse(await run(['export', 'app'])));
   live.close();
   assert.deepEqual([live.value, live.isStale], [second, true]);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { LiveDocument } from '@lockstep/client';
 import { PeriodicJob, pauseJob, runJobNow } from '@lockstep/election';
@@ -6,6 +7,7 @@ import { Semaphore } from '@lockstep/locks';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { lockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
+import { memoryDirectory } from '../../test/support/processes.ts';
 
 describe('the records of jobs, semaphores and reboots between settings', () => {
   const member = new CommandedMember();
@@ -58,6 +60,10 @@ describe('the records of jobs, semaphores and reboots between settings', () => {
     }
     const exported = await member.at('export', 'staging/');
     assert.deepEqual(JSON.parse(exported.stdout.toString()), { color: 'red' });
+    await member.at('lock', 'staging/mail', '--once-within', '1m', '--', 'true');
+    const directory = memoryDirectory();
+    await member.at('files', 'staging/', directory, '--once');
+    assert.deepEqual(readdirSync(directory).sort(), ['.lockstep-files.json', 'color']);
     await using document = await LiveDocument.open(client, 'staging/');
     assert.deepEqual(document.value, { color: 'red' });
   });

@@ -5,6 +5,7 @@ export * from './documents/document-keys.ts';
 export * from './documents/layers.ts';
 export * from './documents/records.ts';
 export * from './documents/shape.ts';
+export * from './documents/yaml-words.ts';
 export { invalid } from './errors.ts';
 export * from './for-recipes.ts';
 export { toWireBytes } from './key-value.ts';

@@ -1,10 +1,11 @@
-import type { Client } from '@lockstep/client';
+import { type Client, DeniedError } from '@lockstep/client';
 import { describedFolder, foldersAbove } from '@lockstep/client/internal';
 import {
   type Change,
   type Comparison,
   type Difference,
   GuardedWrite,
+  isOfShape,
   keyIn,
   mayWrite,
   type Plan,
@@ -119,6 +120,7 @@ async function write({ io }: Context, client: Client, plan: Plan): Promise<Answe
   } catch (error) {
     const rest = 'run the command again to see what is left';
     warn(io, `${writing.written} of ${counted(plan.changes.length, 'key')} were written; ${rest}`);
+    if (error instanceof DeniedError) await warnOfShapes(io, client, plan);
     throw error;
   } finally {
     release?.();
@@ -133,6 +135,14 @@ async function write({ io }: Context, client: Client, plan: Plan): Promise<Answe
     json: { written, revision, previousRevision: first - 1 },
     text: `written at revision ${revision}; to undo: ${undo}\n`,
   };
+}
+
+/** The differences do not show the shapes, so a user cannot tell that a right to one is missing. */
+async function warnOfShapes(io: Io, client: Client, { changes }: Plan): Promise<void> {
+  for (const { key } of changes.filter(isOfShape)) {
+    if (await mayWrite(client, [key])) continue;
+    warn(io, `this user may not write ${printable(key)}, which holds the types of the values`);
+  }
 }
 
 /** Returns the folder around several ranges if the user may read it, so that the undo is one change too. */

@@ -44,7 +44,8 @@ lockstep erase app/password --yes`,
       const history = new KeyHistory(client);
       const { events } = await history.changes(selector, { limit: 1, keysOnly: true });
       const isKnown = events.length > 0;
-      const hint = options.prefix === true ? '' : ', and --prefix selects the keys of a folder';
+      const hint =
+        options.prefix === true ? '' : ', and --prefix selects all keys that begin with it';
       if (!isKnown) warn(io, `the store knows no value of ${what}${hint}`);
       const { header, index } = await history
         .erase(selector, { timeoutMs: workMsMax })

@@ -206,7 +206,7 @@ async function openCache(
 function warnAtStart({ io }: Context, { cache, hidden }: FollowedFolders, job: Job): void {
   const { prefix, defaults } = job;
   for (const one of defaults === undefined ? [prefix] : [prefix, defaults]) {
-    const { values, outer } = folderIn(cache, one, job);
+    const { values, outer } = folderIn(cache, one);
     // With defaults, the files have content although one of the two prefixes is mistyped.
     if (values.length === 0 && defaults !== undefined)
       warn(
@@ -219,12 +219,12 @@ function warnAtStart({ io }: Context, { cache, hidden }: FollowedFolders, job: J
   }
 }
 
-function folderIn(cache: LiveCache, folder: string, { file }: Job): Folder {
+function folderIn(cache: LiveCache, folder: string): Folder {
   const start = Buffer.from(folder);
   const own = [...cache.entries()].filter(
     ({ keyBytes, wireKey, wireValue }) =>
       start.equals(keyBytes.subarray(0, start.length)) &&
-      (file === undefined || !isProgramRecord(wireKey, wireValue, folder)),
+      !isProgramRecord(wireKey, wireValue, folder),
   );
   return { values: own.map((kv) => namedValue(kv, folder)), outer: outerIn(cache, folder) };
 }
@@ -278,8 +278,8 @@ async function update(
 ): Promise<Outcome> {
   const { io } = context;
   const { prefix, record, command, policy } = job;
-  const own = folderIn(cache, prefix, job);
-  const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults, job);
+  const own = folderIn(cache, prefix);
+  const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults);
   const { revision } = cache;
   const filled = [
     ...(own.values.some(isValue) ? [prefix] : []),

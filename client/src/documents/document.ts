@@ -1,4 +1,5 @@
 import type { shapeName as knownToMembers } from '@lockstep/client/protocol';
+import { isNumberWord } from './yaml-words.ts';
 
 /** Names that begin with this belong to the command itself. */
 export const reservedStart = '.lockstep-';
@@ -6,7 +7,7 @@ export const reservedStart = '.lockstep-';
 /**
  * The key below a prefix that tells how the other keys make up a document: `{"indent": "  ", "shape": {...}}`. The shape has
  * the names of the document in their order. The value of a name is 1 if it is text, also if it looks like a number, and else 0.
- * A list stands for 0, and has the {@link Word}s in the value. The field `plainNames` has the names that are such words.
+ * A list stands for 0 in a value with {@link Word}s. The field `plainNames` has the names that are such words.
  * With `"overrides": true`, the kinds win over those of the folders above.
  */
 export const shapeName: typeof knownToMembers = `${reservedStart}document`;
@@ -24,8 +25,7 @@ export function isReserved(key: string): boolean {
 }
 
 /**
- * A word without quotes that readers of YAML take differently, such as `no` or `0644`. It is stored as text, and written to YAML
- * as it was.
+ * A word without quotes that readers of YAML take differently, such as `no` or `0644`. It is written to YAML as it was.
  */
 export class Word {
   readonly text: string;
@@ -52,7 +52,8 @@ export function isObject(value: DocumentValue): value is DocumentObject {
 /** @param indent as in JSON.stringify; empty for one line. */
 export function jsonText(value: DocumentValue, indent = '', outer = ''): string {
   if (typeof value === 'string') return value;
-  if (value instanceof Word) return JSON.stringify(value.text);
+  if (value instanceof Word)
+    return isNumberWord(value.text) ? value.text : JSON.stringify(value.text);
   const inner = outer + indent;
   const items = isObject(value)
     ? [...value].map(([name, item]) => {

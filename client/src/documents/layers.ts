@@ -54,11 +54,11 @@ export async function followFolders(
   };
 }
 
-export async function deniedAmong(
+export async function deniedAmong<Key extends string | { readonly prefix: string }>(
   client: Client,
-  keys: readonly string[],
+  keys: readonly Key[],
   options: CallOptions = {},
-): Promise<string[]> {
+): Promise<Key[]> {
   const denied = keys.map(async (key) => {
     try {
       await client.range(key, { ...options, countOnly: true, serializable: true });

@@ -68,7 +68,6 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   private constructor(cache: LiveCache, folders: readonly string[]) {
     this.#cache = cache;
     this.#folders = folders;
-    this.subscribe = cache.subscribe;
     cache.subscribe(() => {
       this.#isOutdated = true;
     });
@@ -93,8 +92,16 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return this.#cache.isStale;
   }
 
-  /** Calls `changed` when `value` or `isStale` may have changed. Returns a function that ends this. */
-  readonly subscribe: (changed: () => void) => () => void;
+  /** Calls `changed` when `value`, `omitted` or `isStale` has changed. Returns a function that ends this. */
+  readonly subscribe = (changed: () => void): (() => void) => {
+    let seen = this.#state();
+    return this.#cache.subscribe(() => {
+      const state = this.#state();
+      if (state === seen) return;
+      seen = state;
+      changed();
+    });
+  };
 
   /** As {@link LiveCache.waitFor}. */
   waitFor(revision: number, options?: CallOptions): Promise<void> {
@@ -108,6 +115,16 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+  }
+
+  #state(): string {
+    try {
+      const { text, omitted } = this.#current();
+      return `${this.isStale} ${JSON.stringify(omitted)} ${text}`;
+    } catch (error) {
+      // The subscriber gets this error when it reads `value`.
+      return String(error);
+    }
   }
 
   #current(): Content<Value> {

@@ -13,7 +13,7 @@ export function jobOfKey(key: WireBytes): string | undefined {
 }
 
 /**
- * Returns true for the last run or the pause of a job, the limit of a semaphore, and the records of reboots.
+ * Returns true for the last run or the pause of a job, the last start of a command, the limit of a semaphore, and the records of reboots.
  * @param selected the key or the folder that the user has named. A user who names a record, or a folder of the fleet, means it.
  */
 export function isProgramRecord(
@@ -23,6 +23,7 @@ export function isProgramRecord(
 ): boolean {
   if (typeof key !== 'string' || key === selected) return false;
   if (ofReboots.test(key)) return !ofReboots.test(selected);
+  if (key.endsWith('.once/start')) return true;
   if (typeof value !== 'string') return false;
   if (key.endsWith('/limit')) return ofSemaphore.test(value);
   return jobOfKey(key) !== undefined && ofJob.test(value);

@@ -1,15 +1,14 @@
 /** The description of a document: the order of its names, and the kind of each value. See `shapeName`. */
-import {
-  DocumentError,
-  type DocumentObject,
-  type DocumentValue,
-  isObject,
-  jsonText,
-  Word,
-} from './document.ts';
+import { type DocumentObject, type DocumentValue, isObject, jsonText, Word } from './document.ts';
 import { strictJson } from './strict-json.ts';
+import { isNumberWord, isWord } from './yaml-words.ts';
 
-/** How the text of a key is read: `1` as text, `0` as JSON if it is JSON, a list like `0` with these words. */
+/**
+ * How the text of a key is read: `1` as text, and `0` as JSON if it is JSON. With a list, it is read as with `0`, but a scalar in
+ * the form of a {@link Word} is one. The list has the positions, among such scalars, of those that had quotes or a tag.
+ *
+ * A kind never holds a value: other users may read the shape, and it outlives a value that is erased.
+ */
 export type Kind = string | readonly DocumentValue[];
 export const textKind = '1';
 export const jsonKind = '0';
@@ -72,34 +71,36 @@ export function storedText(value: DocumentValue): string {
   return value instanceof Word ? value.text : (stringIn(value) ?? jsonText(value));
 }
 
-/** @throws DocumentError if the same text stands in the value with and without quotes. */
-export function kindOf(value: DocumentValue, path: string): Kind {
+export function kindOf(value: DocumentValue): Kind {
   if (stringIn(value) !== undefined) return textKind;
-  const [words, texts] = [new Set<string>(), new Set<string>()];
+  const quoted: string[] = [];
+  let count = 0;
   mapScalars(value, (one) => {
-    (one instanceof Word ? words : texts).add(jsonText(one));
+    if (one instanceof Word) count++;
+    else if (wordIn(one) !== undefined) quoted.push(String(count++));
     return one;
   });
-  const both = [...words].find((word) => texts.has(word));
-  if (both === undefined) return words.size === 0 ? jsonKind : [...words];
-  throw new DocumentError(
-    `${path} has ${both} with and without quotes, which readers take differently; use one form`,
-  );
+  return count === quoted.length ? jsonKind : quoted;
 }
-
-/** The words that a person puts in the place of another: `no` for `yes`, `0600` for `0644`. */
-const usualWord = /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF|0\d+|(?=.{7})\d+e\d+)$/;
 
 /** Returns the value that the text of a key stands for. */
 export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
   const value = (kind === textKind ? undefined : strictJson(text)) ?? JSON.stringify(text);
   if (typeof kind === 'string') return value;
-  if (usualWord.test(text)) return new Word(text);
-  const words = new Set(wordsIn(kind));
+  if (isWord(text)) return new Word(text);
+  const quoted = new Set(kind);
+  let count = 0;
   return mapScalars(value, (one) => {
-    const word = stringIn(one);
-    return word !== undefined && words.has(word) ? new Word(word) : one;
+    const word = wordIn(one);
+    return word !== undefined && !quoted.has(String(count++)) ? new Word(word) : one;
   });
+}
+
+/** Returns the word whose JSON is this scalar, if there is one. */
+function wordIn(scalar: string | Word): string | undefined {
+  if (scalar instanceof Word) return undefined;
+  const text = stringIn(scalar);
+  return (text === undefined ? isNumberWord(scalar) : isWord(text)) ? (text ?? scalar) : undefined;
 }
 
 function mapScalars(

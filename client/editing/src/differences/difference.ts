@@ -64,17 +64,18 @@ export interface Comparison<Pair extends TargetPair = TargetPair> {
 }
 
 export interface Shown {
+  readonly changes: readonly Change[];
   readonly ofShapes: readonly Difference[];
   /** The old and the new text of changed keys, if both are short enough to be taken for a number or a boolean. */
   readonly texts: ReadonlyMap<string, readonly [string, string]>;
 }
 
-/** A key that is read as another type afterwards. */
+/** A key that is read as another type afterwards, or a folder that is written to a file in another form. */
 export interface Retyped {
   readonly key: string;
   /** For example `text to number`. */
   readonly how: string;
-  /** False if its text changes too, so that it is among the changes. */
+  /** True for a key that is not among the changes, because its text stays. */
   readonly keepsText: boolean;
 }
 

@@ -36,7 +36,8 @@ export async function planOf(
         textOf(target.value) ?? '',
       ]);
   }
-  const retyped = (await comparison.retypedBy?.(client, { ofShapes, texts }, compared)) ?? [];
+  const retyped =
+    (await comparison.retypedBy?.(client, { changes, ofShapes, texts }, compared)) ?? [];
   if (comparison.ignoresOrder && retyped.length === 0 && ofShapes.length === changes.length)
     changes = [];
   return {

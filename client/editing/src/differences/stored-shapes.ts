@@ -23,7 +23,7 @@ import {
   typeOf,
   valueIn,
 } from '@lockstep/client/internal';
-import { bytesFromArray } from '@lockstep/client/protocol';
+import { bytesFromArray, noLease } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
 import { type Compared, keyIn, type Retyped, type Shown, type TargetPair } from './difference.ts';
@@ -163,9 +163,10 @@ export class Kinds {
 /** Returns the keys that get another type through the differences of shapes. */
 export async function retypedBy(
   client: Client,
-  { ofShapes, texts }: Shown,
+  shown: Shown,
   { revision, kept }: Compared,
 ): Promise<Retyped[]> {
+  const { ofShapes, texts } = shown;
   const read = currentKey(client, revision);
   const textsOf = async (key: string): Promise<readonly [string, string]> => {
     const text = texts.has(key) ? '' : (textOf((await read(key)) ?? new Uint8Array()) ?? '');
@@ -181,7 +182,7 @@ export async function retypedBy(
     const paths = new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])]);
     const doubtful = [...paths].filter(
       (path) =>
-        `${before?.get(path) ?? '0'}` !== `${after?.get(path) ?? '0'}` &&
+        jsonText(before?.get(path) ?? '0') !== jsonText(after?.get(path) ?? '0') &&
         (texts.has(prefix + path) || kept.has(bytesFromArray(bytesOfText(prefix + path)))),
     );
     for (let at = 0; at < doubtful.length; at += readTogether) {
@@ -201,7 +202,41 @@ export async function retypedBy(
       }
     }
   }
-  return [...retyped.values()];
+  return [...retyped.values(), ...(await reshapedBy(client, shown, revision))];
+}
+
+/**
+ * Returns the folders that get or lose their shape, if `lockstep files` then writes their other keys differently: with a shape as
+ * a document, and without one as a flat list of strings.
+ */
+async function reshapedBy(
+  client: Client,
+  { ofShapes, changes }: Shown,
+  revision: number,
+): Promise<Retyped[]> {
+  const deleted = new Set(
+    changes.flatMap(({ type, key }) => (type === 'delete' ? [bytesFromArray(key)] : [])),
+  );
+  const differsAsDocument = async (prefix: string): Promise<boolean> => {
+    for await (const { keyBytes, valueBytes, lease } of client.scan({ prefix }, { revision })) {
+      if (lease !== noLease || deleted.has(bytesFromArray(keyBytes))) continue;
+      const [name, text] = [textOf(keyBytes)?.slice(prefix.length), textOf(valueBytes) ?? ''];
+      if (name?.includes('/') || typeOf(valueIn(text)) !== 'text') return true;
+    }
+    return false;
+  };
+  const reshaped: Retyped[] = [];
+  for (const difference of ofShapes.filter(({ type }) => type !== 'change')) {
+    const prefix = describedFolder(textOf(keyIn(difference)) ?? '') ?? '';
+    if ((await outerShape(currentKey(client, revision), prefix)) !== undefined) continue;
+    if ((await deniedAmong(client, [{ prefix }])).length > 0) continue;
+    if (!(await differsAsDocument(prefix))) continue;
+    const forms = ['a flat list of strings', 'objects and numbers'];
+    const [old, recent] = difference.type === 'add' ? forms : forms.reverse();
+    const how = `without --nested, "lockstep files --format" will write ${recent} instead of ${old}`;
+    reshaped.push({ key: printable(bytesOfText(prefix)), how, keepsText: false });
+  }
+  return reshaped;
 }
 
 const readTogether = 100;

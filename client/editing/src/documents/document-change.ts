@@ -64,9 +64,7 @@ export function changeTo(
 ): DocumentChange {
   const current = documentOf(folder.values, folder.outer);
   const oldKinds = kindsIn(current.shape);
-  // Only YAML tells words from text.
-  const isEqual = (one: DocumentValue, other: DocumentValue): boolean =>
-    format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
+  const isEqual = equalityIn(format);
   const leaves = new Map<string, Leaf>();
   /** For each object that is one key: whether it is unchanged. */
   const wholes = new Map<string, boolean>();
@@ -76,7 +74,7 @@ export function changeTo(
       current.placed.get(path),
       oldKinds.get(path) ?? jsonKind,
     ];
-    const [text, kind] = [storedText(value), kindOf(value, path)];
+    const [text, kind] = [storedText(value), kindOf(value)];
     // A `.env` file has no types, so it changes none.
     if (format === 'env') return { text, kind: stored === undefined ? kind : oldKind };
     if (stored === undefined || placed === undefined || !isEqual(placed, value))
@@ -112,41 +110,67 @@ export function changeTo(
     else if (whole === true) values.set(name, text);
     else if (whole === false) merged.add(name);
   }
-  const own = shapeOf(folder.values.get(shapeName));
-  const adds = [...leaves.keys()].some((name) => !folder.values.has(name));
-  const removes =
-    deletes && own !== undefined && others.some(([name]) => !values.has(name) && !unseen.has(name));
-  const isFlat = (own ?? folder.outer) === undefined && needsNoShape(content.value, folder.values);
-  const isDescribed = (): boolean => {
-    const kept = [...folder.values].flatMap(([name, text]) =>
-      values.has(name) || describedFolder(name) !== undefined
-        ? [[name, values.get(name) ?? text] as const]
-        : [],
-    );
-    const { document, shape } = documentOf(new Map(kept), folder.outer);
-    const isQuotedAlike = format !== 'yaml' || hasSameNames(content, shape.plainNames);
-    return isQuotedAlike && isEqual(document, content.value);
-  };
-  const overrides = folder.isOuterFixed === true;
-  // A shape above that the user cannot see may give a new value another type.
-  const mayBeMisread =
-    overrides &&
-    !own?.overrides &&
-    [...leaves].some(([name, { text }]) => folder.values.get(name) !== text);
-  if (adds || removes || !(format === 'env' || isFlat || (!mayBeMisread && isDescribed()))) {
-    const plainNames = content.plainNames ?? own?.plainNames ?? [];
-    const old =
-      own && format === 'yaml'
-        ? { ...own, plainNames: withoutNamesOf(content.value, own.plainNames) }
-        : own;
-    const indent = format === 'env' ? (own?.indent ?? content.indent) : content.indent;
-    values.set(
-      shapeName,
-      shapeText(joined(deletes ? undefined : old, { indent, names, plainNames, overrides })),
-    );
-  }
+  const drops = deletes && others.some(([name]) => !values.has(name) && !unseen.has(name));
+  if (needsNewShape(content, format, folder, { leaves, values, drops }))
+    values.set(shapeName, shapeText(newShape(content, format, folder, { names, deletes })));
   const kinds = new Map([...leaves].map(([name, { kind }]) => [name, kind]));
   return { values, kinds, merged, unseen };
+}
+
+/** Only YAML tells words from text. */
+function equalityIn(format: DocumentFormat): (one: DocumentValue, other: DocumentValue) => boolean {
+  return format === 'yaml' ? isSame : (one, other) => jsonText(one) === jsonText(other);
+}
+
+interface Written {
+  readonly leaves: ReadonlyMap<string, Leaf>;
+  readonly values: Values;
+  /** True if keys of the folder are deleted. */
+  readonly drops: boolean;
+}
+
+function needsNewShape(
+  content: FileContent,
+  format: DocumentFormat,
+  folder: Folder,
+  { leaves, values, drops }: Written,
+): boolean {
+  const own = shapeOf(folder.values.get(shapeName));
+  const isUndescribed = (own ?? folder.outer) === undefined;
+  const present = [...leaves.keys()].filter((name) => folder.values.has(name));
+  // A first shape would change how `lockstep files` writes the keys that the folder has.
+  if (format === 'env' && isUndescribed && present.length > 0) return false;
+  if (present.length < leaves.size || (drops && own !== undefined)) return true;
+  if (format === 'env' || (isUndescribed && needsNoShape(content.value, folder.values)))
+    return false;
+  // A shape above that the user cannot see may give a new value another type.
+  const isChanged = [...leaves].some(([name, { text }]) => folder.values.get(name) !== text);
+  if (folder.isOuterFixed === true && !own?.overrides && isChanged) return true;
+  const kept = [...folder.values].flatMap(([name, text]) =>
+    values.has(name) || describedFolder(name) !== undefined
+      ? [[name, values.get(name) ?? text] as const]
+      : [],
+  );
+  const { document, shape } = documentOf(new Map(kept), folder.outer);
+  const isQuotedAlike = format !== 'yaml' || hasSameNames(content, shape.plainNames);
+  return !(isQuotedAlike && equalityIn(format)(document, content.value));
+}
+
+function newShape(
+  content: FileContent,
+  format: DocumentFormat,
+  folder: Folder,
+  { names, deletes }: { readonly names: DocumentObject; readonly deletes: boolean },
+): Shape {
+  const own = shapeOf(folder.values.get(shapeName));
+  const plainNames = content.plainNames ?? own?.plainNames ?? [];
+  const old =
+    own && format === 'yaml'
+      ? { ...own, plainNames: withoutNamesOf(content.value, own.plainNames) }
+      : own;
+  const indent = format === 'env' ? (own?.indent ?? content.indent) : content.indent;
+  const overrides = folder.isOuterFixed === true;
+  return joined(deletes ? undefined : old, { indent, names, plainNames, overrides });
 }
 
 /** Without a shape, `lockstep files` writes whole names, and all values as text. Such a file changes no type. */

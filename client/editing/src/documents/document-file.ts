@@ -78,8 +78,12 @@ export class DocumentFile {
     }));
     for (const { key, value } of pairs) {
       if (value.length <= valueBytesMax(key)) continue;
+      const advice =
+        textOf(key) === prefix + shapeName
+          ? '; this key lists all names, so import the sections of the file one by one, each to its own folder'
+          : '';
       throw new DocumentError(
-        `the value of ${printable(key)} has ${value.length} bytes; a value can have ${valueBytesMax(key)}`,
+        `the value of ${printable(key)} has ${value.length} bytes; a value can have ${valueBytesMax(key)}${advice}`,
       );
     }
     if (!deletes) {

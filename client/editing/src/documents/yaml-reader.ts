@@ -3,7 +3,10 @@ import {
   type DocumentObject,
   type DocumentValue,
   depthMax,
+  isJsonNumber,
+  isNumberWord,
   isObject,
+  isWord,
   Word,
 } from '@lockstep/client/internal';
 import {
@@ -29,29 +32,6 @@ const oldPatterns = new Document(undefined, { version: '1.1' }).schema.tags.flat
   const { test, tag: name } = tag as ScalarTag;
   return test === undefined || name.endsWith(':merge') ? [] : [test];
 });
-
-const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?$/;
-const agreed =
-  /^(?:~|[Nn]ull|NULL|[Tt]rue|TRUE|[Ff]alse|FALSE|0x[\da-fA-F]+|-?\d*\.\d*|[-+]?\.(?:inf|Inf|INF|nan|NaN|NAN)|)$/;
-
-/** Returns true for a short Git hash such as `1234e56`, which is a number in JSON and in YAML 1.2. */
-export function isLikeHash(text: string): boolean {
-  return text.length >= 7 && /^\d+e\d+$/.test(text);
-}
-
-function isJsonNumber(text: string): boolean {
-  return jsonNumber.test(text);
-}
-
-/**
- * Returns whether YAML 1.1 and 1.2 read this text without quotes differently, or as a number that loses its zeros or its plus:
- * `no`, `0644`, `22:22`, `2024-01-01`, `+4930123`.
- */
-function isWord(text: string): boolean {
-  if (isLikeHash(text)) return true;
-  if (isJsonNumber(text) || (agreed.test(text) && !/^-?0\d/.test(text))) return false;
-  return /^0o[0-7]+$/.test(text) || (/[\d]|^[a-zA-Z]{1,3}$/.test(text) && isTyped(text));
-}
 
 /** Returns whether YAML 1.1 reads this text without quotes as something else than text. */
 function isTyped(text: string): boolean {
@@ -180,7 +160,9 @@ class YamlReader {
   #scalar(node: Scalar): string | Word {
     const { value, source = '' } = node;
     // A file that names its version leaves no doubt.
-    if (this.#isBare(node) && !this.#document.directives.yaml.explicit && isWord(source)) {
+    const isDoubtful = this.#isBare(node) && !this.#document.directives.yaml.explicit;
+    if (isDoubtful && isNumberWord(source)) return new Word(source);
+    if (isDoubtful && isWord(source)) {
       // The word may be a secret.
       this.#words.push(`line ${this.#lineOf(node)}`);
       return new Word(source);

@@ -1,6 +1,5 @@
-import { type DocumentValue, isObject, Word } from '@lockstep/client/internal';
+import { type DocumentValue, isObject, isTextInOldYaml, Word } from '@lockstep/client/internal';
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
-import { isLikeHash } from './yaml-reader.ts';
 
 /** Characters that YAML takes for line breaks or does not allow. The library writes them as they are. */
 const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
@@ -30,7 +29,7 @@ export function yamlText(value: DocumentValue, plainNames: readonly string[] = [
   const nodeOf = (one: DocumentValue): Scalar | YAMLMap | YAMLSeq => {
     if (one instanceof Word) return written(one.text);
     if (typeof one === 'string' && one.startsWith('"')) return textNode(JSON.parse(one));
-    if (typeof one === 'string') return written(isLikeHash(one) ? `!!float ${one}` : one);
+    if (typeof one === 'string') return written(isTextInOldYaml(one) ? `!!float ${one}` : one);
     if (!isObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
     const nameOf = (name: string): Scalar => (plain.has(name) ? written(name) : textNode(name));
     const items = [...one].map(([name, item]) => new Pair(nameOf(name), nodeOf(item)));
@@ -44,9 +43,17 @@ function written(text: string): Scalar {
   return new Scalar(new Written(text));
 }
 
-/** The library also leaves out quotes that other readers need: for `=`, `<<`, and text with tabs or strange blank lines. */
+/** Text that the library writes without quotes, although some readers need them. */
+const misread = [
+  /^(?:=|<<)$|\t|^\s*\n|\n +$/,
+  // Ruby reads symbols, numbers with commas, and these words in any case.
+  /^:|^[-+]?\d[\d,_]*(?:\.[\d_]*)?(?:e[-+]?\d+)?$|^(?:yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan))$/i,
+  // Go reads the prefixes of numbers in capitals too.
+  /^[-+]?0[xob][-+\da-f_,]+$/i,
+];
+
 function textNode(text: string): Scalar {
-  const needsQuotes = text.search(unsafe) >= 0 || /^(?:=|<<)$|\t|^\s*\n|\n +$/.test(text);
+  const needsQuotes = text.search(unsafe) >= 0 || misread.some((pattern) => pattern.test(text));
   return needsQuotes ? written(yamlString(text)) : new Scalar(text);
 }
 
