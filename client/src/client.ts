@@ -270,6 +270,7 @@ export class Client implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     this.#closing ??= this.#close(checkedCloseOptions(options).drainMs);
+    await this.#wire.excuseCallers();
     return this.#closing;
   }
 

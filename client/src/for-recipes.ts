@@ -60,7 +60,7 @@ export function isFinishing(client: Client): boolean {
 
 /**
  * Makes {@link Client.close} wait for work, for at most `drainMs`, until the returned function is called.
- * @param isCaller returns whether `close` was called by a task that has started this work, and may hold what it waits for.
+ * @param isCaller returns whether `close` is awaited by a task that has started this work, and may hold what it waits for.
  */
 export function keepOpen(client: Client, isCaller: () => boolean): () => void {
   const { tasks } = wireOf(client);

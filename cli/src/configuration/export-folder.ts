@@ -31,7 +31,9 @@ export async function exportFolder(
     readFolder(client, { prefix }),
   );
   if (!values.some(isValue))
-    throw new UsageError(`no key without a lease begins with "${printableText(prefix)}"`);
+    throw new UsageError(
+      `no key begins with "${printableText(prefix)}", except perhaps keys of running programs`,
+    );
   const { files, problems } = renderedFile('', values, { format, upcase, nested: true, outer });
   const content = files.get('') ?? new Uint8Array();
   if (file === undefined) await print(io, content);

@@ -30,8 +30,12 @@ const beatsPerMemberList = 10;
 /** Work under a session, which the client lets finish before it closes. */
 export interface Task {
   readonly done: Promise<unknown>;
-  /** Returns whether the caller of `close` runs inside the task, which would then wait for itself. */
+  /** Returns whether the task awaits the present call of `close`, and would then wait for itself. */
   isCaller(): boolean;
+  /** True if the task has awaited a call of `close`. */
+  isExcused?: boolean;
+  /** Ends the wait for the task. */
+  excuse?: () => void;
 }
 
 /**
@@ -181,9 +185,26 @@ export class Wire {
     return this.store.seenRevision;
   }
 
-  /** Returns the ends of the tasks, except those that have called `close` and would wait for themselves. */
+  /** Returns the ends of the tasks, except those that await `close`. */
   running(): readonly Promise<unknown>[] {
-    return [...this.tasks].flatMap((task) => (task.isCaller() ? [] : [task.done]));
+    const awaited = [...this.tasks].filter(({ isExcused }) => !isExcused);
+    return awaited.map(
+      (task) =>
+        new Promise<void>((resolve) => {
+          task.excuse = resolve;
+          task.done.finally(resolve).catch(() => {});
+        }),
+    );
+  }
+
+  /** Stops waiting for the tasks that await the caller. A timer or a listener that a task has only created does not count. */
+  async excuseCallers(): Promise<void> {
+    // Those who await the caller are known only after their functions have returned their promises.
+    for (let turn = 0; turn < 3; turn++) await undefined;
+    for (const task of this.tasks) {
+      task.isExcused ||= task.isCaller();
+      if (task.isExcused) task.excuse?.();
+    }
   }
 
   /**

@@ -252,7 +252,7 @@ export class Session implements AsyncDisposable {
   /**
    * Makes {@link Client.close} wait for a task under this session, for at most `drainMs`. If the task takes longer, the lease is
    * not revoked but expires, so that other clients do not acquire its locks at once.
-   * @param isCaller returns whether `close` was called by the task itself, and must not wait for it.
+   * @param isCaller returns whether the task itself awaits `close`, which then must not wait for it.
    */
   waitUntil(task: Promise<unknown>, isCaller: () => boolean = () => false): void {
     const { tasks } = wireOf(this.client);
@@ -294,7 +294,7 @@ export class Session implements AsyncDisposable {
   }
 
   async #closeWithClient(): Promise<void> {
-    if ([...this.#tasks].every((task) => task.isCaller())) return this.close();
+    if ([...this.#tasks].every((task) => task.isExcused)) return this.close();
     this.#end(new ClosedError('the client is closed'), 'closed');
   }
 

@@ -1,5 +1,5 @@
 import { DeadlineError } from '@lockstep/client';
-import { withLimit } from '@lockstep/locks/internal';
+import { Run, withLimit } from '@lockstep/locks/internal';
 import type { ScheduledRun, ScheduledTask } from './job-run.ts';
 import { isStopReason } from './running.ts';
 import type { Term } from './term.ts';
@@ -27,7 +27,7 @@ export async function callTask(
   const signal = AbortSignal.any([stop.signal, jobStop]);
   const call = async (): Promise<CallEnd> => {
     try {
-      await task(term, { ...run, stop: signal });
+      await Run.awaitPart(() => task(term, { ...run, stop: signal }));
       return { how: 'succeeded' };
     } catch (error) {
       return { how: isStopReason(error, jobStop) ? 'interrupted' : 'failed', error };

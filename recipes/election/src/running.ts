@@ -22,7 +22,10 @@ export type LeaderTask<Value> = (term: Term<Value>, stop: AbortSignal) => Promis
 /** For programs that start something when they are elected, and stop it when they no longer lead. */
 export interface LeaderCallbacks<Value> {
   onElected(term: Term<Value>): Promise<void> | void;
-  /** Called when the leader must stop. The next leader is elected when the returned promise settles, or after a loss. */
+  /**
+   * Called when the leader must stop. The next leader is elected when the returned promise settles, or after a loss. If the promise
+   * of `onElected` is still pending then, this is called again when that has settled.
+   */
   onEnded(reason: unknown): Promise<void> | void;
 }
 
@@ -102,11 +105,23 @@ export async function runTerms<Value>(
 /** Returns a task that lasts until the leader must stop. */
 export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Value> {
   return async (term, stop) => {
+    let isStarting = true;
+    const starting = (async () => {
+      try {
+        await Run.awaitPart(() => callbacks.onElected(term));
+      } finally {
+        isStarting = false;
+      }
+    })();
+    const stopped = new Promise((resolve) => {
+      onAbort(stop, resolve);
+    });
     try {
-      await callbacks.onElected(term);
-      await new Promise((resolve) => {
-        onAbort(stop, resolve);
-      });
+      await Promise.race([starting, stopped]);
+      await stopped;
+      // The promise of `onElected` may last until `onEnded` is called, or start the work only afterwards.
+      if (isStarting) await callbacks.onEnded(stop.reason);
+      await starting;
     } finally {
       await callbacks.onEnded(stop.reason);
     }
@@ -148,7 +163,7 @@ function serve<Value>(
   const { session } = term;
   const run = new Run(session.client, [], term.keys);
   const served = serveTerm(term, (stop) => run.perform(async () => task(term, stop)), signal);
-  session.waitUntil(served, () => run.isCaller());
+  session.waitUntil(served, () => run.awaitsCaller());
   return served;
 }
 

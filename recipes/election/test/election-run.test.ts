@@ -382,6 +382,47 @@ test('run calls onElected and onEnded once per term, and the next leader waits f
   assert.deepEqual(log, ['one elected', 'one ended', 'two elected']);
 });
 
+test('onEnded is called while onElected is pending, and again when that has settled', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const one = cluster.client();
+  const log: string[] = [];
+  const ending = new AbortController();
+  const running = new Election(one, 'boss').run(
+    {
+      onElected: () => pause(one.clock, 5_000).then(() => void log.push('started')),
+      onEnded: () => void log.push('ended'),
+    },
+    { signal: ending.signal },
+  );
+  await cluster.advance(1_000);
+  ending.abort();
+  await cluster.advance(100);
+  assert.deepEqual(log, ['ended']);
+  await cluster.advanceUntil(running);
+  assert.deepEqual(log, ['ended', 'started', 'ended']);
+});
+
+test('a job and onElected can await the close of their own client', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const quiet = { onError: () => {} };
+  for (const start of [
+    (client, task) => new Election(client, 'boss').run({ onElected: task, onEnded: () => {} }),
+    (client, task) =>
+      new PeriodicJob(client, 'job', { everyMs: 1_000, maxMs: 60_000, task }).run(quiet),
+  ]) {
+    const client = cluster.client();
+    let tookMs: number | undefined;
+    const task = async () => {
+      await client.get('a');
+      const startMs = cluster.now;
+      await client.close();
+      tookMs = cluster.now - startMs;
+    };
+    await cluster.advanceUntil(start(client, task));
+    assert.equal(tookMs, 0);
+  }
+});
+
 test('an unknown option causes a warning', async (t) => {
   const warnings: string[] = [];
   t.mock.method(process, 'emitWarning', (text: string) => void warnings.push(text));

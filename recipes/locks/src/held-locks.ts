@@ -119,7 +119,8 @@ export class HeldLocks {
     const ended = new Promise<void>((resolve) => {
       known.finish = resolve;
     });
-    const isCaller = (): boolean => runsOf(client).some(({ keys }) => keys[0] === lock.keys[0]);
+    const isCaller = (): boolean =>
+      runsOf(client).some((run) => run.keys[0] === lock.keys[0] && run.awaitsCaller());
     this.#session.waitUntil(ended, isCaller);
   }
 

@@ -226,7 +226,7 @@ export abstract class Lockable<
     const { client } = this.session;
     const around = runsOf(client);
     if (around.length === 0) return undefined;
-    return keepOpen(client, () => around.some((run) => run.isCaller()));
+    return keepOpen(client, () => around.some((run) => run.awaitsCaller()));
   }
 
   #measured<Result>(

@@ -357,10 +357,12 @@ function runLater(
   run: () => Promise<unknown>,
   refusals: Refusals = new Refusals(session),
 ): void {
+  if (session.lost.aborted) return;
   const attempt = (): void => {
     forget();
     if (session.lost.aborted) return;
     run().catch((error: unknown) => {
+      if (error instanceof NoSpaceError) refusals.reportNoSpace(error);
       if (!refusals.note(error)) return runLater(session, retryMs, run, refusals);
       warn(
         `the key of a lock or an election cannot be deleted, so its session ends: ${messageOf(error)}`,

@@ -38,6 +38,7 @@ export class Run {
   id = '';
   readonly locks: readonly LockId[];
   #isOver = false;
+  #frame: Frame | undefined;
 
   /** @param keys the keys of the held locks. */
   constructor(client: Client, claims: readonly LockId[], keys: readonly string[] = []) {
@@ -49,6 +50,7 @@ export class Run {
   async perform<Result>(task: () => Promise<Result> | Result): Promise<Result> {
     const frame = spareFrames.pop() ?? newFrame();
     this.id = frame.name;
+    this.#frame = frame;
     this.#isOver = false;
     try {
       return await runsAround.run([...runsOfCaller(), this], frame.call<Result>, task);
@@ -58,6 +60,12 @@ export class Run {
     }
   }
 
+  /** Calls a function that the innermost task with a lock awaits in a way that stack traces do not show, such as with a time limit. */
+  static awaitPart<Result>(part: () => Promise<Result> | Result): Promise<Result> | Result {
+    const run = runsOfCaller().findLast(({ keys }) => keys.length > 0);
+    return run === undefined || run.#frame === undefined ? part() : run.#frame.call(part);
+  }
+
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -65,6 +73,11 @@ export class Run {
   /** Returns whether the caller was started by this task. */
   isCaller(): boolean {
     return runsAround.getStore()?.includes(this) === true;
+  }
+
+  /** Returns whether this task certainly awaits the caller; see {@link awaitingRuns}. */
+  awaitsCaller(): boolean {
+    return this.isCaller() && awaitingRuns(this.client).includes(this);
   }
 
   isUnder({ lock }: LockId): boolean {

@@ -1,4 +1,5 @@
 import { DeniedError, type Session, UnauthenticatedError } from '@lockstep/client';
+import { warn } from '@lockstep/client/internal';
 
 /**
  * Ends a session whose writes the store has refused for a whole TTL. Members refuse its renewals then, but an etcd may go on
@@ -7,9 +8,17 @@ import { DeniedError, type Session, UnauthenticatedError } from '@lockstep/clien
 export class Refusals {
   readonly #session: Session;
   #since: number | undefined;
+  #hasReported = false;
 
   constructor(session: Session) {
     this.#session = session;
+  }
+
+  /** A full etcd refuses a deletion through a gateway, which writes a receipt for it. */
+  reportNoSpace({ message }: Error): void {
+    if (!this.#hasReported)
+      warn(`a released lock stays taken until the store has room or its session ends: ${message}`);
+    this.#hasReported = true;
   }
 
   /** Notes the result of a write. @returns true if the session has ended because of it. */

@@ -44,7 +44,7 @@ export async function runTask<Held extends Lock, Result>(
   const finished = new Promise<void>((resolve) => {
     finish = resolve;
   });
-  session.waitUntil(finished, () => run.isCaller());
+  session.waitUntil(finished, () => run.awaitsCaller());
   try {
     return await releasedAfter(work(), {
       current: () => lock.current,

@@ -92,6 +92,37 @@ test('a task can close the client itself, and a waiting acquire ends', async () 
   assert.notEqual(next, undefined);
 });
 
+test('a callback that a task has only created closes the client after that task', async () => {
+  await using cluster = await createTestCluster();
+  const [one, two] = [cluster.client(), cluster.client()];
+  const log: string[] = [];
+  let closed: Promise<void> | undefined;
+  const first = new Mutex(one, 'nightly').run(async () => {
+    closed = pause(one.clock, 1_000).then(() => one.close({ drainMs: 25_000 }));
+    await pause(one.clock, 4_000);
+    log.push('ended');
+  });
+  await cluster.advance(500);
+  await cluster.advanceUntil(new Mutex(two, 'nightly').run(() => log.push('next')));
+  await cluster.advanceUntil(Promise.all([first, closed]));
+  assert.deepEqual(log, ['ended', 'next']);
+});
+
+test('a task that awaits a close which has begun does not wait for itself', async () => {
+  await using cluster = await createTestCluster();
+  const one = cluster.client();
+  const running = new Mutex(one, 'nightly').run(
+    async (_, stop) => {
+      await pause(one.clock, 60_000, stop);
+      return one.close();
+    },
+    { maxMs: 90_000 },
+  );
+  const ended = assert.rejects(running, LockLostError);
+  await cluster.advance(500);
+  await cluster.advanceUntil(Promise.all([one.close({ drainMs: 25_000 }), ended]), 1_000);
+});
+
 test('locks share a new session after a loss, unless the session was closed', async () => {
   await using cluster = await createTestCluster();
   const client = cluster.client();

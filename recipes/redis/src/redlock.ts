@@ -134,7 +134,7 @@ export class Redlock {
       run.perform(async () => routine(withError(lock.lost), { lock })),
       { current: () => lock, release: () => lock.giveUp(), during: 'the routine was running' },
     );
-    lock.session.waitUntil(finished, () => run.isCaller());
+    lock.session.waitUntil(finished, () => run.awaitsCaller());
     return finished;
   }
 
