@@ -86,8 +86,9 @@ function rangesOf(
   permissions: readonly Permission[],
   right: 'read' | 'write',
 ): readonly KeyRange[] {
+  // A gateway keeps its receipts from the byte 0xFF on, and refuses to read them for a client.
   return permissions
-    .filter(({ permission }) => permission.includes(right))
+    .filter(({ permission, key }) => permission.includes(right) && bytesOf(key) < '\xff')
     .map(({ key, rangeEnd }) => ({
       from: bytesOf(key),
       to: rangeEnd === undefined ? after(bytesOf(key)) : bytesOf(rangeEnd),

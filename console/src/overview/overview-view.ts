@@ -112,7 +112,11 @@ function tiles({ cluster, fleet, locks, keys, isChecking }: Console): TemplateRe
       'members',
       'Members',
       members.length || undefined,
-      down.length > 0 ? `${down.length} down` : leader ? `leader: ${leader.name}` : 'no leader',
+      down.length > 0
+        ? `${down.length} down`
+        : leader
+          ? `leader: ${leader.name}`
+          : 'no leader is known',
     ),
   ];
 }

@@ -145,7 +145,9 @@ export function shortId(id: string): string {
  */
 export function failureText(error: unknown, deed?: string): string {
   if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
-    return `You may not ${deed}: none of your roles permits it.`;
+    // A gateway names the permission that it needs for its receipts.
+    const [, why = 'none of your roles permits it'] = error.message.split('denied; ');
+    return `You may not ${deed}: ${why}.`;
   }
   const text = messageOf(error);
   // A key at the start keeps its case.
