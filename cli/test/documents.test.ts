@@ -344,6 +344,13 @@ test('a YAML export has the quotes and tags that Ruby, Go and Python need', asyn
   );
 });
 
+test('a text in a file becomes text also in a folder of plain keys', async (t) => {
+  const { run, pipe } = await start(t);
+  await run('put', 'a/V', '1.10');
+  assert.match(`${(await pipe('json', '{"V":"1.10"}', 'a', '--yes')).stdout}`, /number to text/);
+  assert.deepEqual(JSON.parse(`${(await run('export', 'a')).stdout}`), { V: '1.10' });
+});
+
 test('a change says if it gives the file of a folder another form', async (t) => {
   const { run, pipe, folder } = await start(t);
   const written = async () => {
@@ -353,10 +360,17 @@ test('a change says if it gives the file of a folder another form', async (t) =>
   await run('put', 'a/PORT', '80');
   assert.doesNotMatch(`${(await pipe('env', 'PORT=80\nN=5\n', 'a', '--yes')).stdout}`, /files/);
   assert.deepEqual(await written(), { N: '5', PORT: '80' });
-  assert.doesNotMatch(`${(await pipe('json', '{"pin":"12"}', 'b', '--yes')).stdout}`, /files/);
-  const copied = `${(await run('copy', 'b/pin', 'a/pin', '--exact', '--yes')).stdout}`;
-  assert.match(copied, /^~ a\/: .*"lockstep files --format" will write objects and numbers/m);
-  assert.deepEqual(await written(), { N: 5, PORT: 80, pin: '12' });
+  await pipe('json', '{"pin":"12"}', 'b', '--yes');
+  await run('copy', 'b/pin', 'a/pin', '--exact', '--yes');
+  assert.deepEqual(await written(), { N: '5', PORT: '80', pin: '12' });
+  assert.deepEqual(JSON.parse(`${(await run('export', 'a')).stdout}`), {
+    N: '5',
+    PORT: 80,
+    pin: '12',
+  });
+  const nested = `${(await pipe('json', '{"db":{"port":1}}', 'a', '--yes')).stdout}`;
+  assert.match(nested, /^~ a\/: .*"lockstep files --format" will write objects and numbers/m);
+  assert.deepEqual(await written(), { N: '5', PORT: 80, pin: '12', db: { port: 1 } });
   await run('put', 'c/PORT', '80');
   const flat = `${(await run('copy', 'c', 'a', '--delete', '--yes')).stdout}`;
   assert.match(flat, /^~ a\/: .* will write a flat list of strings/m);

@@ -42,10 +42,22 @@ test('a live document is what was imported, and changes once for each import', a
   await client.put('app/added', 'true');
   await run(['lock', 'app/job', '--', 'true']);
   await settled(live);
+  await pause(client.clock, 1);
   assert.deepEqual(seen, [first, second]);
   assert.deepEqual(live.value, JSON.parse(await run(['export', 'app'])));
   live.close();
   assert.deepEqual([live.value, live.isStale], [second, true]);
+});
+
+test('revisions that arrive together cause one call of a subscriber', async (t) => {
+  const { client, settled } = await start(t);
+  const live = await LiveDocument.open(client, 'app');
+  let calls = 0;
+  live.subscribe(() => calls++);
+  await Promise.all(Array.from({ length: 200 }, (_, at) => client.put(`app/${at}`, '1')));
+  await settled(live);
+  await pause(client.clock, 1);
+  assert.ok(calls > 0 && calls < 100, `${calls} calls`);
 });
 
 test('a part of a document follows the types of the whole', async (t) => {

@@ -2,6 +2,7 @@ import { noLease } from '@lockstep/client/protocol';
 import type { LiveCache } from '../cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
+import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
 import { checkedClient } from '../for-recipes.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
@@ -33,6 +34,7 @@ interface Content<Value> {
  */
 export class LiveDocument<Value = Record<string, unknown>> implements AsyncDisposable {
   readonly #cache: LiveCache;
+  readonly #clock: Clock;
   /** The folder, and that of the defaults. */
   readonly #folders: readonly string[];
   #content: Content<Value> | undefined;
@@ -62,10 +64,11 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       const doubt = doubtOfTypes(one, layerIn(cache, one, []), hidden);
       if (doubt !== undefined) warn(`${what} ${doubt}`);
     }
-    return new LiveDocument(cache, folders);
+    return new LiveDocument(cache, folders, client.clock);
   }
 
-  private constructor(cache: LiveCache, folders: readonly string[]) {
+  private constructor(cache: LiveCache, folders: readonly string[], clock: Clock) {
+    this.#clock = clock;
     this.#cache = cache;
     this.#folders = folders;
     cache.subscribe(() => {
@@ -92,15 +95,26 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return this.#cache.isStale;
   }
 
-  /** Calls `changed` when `value`, `omitted` or `isStale` has changed. Returns a function that ends this. */
+  /**
+   * Calls `changed` soon after `value`, `omitted` or `isStale` has changed. Revisions that arrive together cause one call, because
+   * the time to build the document grows with its size. Returns a function that ends this.
+   */
   readonly subscribe = (changed: () => void): (() => void) => {
     let seen = this.#state();
-    return this.#cache.subscribe(() => {
-      const state = this.#state();
-      if (state === seen) return;
-      seen = state;
-      changed();
+    let cancel: (() => void) | undefined;
+    const compare = (): void => {
+      cancel = undefined;
+      const before = seen;
+      seen = this.#state();
+      if (seen !== before) changed();
+    };
+    const stop = this.#cache.subscribe(() => {
+      cancel ??= this.#clock.after(0, compare);
     });
+    return () => {
+      stop();
+      cancel?.();
+    };
   };
 
   /** As {@link LiveCache.waitFor}. */

@@ -20,6 +20,8 @@ export interface Shape {
   readonly plainNames: readonly string[];
   /** True if its writer could not correct the shapes above, so that its kinds win over theirs. */
   readonly overrides?: boolean | undefined;
+  /** True if it only gives types to keys that come from no document, which `lockstep files` goes on writing as a flat list. */
+  readonly isFlat?: boolean | undefined;
 }
 
 export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [] };
@@ -40,16 +42,23 @@ export function shapeOf(text: string | undefined): Shape | undefined {
     names,
     plainNames: wordsIn(plain),
     overrides: parsed.get('overrides') === 'true',
+    isFlat: parsed.get('flat') === 'true',
   };
 }
 
-export function shapeText({ indent, names, plainNames, overrides }: Shape): string {
+/** Returns true if the keys that a shape describes come from a document. */
+export function isOfDocument(shape: Shape | undefined): boolean {
+  return shape !== undefined && shape.isFlat !== true;
+}
+
+export function shapeText({ indent, names, plainNames, overrides, isFlat }: Shape): string {
   const fields = new Map<string, DocumentValue>([
     ['indent', JSON.stringify(indent)],
     ['shape', names],
   ]);
   if (plainNames.length > 0) fields.set('plainNames', JSON.stringify(plainNames));
   if (overrides) fields.set('overrides', 'true');
+  if (isFlat) fields.set('flat', 'true');
   return jsonText(fields);
 }
 
@@ -205,6 +214,7 @@ export function joined(old: Shape | undefined, recent: Shape): Shape {
     names: joinedNames(old.names, recent.names),
     plainNames,
     overrides,
+    isFlat: recent.isFlat && old.isFlat,
   };
 }
 

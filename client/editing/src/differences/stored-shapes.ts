@@ -10,6 +10,7 @@ import {
   describedFolder,
   emptyShape,
   foldersAbove,
+  isOfDocument,
   isSame,
   joined,
   jsonText,
@@ -26,7 +27,14 @@ import {
 import { bytesFromArray, noLease } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
-import { type Compared, keyIn, type Retyped, type Shown, type TargetPair } from './difference.ts';
+import {
+  type Compared,
+  isOfShape,
+  keyIn,
+  type Retyped,
+  type Shown,
+  type TargetPair,
+} from './difference.ts';
 
 /** By their folders. */
 export type Shapes = Map<string, Shape>;
@@ -134,7 +142,7 @@ export class Kinds {
   /** Returns the new values of the shapes that {@link keep} has corrected, by their keys. */
   corrected(): Map<string, string> {
     const texts = [...this.#changed].map(([folder, added]) => {
-      const shape = this.#shapes.get(folder) ?? emptyShape;
+      const shape = this.#shapes.get(folder) ?? { ...emptyShape, isFlat: true };
       const names = changedKinds(shape.names, (path) => this.#kinds.get(folder)?.get(path));
       return [
         folder + shapeName,
@@ -206,8 +214,7 @@ export async function retypedBy(
 }
 
 /**
- * Returns the folders that get or lose their shape, if `lockstep files` then writes their other keys differently: with a shape as
- * a document, and without one as a flat list of strings.
+ * Returns the folders that become a document or cease to be one, if `lockstep files` then writes their other keys differently.
  */
 async function reshapedBy(
   client: Client,
@@ -219,20 +226,29 @@ async function reshapedBy(
   );
   const differsAsDocument = async (prefix: string): Promise<boolean> => {
     for await (const { keyBytes, valueBytes, lease } of client.scan({ prefix }, { revision })) {
-      if (lease !== noLease || deleted.has(bytesFromArray(keyBytes))) continue;
+      if (
+        lease !== noLease ||
+        deleted.has(bytesFromArray(keyBytes)) ||
+        isOfShape({ key: keyBytes })
+      )
+        continue;
       const [name, text] = [textOf(keyBytes)?.slice(prefix.length), textOf(valueBytes) ?? ''];
       if (name?.includes('/') || typeOf(valueIn(text)) !== 'text') return true;
     }
     return false;
   };
   const reshaped: Retyped[] = [];
-  for (const difference of ofShapes.filter(({ type }) => type !== 'change')) {
+  for (const difference of ofShapes) {
+    const [was, is] = [difference.current?.valueBytes, difference.target?.value].map((value) =>
+      isOfDocument(value && shapeOf(textOf(value))),
+    );
+    if (was === is) continue;
     const prefix = describedFolder(textOf(keyIn(difference)) ?? '') ?? '';
-    if ((await outerShape(currentKey(client, revision), prefix)) !== undefined) continue;
+    if (isOfDocument(await outerShape(currentKey(client, revision), prefix))) continue;
     if ((await deniedAmong(client, [{ prefix }])).length > 0) continue;
     if (!(await differsAsDocument(prefix))) continue;
     const forms = ['a flat list of strings', 'objects and numbers'];
-    const [old, recent] = difference.type === 'add' ? forms : forms.reverse();
+    const [old, recent] = is ? forms : forms.reverse();
     const how = `without --nested, "lockstep files --format" will write ${recent} instead of ${old}`;
     reshaped.push({ key: printable(bytesOfText(prefix)), how, keepsText: false });
   }

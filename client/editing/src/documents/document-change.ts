@@ -7,6 +7,7 @@ import {
   describedFolder,
   documentOf,
   isObject,
+  isOfDocument,
   isSame,
   joined,
   jsonKind,
@@ -136,16 +137,13 @@ function needsNewShape(
   { leaves, values, drops }: Written,
 ): boolean {
   const own = shapeOf(folder.values.get(shapeName));
-  const isUndescribed = (own ?? folder.outer) === undefined;
-  const present = [...leaves.keys()].filter((name) => folder.values.has(name));
-  // A first shape would change how `lockstep files` writes the keys that the folder has.
-  if (format === 'env' && isUndescribed && present.length > 0) return false;
-  if (present.length < leaves.size || (drops && own !== undefined)) return true;
-  if (format === 'env' || (isUndescribed && needsNoShape(content.value, folder.values)))
-    return false;
+  const adds = [...leaves.keys()].some((name) => !folder.values.has(name));
+  if (adds || (drops && own !== undefined)) return true;
+  if (format === 'env') return false;
   // A shape above that the user cannot see may give a new value another type.
   const isChanged = [...leaves].some(([name, { text }]) => folder.values.get(name) !== text);
   if (folder.isOuterFixed === true && !own?.overrides && isChanged) return true;
+  if (isChanged && (own ?? folder.outer) === undefined && isFlatList(content.value)) return true;
   const kept = [...folder.values].flatMap(([name, text]) =>
     values.has(name) || describedFolder(name) !== undefined
       ? [[name, values.get(name) ?? text] as const]
@@ -170,15 +168,15 @@ function newShape(
       : own;
   const indent = format === 'env' ? (own?.indent ?? content.indent) : content.indent;
   const overrides = folder.isOuterFixed === true;
-  return joined(deletes ? undefined : old, { indent, names, plainNames, overrides });
+  const isFlat =
+    ![own, folder.outer].some(isOfDocument) &&
+    (format === 'env' || (folder.values.size > 0 && isFlatList(content.value)));
+  return joined(deletes ? undefined : old, { indent, names, plainNames, overrides, isFlat });
 }
 
-/** Without a shape, `lockstep files` writes whole names, and all values as text. Such a file changes no type. */
-function needsNoShape(document: DocumentObject, stored: Values): boolean {
-  return [...document].every(([name, value]) => {
-    const text = stringIn(value);
-    return text !== undefined && (text === stored.get(name) || isSame(valueIn(text), value));
-  });
+/** Returns true for the form in which `lockstep files` writes keys that come from no document. */
+function isFlatList(document: DocumentObject): boolean {
+  return [...document.values()].every((value) => stringIn(value) !== undefined);
 }
 
 function hasNames(value: DocumentValue): value is DocumentObject {

@@ -1,4 +1,6 @@
 import {
+  emptyShape,
+  isOfDocument,
   jsonText,
   layeredDocument,
   type Shape,
@@ -51,8 +53,11 @@ export function renderedFile(
 ): Layout {
   const { format, nested, outer, defaults } = options;
   const all = [...values, ...(defaults?.values ?? [])];
-  const isDescribed =
-    (outer ?? defaults?.outer) !== undefined || all.some(({ name }) => name === shapeName);
+  const shapes = all.flatMap(({ name, value }) =>
+    // A shape that cannot be read still marks a document.
+    name === shapeName ? [shapeOf(textOf(value)) ?? emptyShape] : [],
+  );
+  const isDescribed = [outer, defaults?.outer, ...shapes].some(isOfDocument);
   const isDocument = format !== 'env' && (nested || isDescribed);
   const layers = isDocument
     ? [values, defaults?.values ?? []]
