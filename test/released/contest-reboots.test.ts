@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hostLines } from '@lockstep/reboot-coordinator/description';
+import { hostLines, patchReport } from '@lockstep/reboot-coordinator/description';
 import {
   type Machine,
   startFleet,
@@ -60,6 +60,21 @@ test('a group reboots one host at a time when agents and coordinators of all ver
       hosts.every(({ version, grant }) => version === 'v2' && grant === undefined),
   );
   assert.equal(most, 1, `${most} hosts were out of service at once`);
+});
+
+test('a limit that nobody has confirmed counts as 1 for a coordinator of 1.0, too', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', policy);
+  const old = await versionOf('a5d7deb');
+  const machines = ['a', 'b', 'c'].map((id) => fleet.add(id, options, old));
+  await fleet.pass(10_000);
+  const { unknown } = patchReport(await fleet.status());
+  assert.equal(unknown.length, 3, 'these agents would not report a broken source');
+  await fleet.run(fleet.operator.setGroup('web', { limit: { count: 20 } }, { holdBackMs: 5_000 }));
+  await fleet.pass(10_000);
+  for (const { habits } of machines) habits.installed = 'v2';
+  await fleet.until(({ hosts }) => hosts.every(({ version, grant }) => version === 'v2' && !grant));
+  assert.equal(fleet.monitor.most.get('web'), 1);
 });
 
 test('a machine with an agent of 0.1.0 is refused, and cannot be confirmed', async (t) => {

@@ -1,4 +1,4 @@
-import type { Operator, Scope } from '@lockstep/reboot-coordinator';
+import type { Operator, Order, Scope } from '@lockstep/reboot-coordinator';
 import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
 import {
   type Answer,
@@ -52,9 +52,14 @@ lockstep reboot pause --all`,
     parse: (options) => ({ ...options, time: lengthOf(options.for) }),
     run(context, { for: length, time, ...target }) {
       const paused = length === undefined ? 'is paused' : `is paused for ${length}`;
+      const onLonger = (earlier: Order): void =>
+        warn(
+          context.io,
+          `the longer pause by ${printableText(orderText(earlier))} stays; to shorten it, resume first`,
+        );
       return toTarget(context, target, {
         order: 'pause',
-        send: (operator, scope, reason) => operator.pause(scope, reason, time),
+        send: (operator, scope, reason) => operator.pause(scope, reason, { ...time, onLonger }),
         done: `${paused}; hosts that have not gone down yet release their slots`,
       });
     },
@@ -65,7 +70,7 @@ lockstep reboot pause --all`,
     description:
       'Ends a pause. For a group or the fleet, also closes breakers and resets their failure ' +
       'counts. For an OS version, earlier failures no longer block it. For a host, also ends a ' +
-      'quarantine after repeated reboots, and cancels an order to reboot "now".',
+      'quarantine after repeated reboots, and cancels an order to reboot "now". A paused host keeps the order of its group.',
     options: targetOptions,
     examples: `
 lockstep reboot resume --group web

@@ -43,6 +43,37 @@ test('a pause with an end is over at that time, and its group continues', async 
   );
 });
 
+test('a pause does not shorten an earlier one', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  const [machine = assert.fail()] = fleet.addGroup('web', 1, slow);
+  await ready(fleet, 1);
+  const longer: string[] = [];
+  const onLonger = ({ reason }) => longer.push(reason);
+  await fleet.run(fleet.operator.pause('fleet', 'a freeze'));
+  await fleet.run(fleet.operator.pause('fleet', 'an upgrade', { forMs: 60_000, onLonger }));
+  machine.habits.installed = 'v2';
+  await fleet.pass(hourMs);
+  assert.deepEqual([machine.boots, longer], [1, ['a freeze']]);
+});
+
+test('an order outlasts failed drains, with growing pauses, and the pause of its host', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 2 } });
+  const [failing = assert.fail(), paused = assert.fail()] = fleet.addGroup('web', 2, slow);
+  await ready(fleet, 2);
+  let drains = 0;
+  failing.habits.drains = () => (++drains > 3 ? { isDone: true } : { isDone: false, why: 'busy' });
+  await fleet.run(fleet.operator.pause({ host: 'web-2' }, ''));
+  await fleet.run(fleet.operator.now('web-1', 'a test'));
+  await fleet.run(fleet.operator.nowInGroup('web', ''));
+  await fleet.pass(hourMs / 2);
+  assert.equal(drains, 3, 'at once, and after 5 and 10 more minutes');
+  await fleet.run(fleet.operator.resume({ host: 'web-2' }));
+  await fleet.pass(2 * hourMs);
+  assert.deepEqual([failing.boots, paused.boots], [2, 2]);
+});
+
 test('a version that an operator has paused is installed on no host until it is resumed', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 3 } });

@@ -79,6 +79,21 @@ for (const [what, [reason, happen]] of Object.entries(troubles)) {
   });
 }
 
+test('a slot from a coordinator of 1.0 is decided again if the coordinator is upgraded during the drain', async (t) => {
+  const fleet = await startFleet(t, { hostsCoordinate: true });
+  await fleet.group('db', { limit: { count: 1 } });
+  const old = fleet.add('old', { group: 'db' }, await versionOf('a5d7deb'));
+  await fleet.pass(10_000);
+  const first = fleet.add('db-1', { group: 'db' });
+  first.habits.drains = () => pause(fleet.cluster.clock, 120_000).then(() => ({ isDone: true }));
+  first.habits.installed = 'v2';
+  await fleet.inState('db-1', 'draining');
+  assert.equal((await fleet.host('db-1')).grant?.needsVerdict, undefined);
+  old.remove();
+  await fleet.pass(300_000);
+  assert.equal(first.boots, 1);
+});
+
 test('a host undrains and waits if its canary turns red during its drain', async (t) => {
   const { fleet, machines } = await startDatabases(t);
   await fleet.group('early', { limit: { count: 1 } });

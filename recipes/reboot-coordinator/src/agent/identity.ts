@@ -71,7 +71,7 @@ async function claimed(
   const { client, keys, clock } = store;
   const key = keys.alive(claim.id);
   const { bootId, instance } = claim;
-  const alive: AliveRecord = { bootId, instance, session: session.leaseId };
+  const alive: AliveRecord = { bootId, instance, session: session.leaseId, tellsFaults: true };
   const timeoutAt = client.clock.now() + 2 * claim.ttl * 1000;
   for (;;) {
     signal.throwIfAborted();

@@ -1,6 +1,7 @@
 import { compare, InvalidError, pause } from '@lockstep/client';
+import { readCoordination } from '../coordinator/coordinate.ts';
 import { unused } from '../policy/deadlines.ts';
-import type { HostRecord, Verdict } from '../policy/records.ts';
+import type { HostRecord, Order, Verdict } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
 import { readOrder } from '../policy/shapes.ts';
 import {
@@ -100,7 +101,11 @@ export class RebootSteps {
     if (own.member !== undefined) {
       whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
     }
-    if (whyNot !== undefined || own.grant?.needsVerdict !== true) return { whyNot };
+    if (whyNot !== undefined) return { whyNot };
+    // The coordinator may have been upgraded since the grant.
+    const canDecide =
+      own.grant?.needsVerdict ?? (await readCoordination(store, { signal: until })).isCurrent;
+    if (canDecide !== true) return {};
     const verdict = await this.#verdict(own, grant);
     if (verdict.whyNot === undefined) return {};
     return {
@@ -127,14 +132,14 @@ export class RebootSteps {
     return { whyNot: `no coordinator has decided within ${verdictMsMax / 60_000} min` };
   }
 
-  /** Undrains a host that may not reboot now, and returns its slot. Nothing has failed, so an order of the host lasts. */
+  /** Undrains a host that may not reboot now, and returns its slot. */
   async #waitAgain(
     own: HostRecord,
     grant: string,
     reason: string,
     suspects: Verdict['suspects'],
   ): Promise<void> {
-    const { settings, until, store, identity } = this.#context;
+    const { settings, until, identity } = this.#context;
     settings.onEvent(`returning the slot: ${reason}`);
     const undrained = await undrainWhenReady(own, this.#context);
     if (until.aborted) return;
@@ -142,11 +147,11 @@ export class RebootSteps {
       return this.#keepSlot(own, grant, `${reason}; then undraining failed: ${undrained.why}`);
     // The objection itself holds the host back. Only one that comes and goes needs a pause.
     const pauseMs = own.request?.gaveBack === undefined ? 0 : await this.#nextPauseMs(own);
-    const at = store.clock.now();
+    const at = await this.#timeAfterOrder(own);
     const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
     await this.#step(own, (now) => {
       const step = givenBack(now, back);
-      return { ...step, ...asked(step.record, identity.session.leaseId), keepsOrder: true };
+      return { ...step, ...asked(step.record, identity.session.leaseId) };
     });
   }
 
@@ -157,7 +162,7 @@ export class RebootSteps {
   async #becameLast({ id, request }: HostRecord): Promise<string | undefined> {
     const { settings, until } = this.#context;
     if (request?.isLast === true || !(await settings.host.isLast(until))) return undefined;
-    return (await this.#isOrdered(id)) ? undefined : 'it must reboot last by now';
+    return (await this.#orderOf(id)) === undefined ? 'it must reboot last by now' : undefined;
   }
 
   async #reboot(own: HostRecord, grant: string): Promise<boolean> {
@@ -212,13 +217,13 @@ export class RebootSteps {
 
   /** Returns the slot of a host that has not gone down. A host that is not back in service keeps it. */
   async #returnSlot(own: HostRecord, grant: string, reason: string): Promise<void> {
-    const { settings, until, store } = this.#context;
+    const { settings, until } = this.#context;
     settings.onEvent(`returning the slot: ${reason}`);
     const fault = await this.#faultAfterUndrain(own);
     if (until.aborted) return;
     const pauseMs = await this.#nextPauseMs(own);
     if (fault !== undefined) return this.#keepSlot(own, grant, `${reason}; then ${fault}`);
-    const at = store.clock.now();
+    const at = await this.#timeAfterOrder(own);
     settings.onEvent(`next try in ${pauseMs / 60_000} min`);
     const notBefore = at + pauseMs;
     await this.#step(own, (now) =>
@@ -234,14 +239,21 @@ export class RebootSteps {
 
   /** Returns how long the host waits after an attempt in vain. */
   async #nextPauseMs({ id }: HostRecord): Promise<number> {
-    return this.#context.retryPause.next({ isOrdered: await this.#isOrdered(id) });
+    return this.#context.retryPause.next((await this.#orderOf(id))?.at);
   }
 
-  /** Returns whether an operator has ordered this very host to reboot. */
-  async #isOrdered(id: string): Promise<boolean> {
+  /** Returns the time at which a slot is given back. An order that seemed newer would start the next attempt at once. */
+  async #timeAfterOrder({ id }: HostRecord): Promise<number> {
+    const order = await this.#orderOf(id);
+    return Math.max(this.#context.store.clock.now(), (order?.at ?? 0) + 1);
+  }
+
+  /** Returns the order for this very host to reboot. */
+  async #orderOf(id: string): Promise<Order | undefined> {
     const { store, until } = this.#context;
     const kv = await store.client.get(store.keys.now(id), { signal: until });
-    return kv !== undefined && orInvalid(() => readOrder(kv.value)).isForGroup !== true;
+    const order = kv && orInvalid(() => readOrder(kv.value));
+    return order?.isForGroup === true ? undefined : order;
   }
 
   /** Undrains the host. Returns why it is not back in service. */

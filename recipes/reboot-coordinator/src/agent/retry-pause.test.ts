@@ -4,8 +4,8 @@ import { RetryPause } from './retry-pause.ts';
 
 test('RetryPause doubles from 5 minutes to 4 hours, and starts over after an order', () => {
   const pause = new RetryPause();
-  const next = (isOrdered = false): number => pause.next({ isOrdered }) / 60_000;
+  const next = (orderedAt?: number): number => pause.next(orderedAt) / 60_000;
   const minutes = Array.from({ length: 8 }, () => next());
   assert.deepEqual(minutes, [5, 10, 20, 40, 80, 160, 240, 240]);
-  assert.deepEqual([next(true), next()], [5, 10]);
+  assert.deepEqual([next(1), next(1), next(), next(2)], [5, 10, 20, 5]);
 });

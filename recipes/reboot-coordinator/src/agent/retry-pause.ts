@@ -10,15 +10,17 @@ const pauseMsMax = 4 * 3_600_000;
  */
 export class RetryPause {
   #lastMs = 0;
+  #orderedAt: number | undefined;
 
   /** Reads the last pause from the record of a waiting host, which an earlier run of the agent may have written. */
   follow({ state, since, request }: HostRecord): void {
     if (state === 'waiting') this.#lastMs = (request?.notBefore ?? since) - since;
   }
 
-  /** Returns the pause after another attempt in vain. */
-  next({ isOrdered }: { readonly isOrdered: boolean }): number {
-    const lastMs = isOrdered ? 0 : this.#lastMs;
+  /** Returns the pause after another attempt in vain. @param orderedAt when the host was ordered to reboot. */
+  next(orderedAt: number | undefined): number {
+    const lastMs = orderedAt === undefined || orderedAt === this.#orderedAt ? this.#lastMs : 0;
+    this.#orderedAt = orderedAt;
     let ms: number = policyDefaults.retryAfterMs;
     // The recorded pause may be a little shorter, because the host first had to return to service.
     while (ms < lastMs * 1.5) ms *= 2;

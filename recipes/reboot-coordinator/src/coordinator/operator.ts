@@ -182,7 +182,8 @@ export class Operator {
 
   /**
    * Ends a pause. For a group or the fleet, also closes the breakers and deletes their failures. For a version, its
-   * failures no longer count against it. For a host, also ends the quarantine and cancels an order of {@link now}.
+   * failures no longer count against it. For a host, also ends the quarantine and cancels an order of {@link now}. A paused host
+   * keeps the order of its group.
    */
   async resume(scope: Scope, reason = '', call: CallOptions = {}): Promise<void> {
     await this.#sync(call);

@@ -4,7 +4,7 @@ import { unknownGroupText } from '../description/group.ts';
 import type { HistoryKind, HostRecord, Order, RefusedMachine } from '../policy/records.ts';
 import { confirmed, machineToConfirm } from '../policy/refusals.ts';
 import { policyDefaults } from '../policy/settings.ts';
-import { readFailure } from '../policy/shapes.ts';
+import { readFailure, readOrder } from '../policy/shapes.ts';
 import { orderedReason, released, requested, type Step } from '../policy/slots.ts';
 import { type FleetStore, orInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
@@ -20,6 +20,8 @@ export type Scope =
 export interface PauseOptions extends CallOptions {
   /** The time after which the pause ends. Default: it lasts until `resume`. */
   readonly forMs?: number | undefined;
+  /** Called with an earlier pause that lasts longer, and therefore stays as it is. */
+  readonly onLonger?: ((earlier: Order) => void) | undefined;
 }
 
 export interface NowOptions extends CallOptions {
@@ -49,7 +51,11 @@ export class Orders {
     this.#by = by;
   }
 
-  async pause(scope: Scope, reason: string, { forMs, ...call }: PauseOptions): Promise<void> {
+  async pause(
+    scope: Scope,
+    reason: string,
+    { forMs, onLonger, ...call }: PauseOptions,
+  ): Promise<void> {
     checkLength(forMs);
     await this.#requireTarget(scope, call);
     const at = this.#store.clock.now();
@@ -59,8 +65,19 @@ export class Orders {
       at,
       until: forMs === undefined ? undefined : at + forMs,
     };
-    const success = [op.put(this.#pauseKey(scope), JSON.stringify(order))];
-    await this.#write({ kind: 'paused', scope, reason, success }, call);
+    const key = this.#pauseKey(scope);
+    const success = [op.put(key, JSON.stringify(order))];
+    for (;;) {
+      // A pause without an end shortens none, and may replace a damaged record.
+      const kv = forMs === undefined ? undefined : await this.#store.client.get(key, call);
+      const earlier = kv && orInvalid(() => readOrder(kv.value));
+      if (earlier && (earlier.until ?? Infinity) > (order.until ?? Infinity))
+        return onLonger?.(earlier);
+      const unchanged =
+        forMs === undefined ? [] : [compare.modRevision(key, '=', kv?.modRevision ?? 0)];
+      if (await this.#write({ kind: 'paused', scope, reason, success, if: unchanged }, call))
+        return;
+    }
   }
 
   async resume(scope: Scope, reason: string, call: CallOptions): Promise<void> {
@@ -81,7 +98,8 @@ export class Orders {
         throw invalid(`the version ${JSON.stringify(scope.version)} is neither paused nor blocked`);
       }
     } else {
-      success.push(op.delete(keys.now(scope.host)));
+      if (!(await this.#isPausedInRollout(scope.host, call)))
+        success.push(op.delete(keys.now(scope.host)));
       await this.#store.change(
         scope.host,
         ({ record }) =>
@@ -90,6 +108,14 @@ export class Orders {
       );
     }
     await this.#write({ kind: 'resumed', scope, reason, success }, call);
+  }
+
+  /** Returns whether a paused host has the order of its group, which the end of its pause must not cancel. */
+  async #isPausedInRollout(host: string, call: CallOptions): Promise<boolean> {
+    const { client, keys } = this.#store;
+    if ((await client.get(keys.hostPause(host), call)) === undefined) return false;
+    const kv = await client.get(keys.now(host), call);
+    return kv !== undefined && orInvalid(() => readOrder(kv.value)).isForGroup === true;
   }
 
   /**

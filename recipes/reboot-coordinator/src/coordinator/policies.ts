@@ -11,7 +11,7 @@ import type { Fleet } from '../policy/fleet.ts';
 import { downMax, type Limits, type Raise, raisesBetween } from '../policy/raise.ts';
 import type { HistoryEntry, Order } from '../policy/records.ts';
 import type { Calendar, FleetPolicy, GroupPolicy, PastLimits } from '../policy/settings.ts';
-import { readFleet, readGroup } from '../policy/shapes.ts';
+import { heldBackForOld, readFleet, readGroup } from '../policy/shapes.ts';
 import { type FleetStatus, statusOf } from '../policy/status.ts';
 import type { Usage } from '../policy/usage.ts';
 import { type FleetStore, orInvalid } from '../store/fleet-store.ts';
@@ -194,7 +194,7 @@ export class Policies {
     };
   }
 
-  async #write<Policy>(
+  async #write<Policy extends FleetPolicy>(
     key: string,
     about: EntryAbout,
     call: CallOptions,
@@ -209,12 +209,28 @@ export class Policies {
       const reply = await client.txn(
         {
           compare: [compare.modRevision(key, '=', kv?.modRevision ?? 0)],
-          success: [op.put(key, text), this.#store.historyRow(entry)],
+          success: [
+            op.put(key, await this.#storedText(about.group, policy, call)),
+            this.#store.historyRow(entry),
+          ],
         },
         call,
       );
       if (reply.succeeded) return policy;
     }
+  }
+
+  async #storedText(
+    group: string | undefined,
+    policy: FleetPolicy,
+    call: CallOptions,
+  ): Promise<string> {
+    const text = JSON.stringify(policy);
+    if (group === undefined || !('unconfirmedCount' in policy)) return text;
+    const { fleet } = await this.#read(call);
+    fleet.apply(this.#keyOf(group), text, Number.MAX_SAFE_INTEGER);
+    if (!fleet.group(group).isLimitHeldBack) return text;
+    return JSON.stringify({ ...policy, past: heldBackForOld });
   }
 }
 

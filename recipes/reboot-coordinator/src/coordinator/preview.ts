@@ -33,7 +33,7 @@ export function previewHost(
       next === undefined ? { record: known } : withPlace(host?.record, place, next);
     const key = fleet.keys.host(id);
     fleet.apply(key, JSON.stringify(record), next === undefined ? place : revision);
-    const alive = { bootId: facts.bootId ?? 'unknown', instance: 'preview' };
+    const alive = { bootId: facts.bootId ?? 'unknown', instance: 'preview', tellsFaults: true };
     fleet.apply(fleet.keys.alive(id), JSON.stringify(alive), revision);
   } catch (error) {
     throw error instanceof PolicyError ? new HostRefusedError(error.message) : error;

@@ -41,6 +41,14 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
     .filter((host) => !isOpen(host) && host.grant === undefined)
     .flatMap((host) => {
       if (!host.isAlive) return [reported(host, undefined, 'its agent gives no sign of life')];
+      if (host.hidesFaults)
+        return [
+          reported(
+            host,
+            undefined,
+            'its agent does not report faults of its sources: upgrade it to 1.1',
+          ),
+        ];
       const { unknownNeed } = host;
       return unknownNeed === undefined ? [] : [reported(host, unknownNeed.since, unknownNeed.why)];
     });

@@ -167,6 +167,8 @@ export interface AliveRecord {
   readonly instance: string;
   /** Missing for agents of 0.1.0, whose hosts count as up as soon as they are connected. */
   readonly session?: string;
+  /** Missing for agents before 1.1, which do not record that their sources fail. */
+  readonly tellsFaults?: boolean;
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   type GroupPolicy,
   groupRows,
   type Limit,
+  type PastLimits,
   type Rows,
   type SettingKind,
 } from './settings.ts';
@@ -169,12 +170,27 @@ function reader<Of>(what: string, shape: Shape): (text: string) => Of {
 }
 
 export const readHost = reader<HostRecord>('record of the host', host);
-export const readGroup = reader<GroupPolicy>('policy of the group', {
+const readStoredGroup = reader<GroupPolicy>('policy of the group', {
   ...policyShape(groupRows),
   limit: isLimit,
   opened: maybe(isLike(order)),
   unconfirmedCount: maybe(isCount),
 });
+
+/** Version 1.0 knows no `unconfirmedCount`. These past limits hold a group back for it, and mean nothing to later versions. */
+export const heldBackForOld: PastLimits = {
+  by: 'a limit that nobody has confirmed',
+  until: Date.UTC(9999, 0),
+  grants: 0,
+  limit: { count: 1 },
+};
+
+export function readGroup(text: string): GroupPolicy {
+  const policy = readStoredGroup(text);
+  const { past, ...others } = policy;
+  return past?.until === heldBackForOld.until ? others : policy;
+}
+
 export const readFleet = reader<FleetPolicy>('policy of the fleet', policyShape(fleetRows));
 export const readAlive = reader<AliveRecord>('session record of the agent', {
   bootId: isText,

@@ -22,8 +22,6 @@ export interface Step {
   readonly reason?: string | undefined;
   readonly failure?: FailureRecord | undefined;
   readonly releases?: Grant | undefined;
-  /** Whether an order to reboot now outlasts the release of the slot. */
-  readonly keepsOrder?: boolean | undefined;
 }
 
 /** The properties that a host reports when it registers. */

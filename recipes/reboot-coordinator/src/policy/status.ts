@@ -18,6 +18,8 @@ export interface HostStatus extends HostRecord {
   readonly isAlive: boolean;
   /** Set while the agent has not proven that the checks are green. The host counts as down. */
   readonly isUnproven?: true | undefined;
+  /** Set if the agent is too old to record that its sources fail. */
+  readonly hidesFaults?: true | undefined;
   readonly paused?: Order | undefined;
   readonly isQuarantined: boolean;
   /** The position in the queue of the group, starting at 1. */
@@ -122,6 +124,7 @@ function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons): HostS
     ...record,
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
+    ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, group.policy?.bootsMax),
     ...(position === undefined ? {} : { position }),

@@ -151,7 +151,9 @@ export class FleetStore {
     if (releases !== undefined) {
       const pace = JSON.stringify({ grantedAt: releases.at, releasedAt: this.clock.now() });
       operations.push(op.put(keys.pace(record.group), pace), op.put(keys.fleetPace, pace));
-      if (step.keepsOrder !== true) operations.push(op.delete(keys.now(record.id)));
+      // An order lasts until the host has rebooted, or an operator has taken its slot.
+      const isInVain = kind === 'given back' || (kind === 'failed' && failure === undefined);
+      if (!isInVain) operations.push(op.delete(keys.now(record.id)));
     }
     if (kind !== undefined) {
       const { name, request } = record;

@@ -163,8 +163,8 @@ describe('the role for the agent of one host', () => {
     // Otherwise the agent may see the order before it has seen the change.
     await until(({ failure }) => failure === undefined);
     await order('it cannot be drained');
-    // The agent returns the slot. Only the order required the reboot, and it is used up with the slot.
-    await agent.seen('reboot no longer needed');
+    // The agent returns the slot, and the order lasts.
+    await until(({ state, request }) => state === 'waiting' && request?.gaveBack !== undefined);
     await stopped(agent);
 
     const other = await start('--no-coordinate', '--state-dir', path('other')).done;

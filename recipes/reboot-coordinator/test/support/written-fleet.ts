@@ -11,7 +11,7 @@ export async function writeHost(
   const since = Date.now() - 60_000;
   const whole: HostRecord = { via: 'agent', state: 'idle', since, bootId: 'boot-1', ...record };
   await client.put(keys.host(record.id), JSON.stringify(whole));
-  const alive = JSON.stringify({ bootId: 'boot-1', instance: 'test' });
+  const alive = JSON.stringify({ bootId: 'boot-1', instance: 'test', tellsFaults: true });
   if (isAlive) await client.put(keys.alive(record.id), alive);
 }
 
