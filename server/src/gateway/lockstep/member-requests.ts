@@ -67,10 +67,12 @@ export class MemberRequests {
     return new Promise((resolve, reject) => {
       let isSent = false;
       call.on('socket', (socket) => {
-        if (call.reusedSocket) isSent = true;
-        socket.once(isTls ? 'secureConnect' : 'connect', () => {
-          isSent = true;
-        });
+        // A listener on a connected socket would never run, and keep the request in memory.
+        if (call.reusedSocket || socket.bytesRead > 0) isSent = true;
+        else
+          socket.once(isTls ? 'secureConnect' : 'connect', () => {
+            isSent = true;
+          });
       });
       call.on('response', resolve);
       call.on('error', (error) => reject(new LostCallError(reasonOf(error), isSent)));
