@@ -147,3 +147,29 @@ describe('with users', () => {
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
   });
 });
+
+describe('a change of the password', () => {
+  const member = new CommandedMember();
+
+  test('makes a document stale until the function returns the new password', async () => {
+    const auth = new Auth(member.client);
+    for (const name of ['root', 'app']) {
+      await auth.addUser(name, 'old');
+      await auth.grantRole(name, 'root');
+    }
+    await auth.enable();
+    const endpoints = member.env.LOCKSTEP_ENDPOINTS ?? '';
+    let password = 'old';
+    await using root = new Client({ endpoints, auth: { name: 'root', password } });
+    await using app = new Client({ endpoints, auth: () => ({ name: 'app', password }) });
+    await using live = await LiveDocument.open(app, 'app');
+    await new Auth(root).changePassword('app', 'new');
+    const { header } = await root.put('app/color', 'red');
+    await assert.rejects(app.get('app/color'), { code: 'auth_failed' });
+    await pause(app.clock, 1_000);
+    assert.deepEqual([live.value, live.isStale], [{}, true]);
+    password = 'new';
+    await live.waitFor(header.revision, { timeoutMs: 30_000 });
+    assert.deepEqual(live.value, { color: 'red' });
+  });
+});

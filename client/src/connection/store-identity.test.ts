@@ -28,3 +28,16 @@ test('a client that knows only an uncertain id is told of a replacement', () => 
   beat('8', { formerClusterIds: ['7'] });
   assert.equal(resets(), 1);
 });
+
+test('a client follows a second restore from an older backup, but never back to the first', () => {
+  let replacements = 0;
+  const store = new StoreIdentity(() => replacements++);
+  const meet = (clusterId, formerClusterIds) =>
+    store.check({ clusterId, formerClusterIds, memberId: '1', hasLeader: true, revision: 1 });
+  assert.equal(meet('first', ['original']), undefined);
+  assert.match(meet('stranger', ['other']), /belongs to cluster stranger/);
+  assert.equal(meet('second', ['original']), undefined);
+  assert.equal(store.relationTo({ clusterId: 'first' }), 'replaced');
+  assert.match(meet('first', ['original']), /belongs to cluster first/);
+  assert.equal(replacements, 1);
+});

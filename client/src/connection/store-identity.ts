@@ -18,6 +18,8 @@ export class StoreIdentity {
   isAhead = false;
   #history: StoreHistory | undefined;
   #formerClusterIds: readonly string[] = [];
+  /** The clusters that another one has replaced for this client. */
+  readonly #left = new Set<string>();
   readonly #epochs = new SeenEpochs();
   /** The revision up to which the connection has told the epochs. */
   epochsUntil = 0;
@@ -44,7 +46,11 @@ export class StoreIdentity {
   }: HeartbeatParams): string | undefined {
     const known = this.#history;
     const isOtherCluster = known !== undefined && known.clusterId !== clusterId;
-    if (isOtherCluster && !formerClusterIds.includes(known.clusterId)) {
+    // A second restore from an older backup has only an ancestor in common with the first.
+    const isRelated = (id: string): boolean =>
+      id === known?.clusterId ||
+      (this.#formerClusterIds.includes(id) && !this.#left.has(clusterId));
+    if (isOtherCluster && !formerClusterIds.some(isRelated)) {
       return `it belongs to cluster ${clusterId}, but this client to cluster ${known.clusterId}`;
     }
     this.#formerClusterIds = formerClusterIds;
@@ -90,13 +96,15 @@ export class StoreIdentity {
   relationTo({ clusterId, historyId }: StoreHistory): 'same' | 'replaced' | 'foreign' {
     const now = this.#history;
     if (now?.clusterId !== clusterId) {
-      return this.#formerClusterIds.includes(clusterId) ? 'replaced' : 'foreign';
+      const isFormer = this.#formerClusterIds.includes(clusterId) || this.#left.has(clusterId);
+      return isFormer ? 'replaced' : 'foreign';
     }
     const isKnown = now.historyId !== undefined && historyId !== undefined;
     return isKnown && now.historyId !== historyId ? 'replaced' : 'same';
   }
 
   #replace(history: StoreHistory): void {
+    if (this.#history) this.#left.add(this.#history.clusterId);
     this.#history = history;
     this.seenRevision = this.#epochs.revision = 0;
     this.#onReplaced();

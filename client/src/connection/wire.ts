@@ -134,6 +134,7 @@ export class Wire {
         get isUp() {
           return link.isUp;
         },
+        hasChangingLogin: typeof options.auth === 'function',
         start: () => this.start(),
         rotate: (reason) => link.rotate(reason),
         drop: (reason) => link.drop(reason),

@@ -40,6 +40,8 @@ const markBytes = 128;
 
 export interface WatchLink {
   readonly isUp: boolean;
+  /** True if a function returns the credentials, so that a refused login may succeed later. */
+  readonly hasChangingLogin?: boolean;
   start(): void;
   rotate(reason: string): boolean;
   drop(reason: string): void;
@@ -363,7 +365,8 @@ export class Watcher {
     subscription.listing = undefined;
     enterState(subscription, 'stopped');
     // The next listing skips the keys in `known`, which were delivered already.
-    if (this.#mayRetry(error) || error instanceof CompactedError) this.#retryLater(subscription);
+    if (this.#mayRetry(subscription, error) || error instanceof CompactedError)
+      this.#retryLater(subscription);
     else this.#fail(subscription, error);
   }
 
@@ -382,7 +385,7 @@ export class Watcher {
       const { compactRevision } = error;
       // The compacted revision itself can still be watched.
       this.#compacted(subscription, new WatchCompactedError(compactRevision, compactRevision));
-    } else if (this.#mayRetry(error)) {
+    } else if (this.#mayRetry(subscription, error)) {
       // The member may have started the watch despite the timeout.
       if (error.code === 'deadline_exceeded') this.#cancelAtMember(watchId);
       this.#retryLater(subscription);
@@ -390,8 +393,11 @@ export class Watcher {
   }
 
   /** Leaves a member whose data is corrupt, if there is another one. */
-  #mayRetry(error: unknown): error is LockstepError {
+  #mayRetry({ onRunning, history }: Subscription, error: unknown): error is LockstepError {
     if (!(error instanceof LockstepError)) return false;
+    // A cache that has run is stale until its program has got the new password.
+    if (error.code === 'auth_failed' && onRunning && history && this.#link.hasChangingLogin)
+      return true;
     return error.retryable || (error.code === 'corrupt' && this.#link.rotate(error.message));
   }
 

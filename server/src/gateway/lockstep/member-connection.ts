@@ -25,6 +25,7 @@ export class MemberConnection {
   readonly #options: MemberConnectionOptions;
   #at = 0;
   #link: MemberLink | undefined;
+  #formerClusterIds: readonly string[] = [];
   #choosing: Promise<MemberLink> | undefined;
   /** Settles the choice that waits for the first heartbeat of a link. */
   readonly #opening = new Map<MemberLink, (opened: Opened) => void>();
@@ -104,11 +105,14 @@ export class MemberConnection {
   #take(link: MemberLink, heartbeat: HeartbeatParams): void {
     const { clusterId, replaced } = this.#options;
     if (heartbeat.clusterId !== clusterId) {
-      if (heartbeat.formerClusterIds?.includes(clusterId)) replaced();
+      // A second restore from an older backup has only an ancestor in common with the first.
+      const related = [clusterId, ...this.#formerClusterIds];
+      if (heartbeat.formerClusterIds?.some((id) => related.includes(id))) replaced();
       link.close();
       this.leave(link, `belongs to another cluster, ${heartbeat.clusterId}`);
       return;
     }
+    this.#formerClusterIds = heartbeat.formerClusterIds ?? [];
     this.#options.heartbeat(heartbeat);
     const { hasLeader } = heartbeat;
     this.#opening.get(link)?.({ link, hasLeader });
