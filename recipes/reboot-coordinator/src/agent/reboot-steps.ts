@@ -1,5 +1,4 @@
 import { compare, InvalidError, pause } from '@lockstep/client';
-import { readCoordination } from '../coordinator/coordinate.ts';
 import { unused } from '../policy/deadlines.ts';
 import type { HostRecord, Order, Verdict } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
@@ -103,9 +102,8 @@ export class RebootSteps {
     }
     if (whyNot !== undefined) return { whyNot };
     // The coordinator may have been upgraded since the grant.
-    const canDecide =
-      own.grant?.needsVerdict ?? (await readCoordination(store, { signal: until })).isCurrent;
-    if (canDecide !== true) return {};
+    const { grant: held } = await this.#context.record.read();
+    if (held?.needsVerdict !== true && own.grant?.needsVerdict !== true) return {};
     const verdict = await this.#verdict(own, grant);
     if (verdict.whyNot === undefined) return {};
     return {

@@ -63,8 +63,6 @@ const rules = { rules: '1', level: '2' };
 
 export interface Coordination {
   readonly isRunning: boolean;
-  /** True if the coordinator is known to follow all settings and orders of this version. */
-  readonly isCurrent?: boolean | undefined;
   /** Why the coordinator cannot tell whether windows are open. */
   readonly clockFault?: string | undefined;
   /**
@@ -93,7 +91,6 @@ export async function readCoordination(
     const fault = leader === undefined ? clock.fault : error && `${error}, and it coordinates`;
     return {
       isRunning: leader !== undefined,
-      isCurrent: leader !== undefined && !isOld,
       clockFault: fault,
       warnings: [
         ...candidates.map(errorOf),

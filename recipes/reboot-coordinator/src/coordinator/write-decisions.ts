@@ -4,7 +4,7 @@ import type { Granting } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { type Unmet, verdictOn } from '../policy/second-decision.ts';
-import { awaitsVerdict, granted, judged } from '../policy/slots.ts';
+import { awaitsVerdict, granted, judged, withVerdictNeeded } from '../policy/slots.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
 import { askNeighbours } from './roll-call.ts';
@@ -73,9 +73,14 @@ export class Decisions {
   /** Takes the next step towards a verdict. @returns undefined if there is nothing to do now. */
   async judge(what: Circumstances, seen: Seen): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
-    const hosts = [...fleet.groups.values()].flatMap(({ holders }) =>
-      [...holders.values()].filter(({ record }) => awaitsVerdict(record)),
-    );
+    const holding = [...fleet.groups.values()].flatMap(({ holders }) => [...holders.values()]);
+    const unaware = holding.find(drainsWithoutVerdict);
+    if (unaware !== undefined) {
+      const step = withVerdictNeeded(unaware.record);
+      const outcome = await this.#store.write(unaware, step, { by: 'coordinator', signal });
+      return outcome.isWritten ? outcome.revision : revision + 1;
+    }
+    const hosts = holding.filter(({ record }) => awaitsVerdict(record));
     const drains = new Set(hosts.map(drainOf));
     this.#afterDrain = new Map([...this.#afterDrain].filter(([drain]) => drains.has(drain)));
     for (const host of hosts) {
@@ -154,4 +159,10 @@ export class Decisions {
 /** An agent that was restarted drains again with the same slot. */
 function drainOf({ record: { grant } }: FleetHost): string {
   return `${grant?.id} ${grant?.drained?.at}`;
+}
+
+/** Returns true if a coordinator of 1.0 has granted the slot to an agent that could wait for a verdict. */
+function drainsWithoutVerdict({ record, alive }: FleetHost): boolean {
+  const isUnmarked = record.grant !== undefined && record.grant.needsVerdict !== true;
+  return record.state === 'draining' && isUnmarked && alive?.tellsFaults === true;
 }

@@ -333,6 +333,10 @@ export function awaitsVerdict({ state, grant }: HostRecord): boolean {
   return state === 'draining' && grant?.drained !== undefined && grant.verdict === undefined;
 }
 
+export function withVerdictNeeded(record: HostRecord): Step {
+  return { record: { ...record, grant: record.grant && { ...record.grant, needsVerdict: true } } };
+}
+
 export function judged(record: HostRecord, verdict: Verdict): Step {
   return { record: { ...record, grant: record.grant && { ...record.grant, verdict } } };
 }
