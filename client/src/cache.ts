@@ -325,6 +325,7 @@ export async function openCache<Shaped>(
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
   const withDefaults = defaults === undefined ? undefined : defaultValues(selectors[0], defaults);
   let cache: LiveCache<Shaped> | undefined;
+  let isRead = false;
   let resolveIfOpen = (): void => {};
   const source = wire.watch(
     [
@@ -342,6 +343,8 @@ export async function openCache<Shaped>(
       cache?.running(isRunning);
       resolveIfOpen();
     },
+    // A cache that was read is stale until its program has got the new password.
+    ({ code }) => code === 'auth_failed' && isRead && typeof wire.options.auth === 'function',
   );
   const made = new LiveCache<Shaped>({
     watch: new Watch(source, (event) => event),
@@ -360,7 +363,6 @@ export async function openCache<Shaped>(
       const because = why === '' ? '' : ` (${why})`;
       reject(new UnavailableError(`the range was not read within ${timeoutMs} ms${because}`));
     });
-    let isRead = false;
     // Resolve only while a member serves the watch, so that a new cache is not stale.
     resolveIfOpen = () => {
       if (!isRead || !source.isRunning) return;

@@ -270,7 +270,7 @@ export class Client implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     this.#closing ??= this.#close(checkedCloseOptions(options).drainMs);
-    await this.#wire.excuseCallers();
+    await this.#wire.tasks?.excuseCallers();
     return this.#closing;
   }
 
@@ -281,8 +281,8 @@ export class Client implements AsyncDisposable {
     const endsAt = clock.now() + drainMs;
     wire.hasDrainTime = givenMs !== undefined;
     wire.closing.abort(new ClosedError());
-    const tasks = wire.running();
-    if (drainMs > 0 && tasks.length > 0) await within(clock, drainMs, wire.finish(tasks));
+    const { tasks } = wire;
+    if (drainMs > 0 && tasks?.size) await within(clock, drainMs, tasks.finish(tasks.running()));
     const closed = wire.closeSessions();
     wire.watcher.close();
     const drained = wire.requests.drain();

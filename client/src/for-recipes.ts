@@ -3,6 +3,7 @@
 import * as platform from '#platform';
 import type { Client } from './client.ts';
 import type { StoreHistory } from './connection/store-identity.ts';
+import { tasksOf } from './connection/tasks.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
 import { invalid, isObject } from './errors.ts';
@@ -55,7 +56,7 @@ export function hasDrainTime(client: Client): boolean {
 
 /** Returns whether the client is being closed, and only waits for tasks that run already. */
 export function isFinishing(client: Client): boolean {
-  return wireOf(client).isFinishing;
+  return wireOf(client).tasks?.isFinishing === true;
 }
 
 /**
@@ -63,7 +64,7 @@ export function isFinishing(client: Client): boolean {
  * @param isCaller returns whether `close` is awaited by a task that has started this work, and may hold what it waits for.
  */
 export function keepOpen(client: Client, isCaller: () => boolean): () => void {
-  const { tasks } = wireOf(client);
+  const tasks = tasksOf(wireOf(client));
   let finish = (): void => {};
   const done = new Promise<void>((resolve) => {
     finish = resolve;

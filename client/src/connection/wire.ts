@@ -19,6 +19,7 @@ import { Link } from './link.ts';
 import { type ClientAuth, Login, loginId } from './login.ts';
 import { currentValue } from './option-value.ts';
 import { StoreIdentity } from './store-identity.ts';
+import type { Tasks } from './tasks.ts';
 import { type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
 
 /**
@@ -26,17 +27,6 @@ import { type ClientTls, endpointUrl, isDomain, type TransportEnd } from './tran
  * could miss that all other members were replaced during a long connection.
  */
 const beatsPerMemberList = 10;
-
-/** Work under a session, which the client lets finish before it closes. */
-export interface Task {
-  readonly done: Promise<unknown>;
-  /** Returns whether the task awaits the present call of `close`, and would then wait for itself. */
-  isCaller(): boolean;
-  /** True if the task has awaited a call of `close`. */
-  isExcused?: boolean;
-  /** Ends the wait for the task. */
-  excuse?: () => void;
-}
 
 /**
  * The internals of a client:
@@ -48,7 +38,8 @@ export interface Task {
 export class Wire {
   readonly clock: Clock;
   readonly closing = new AbortController();
-  readonly tasks = new Set<Task>();
+  /** Made with the first task, so that a program without locks does not load its code. */
+  declare tasks?: Tasks;
   readonly requests: Requests;
   readonly watcher: Watcher;
   readonly statuses = new ConnectionStatuses();
@@ -59,8 +50,6 @@ export class Wire {
   readonly #login: Login | undefined;
   readonly #whenUp = new Set<(closed?: ClosedError) => void>();
   readonly #sessions = new Set<() => Promise<void>>();
-  /** True when the closing client only waits for tasks that run already, so that new ones cannot prevent its end. */
-  isFinishing = false;
   /** True if `close` was called with `drainMs`. */
   declare hasDrainTime?: boolean;
   /** Called when another history has replaced that of the store. */
@@ -134,7 +123,6 @@ export class Wire {
         get isUp() {
           return link.isUp;
         },
-        hasChangingLogin: typeof options.auth === 'function',
         start: () => this.start(),
         rotate: (reason) => link.rotate(reason),
         drop: (reason) => link.drop(reason),
@@ -184,39 +172,6 @@ export class Wire {
 
   get seenRevision(): number {
     return this.store.seenRevision;
-  }
-
-  /** Returns the ends of the tasks, except those that await `close`. */
-  running(): readonly Promise<unknown>[] {
-    const awaited = [...this.tasks].filter(({ isExcused }) => !isExcused);
-    return awaited.map(
-      (task) =>
-        new Promise<void>((resolve) => {
-          task.excuse = resolve;
-          task.done.finally(resolve).catch(() => {});
-        }),
-    );
-  }
-
-  /** Stops waiting for the tasks that await the caller. A timer or a listener that a task has only created does not count. */
-  async excuseCallers(): Promise<void> {
-    // Those who await the caller are known only after their functions have returned their promises.
-    for (let turn = 0; turn < 3; turn++) await undefined;
-    for (const task of this.tasks) {
-      task.isExcused ||= task.isCaller();
-      if (task.isExcused) task.excuse?.();
-    }
-  }
-
-  /**
-   * Waits for the running tasks of a closing client. They may need others to end, such as the jobs of a pool, so new tasks can
-   * begin meanwhile, and are waited for too.
-   */
-  async finish(tasks: readonly Promise<unknown>[]): Promise<void> {
-    await Promise.allSettled(tasks);
-    this.isFinishing = true;
-    const left = this.running();
-    if (left.length > 0) await this.finish(left);
   }
 
   /** Registers a function that closes a session before the client closes. Returns a function that removes it. */
@@ -295,8 +250,9 @@ export class Wire {
     ranges: readonly KeySelector[],
     options: WatchOptions,
     onRunning?: (isRunning: boolean) => void,
+    outlasts?: (error: { readonly code: string }) => boolean,
   ): WatchSource {
-    return this.watcher.open(ranges, checkedWatchOptions(options), onRunning);
+    return this.watcher.open(ranges, checkedWatchOptions(options), onRunning, outlasts);
   }
 
   /** Returns the last error of each endpoint; empty if no attempt failed. */

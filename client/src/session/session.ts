@@ -2,7 +2,8 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import { platform, sessionChannel } from '#platform';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
-import { type Task, type Wire, wireOf } from '../connection/wire.ts';
+import { type Task, tasksOf } from '../connection/tasks.ts';
+import { type Wire, wireOf } from '../connection/wire.ts';
 import { AmbiguousError, ClosedError, invalid, LeaseLostError } from '../errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { checkTtl } from '../option-warnings.ts';
@@ -255,7 +256,7 @@ export class Session implements AsyncDisposable {
    * @param isCaller returns whether the task itself awaits `close`, which then must not wait for it.
    */
   waitUntil(task: Promise<unknown>, isCaller: () => boolean = () => false): void {
-    const { tasks } = wireOf(this.client);
+    const tasks = tasksOf(wireOf(this.client));
     const entry: Task = { done: task, isCaller };
     const remove = (): void => {
       tasks.delete(entry);

@@ -21,6 +21,8 @@ export const sameOnEveryMember: ReadonlySet<WatchEndReason> = new Set([
  *     stopped -> (start) [listing ->] creating -> (reply) running -> (lost, full, ended) stopped -> ...
  */
 export interface Subscription {
+  /** Returns true for an error after which the watch tries again, although the error is not retryable. */
+  outlasts?: ((error: { readonly code: string }) => boolean) | undefined;
   readonly params: CreateParams;
   readonly ranges: readonly KeySelector[];
   readonly options: WatchOptions;

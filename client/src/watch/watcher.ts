@@ -40,8 +40,6 @@ const markBytes = 128;
 
 export interface WatchLink {
   readonly isUp: boolean;
-  /** True if a function returns the credentials, so that a refused login may succeed later. */
-  readonly hasChangingLogin?: boolean;
   start(): void;
   rotate(reason: string): boolean;
   drop(reason: string): void;
@@ -78,11 +76,13 @@ export class Watcher {
     ranges: readonly KeySelector[],
     options: WatchOptions,
     onRunning?: (isRunning: boolean) => void,
+    outlasts?: Subscription['outlasts'],
   ): WatchSource {
     const { signal } = options;
     const subscription = createSubscription(ranges, options, onRunning, () =>
       this.#onTaken(subscription),
     );
+    subscription.outlasts = outlasts;
     const source: WatchSource = {
       queue: subscription.queue,
       started: subscription.started.promise,
@@ -393,11 +393,9 @@ export class Watcher {
   }
 
   /** Leaves a member whose data is corrupt, if there is another one. */
-  #mayRetry({ onRunning, history }: Subscription, error: unknown): error is LockstepError {
+  #mayRetry({ outlasts }: Subscription, error: unknown): error is LockstepError {
     if (!(error instanceof LockstepError)) return false;
-    // A cache that has run is stale until its program has got the new password.
-    if (error.code === 'auth_failed' && onRunning && history && this.#link.hasChangingLogin)
-      return true;
+    if (outlasts?.(error)) return true;
     return error.retryable || (error.code === 'corrupt' && this.#link.rotate(error.message));
   }
 

@@ -74,7 +74,7 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/running.ts`,
-        find: 'session.waitUntil(served, () => run.isCaller());',
+        find: 'session.waitUntil(served, () => run.awaitsCaller());',
         replace: '',
       },
       {

@@ -61,7 +61,7 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/run-task.ts`,
-        find: 'session.waitUntil(finished, () => run.isCaller());',
+        find: 'session.waitUntil(finished, () => run.awaitsCaller());',
         replace: '',
       },
       {
