@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { LiveDocument } from '@lockstep/client';
 import { PeriodicJob, pauseJob, runJobNow } from '@lockstep/election';
@@ -7,7 +9,6 @@ import { Semaphore } from '@lockstep/locks';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { lockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
-import { memoryDirectory } from '../../test/support/processes.ts';
 
 describe('the records of jobs, semaphores and reboots between settings', () => {
   const member = new CommandedMember();
@@ -32,7 +33,7 @@ describe('the records of jobs, semaphores and reboots between settings', () => {
       .map(({ key, modRevision }) => `${key} ${modRevision}`);
   }
 
-  test('are not changed, copied or exported by any command on a folder', async () => {
+  test('are not changed, copied or exported by any command on a folder', async (t) => {
     const { client } = member;
     const { revision } = (await client.put('staging/color', 'red')).header;
     await work('staging/', 2);
@@ -61,7 +62,8 @@ describe('the records of jobs, semaphores and reboots between settings', () => {
     const exported = await member.at('export', 'staging/');
     assert.deepEqual(JSON.parse(exported.stdout.toString()), { color: 'red' });
     await member.at('lock', 'staging/mail', '--once-within', '1m', '--', 'true');
-    const directory = memoryDirectory();
+    const directory = mkdtempSync(join(tmpdir(), 'lockstep-records-'));
+    t.after(() => rmSync(directory, { recursive: true }));
     await member.at('files', 'staging/', directory, '--once');
     assert.deepEqual(readdirSync(directory).sort(), ['.lockstep-files.json', 'color']);
     await using document = await LiveDocument.open(client, 'staging/');

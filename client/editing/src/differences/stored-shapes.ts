@@ -249,7 +249,7 @@ async function reshapedBy(
     if (!(await differsAsDocument(prefix))) continue;
     const forms = ['a flat list of strings', 'objects and numbers'];
     const [old, recent] = is ? forms : forms.reverse();
-    const how = `without --nested, "lockstep files --format" will write ${recent} instead of ${old}`;
+    const how = `without --nested, the command "files" will write ${recent} instead of ${old}`;
     reshaped.push({ key: printable(bytesOfText(prefix)), how, keepsText: false });
   }
   return reshaped;
