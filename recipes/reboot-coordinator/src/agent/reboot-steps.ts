@@ -137,15 +137,16 @@ export class RebootSteps {
     reason: string,
     suspects: Verdict['suspects'],
   ): Promise<void> {
-    const { settings, until, identity } = this.#context;
+    const { settings, until, identity, retryPause } = this.#context;
     settings.onEvent(`returning the slot: ${reason}`);
     const undrained = await undrainWhenReady(own, this.#context);
     if (until.aborted) return;
     if (!undrained.isDone)
       return this.#keepSlot(own, grant, `${reason}; then undraining failed: ${undrained.why}`);
+    const order = await this.#orderOf(own.id);
     // The objection itself holds the host back. Only one that comes and goes needs a pause.
-    const pauseMs = own.request?.gaveBack === undefined ? 0 : await this.#nextPauseMs(own);
-    const at = await this.#timeAfterOrder(own);
+    const pauseMs = own.request?.gaveBack === undefined ? 0 : retryPause.next(order?.at);
+    const at = this.#timeAfter(order);
     const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
     await this.#step(own, (now) => {
       const step = givenBack(now, back);
@@ -208,20 +209,21 @@ export class RebootSteps {
     this.#context.settings.onEvent(reason);
     const fault = await this.#faultAfterUndrain(own);
     if (this.#context.until.aborted) return;
-    await this.#nextPauseMs(own);
+    this.#context.retryPause.next((await this.#orderOf(own.id))?.at);
     const what = { grant, at: this.#context.store.clock.now(), reason, hasRebooted: false };
     await this.#step(own, (now) => failed(now, { ...what, isInService: fault === undefined }));
   }
 
   /** Returns the slot of a host that has not gone down. A host that is not back in service keeps it. */
   async #returnSlot(own: HostRecord, grant: string, reason: string): Promise<void> {
-    const { settings, until } = this.#context;
+    const { settings, until, retryPause } = this.#context;
     settings.onEvent(`returning the slot: ${reason}`);
     const fault = await this.#faultAfterUndrain(own);
     if (until.aborted) return;
-    const pauseMs = await this.#nextPauseMs(own);
+    const order = await this.#orderOf(own.id);
+    const pauseMs = retryPause.next(order?.at);
     if (fault !== undefined) return this.#keepSlot(own, grant, `${reason}; then ${fault}`);
-    const at = await this.#timeAfterOrder(own);
+    const at = this.#timeAfter(order);
     settings.onEvent(`next try in ${pauseMs / 60_000} min`);
     const notBefore = at + pauseMs;
     await this.#step(own, (now) =>
@@ -235,14 +237,8 @@ export class RebootSteps {
     await this.#step(own, (now) => failed(now, { ...what, isInService: false }));
   }
 
-  /** Returns how long the host waits after an attempt in vain. */
-  async #nextPauseMs({ id }: HostRecord): Promise<number> {
-    return this.#context.retryPause.next((await this.#orderOf(id))?.at);
-  }
-
   /** Returns the time at which a slot is given back. An order that seemed newer would start the next attempt at once. */
-  async #timeAfterOrder({ id }: HostRecord): Promise<number> {
-    const order = await this.#orderOf(id);
+  #timeAfter(order: Order | undefined): number {
     return Math.max(this.#context.store.clock.now(), (order?.at ?? 0) + 1);
   }
 
