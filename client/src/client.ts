@@ -282,7 +282,7 @@ export class Client implements AsyncDisposable {
     wire.hasDrainTime = givenMs !== undefined;
     wire.closing.abort(new ClosedError());
     const { tasks } = wire;
-    if (drainMs > 0 && tasks?.size) await within(clock, drainMs, tasks.finish(tasks.running()));
+    if (drainMs > 0 && tasks?.size) await within(clock, drainMs, tasks.finish());
     const closed = wire.closeSessions();
     wire.watcher.close();
     const drained = wire.requests.drain();

@@ -15,7 +15,7 @@ export class Tasks extends Set<Task> {
   isFinishing = false;
 
   /** Returns the ends of the tasks, except those that await `close`. */
-  running(): readonly Promise<unknown>[] {
+  #running(): readonly Promise<unknown>[] {
     const awaited = [...this].filter(({ isExcused }) => !isExcused);
     return awaited.map(
       (task) =>
@@ -40,11 +40,13 @@ export class Tasks extends Set<Task> {
    * Waits for the running tasks of a closing client. They may need others to end, such as the jobs of a pool, so new tasks can
    * begin meanwhile, and are waited for too.
    */
-  async finish(tasks: readonly Promise<unknown>[]): Promise<void> {
-    await Promise.allSettled(tasks);
-    this.isFinishing = true;
-    const left = this.running();
-    if (left.length > 0) await this.finish(left);
+  async finish(): Promise<void> {
+    let left = this.#running();
+    do {
+      await Promise.allSettled(left);
+      this.isFinishing = true;
+      left = this.#running();
+    } while (left.length > 0);
   }
 }
 
