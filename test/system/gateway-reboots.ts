@@ -77,10 +77,15 @@ export async function useReboots(scene: RecipeScene): Promise<void> {
   const operator = new Operator(second, { by: 'test' });
   await operator.setGroup('web', { limit: { count: 1 }, soakMs: 0 });
   const hosts = [new SmallHost(), new SmallHost()];
-  const running = [
-    new Coordinator(first).run(over.signal),
-    ...hosts.map((host, at) => runAgent(at === 0 ? first : second, host, `h${at}`, over.signal)),
-  ];
+  const running = hosts.map((host, at) =>
+    runAgent(at === 0 ? first : second, host, `h${at}`, over.signal),
+  );
+  // A host that joins during a drain counts as down at first, and the drained host would return its slot.
+  await until('both hosts are up and wait', async () => {
+    const { hosts: states } = await operator.status();
+    return states.filter((host) => host.state === 'waiting' && !host.isUnproven).length === 2;
+  });
+  running.push(new Coordinator(first).run(over.signal));
   const draining = (): number => hosts.filter(({ calls }) => calls.length > 0).length;
   await until('a host drains', () => draining() > 0);
   await scene.gatewayLost();
