@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const program = fileURLToPath(
-  new URL('../../../examples/fleet-examples/fleet-demo/dist/main.js', import.meta.url),
+  new URL('../../../examples/fleet-demo/dist/main.js', import.meta.url),
 );
 
 export interface Outcome {
