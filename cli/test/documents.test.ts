@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { Auth } from '@lockstep/client';
+import { Auth, Client } from '@lockstep/client';
 import { startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
 import { CommandedMember } from '../../test/support/commanded-member.ts';
@@ -321,6 +321,41 @@ describe('with users', () => {
       assert.deepEqual(await read('p', 'root'), { db, name: 'x' });
       assert.deepEqual(await read('p/db/deep', 'root'), db.deep);
     }
+  });
+
+  test('a user who cannot read the types changes none of the values that it leaves alone', async (t) => {
+    const as = (user: string, words: string[], input?: string) =>
+      lockstep([...words, '--user', `${user}:secret`], { env: member.env, input });
+    const read = async (folder: string, format: string) =>
+      `${(await as('root', ['export', folder, '--format', format])).stdout}`;
+    const doubt = /may not read p\/.lockstep-document/;
+    const file = (port: number) =>
+      `db:\n  pin: "1234"\n  port: ${port}\n  tls: yes\n  v: "1.10"\nname: x\n`;
+    for (const format of ['json', 'yaml', 'env']) {
+      await as('root', ['del', 'p/', '--prefix']);
+      await as('root', ['import', '-', 'p', '--format', 'yaml', '--yes'], file(5));
+      for (const port of [6, 7]) {
+        const { stdout, stderr } = await as('db', ['export', 'p/db', '--format', format]);
+        if (format !== 'env') assert.match(stderr, doubt);
+        const edited = `${stdout}`.replace(String(port - 1), String(port));
+        const added = format === 'env' ? 'added=a\n' : '';
+        await as('db', ['import', '-', 'p/db', '--format', format, '--yes'], edited + added);
+        await as('db', ['del', 'p/db/added']);
+        assert.equal(await read('p', 'yaml'), file(port), format);
+        assert.equal(JSON.parse(await read('p/db', 'json')).pin, '1234');
+      }
+    }
+    const root = new Client({
+      endpoints: member.env.LOCKSTEP_ENDPOINTS,
+      auth: { name: 'root', password: 'secret' },
+    });
+    t.after(() => root.close());
+    const { revision } = (await root.range('p/name')).header;
+    await as('root', ['put', 'p/db/v', '2']);
+    assert.match(
+      (await as('db', ['revert', 'p/db', '--rev', `${revision}`, '--yes'])).stderr,
+      doubt,
+    );
   });
 });
 

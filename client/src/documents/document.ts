@@ -8,7 +8,8 @@ export const reservedStart = '.lockstep-';
  * The key below a prefix that tells how the other keys make up a document: `{"indent": "  ", "shape": {...}}`. The shape has
  * the names of the document in their order. The value of a name is 1 if it is text, also if it looks like a number, and else 0.
  * A list stands for 0 in a value with {@link Word}s. The field `plainNames` has the names that are such words.
- * With `"overrides": true`, the kinds win over those of the folders above. With `"flat": true`, the keys are no document.
+ * With `"overrides": true`, the kinds win over those of the folders above, and `null` leaves the kind to these.
+ * With `"flat": true`, the keys are no document.
  */
 export const shapeName: typeof knownToMembers = `${reservedStart}document`;
 

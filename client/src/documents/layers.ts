@@ -13,7 +13,15 @@ import {
   shapeName,
 } from './document.ts';
 import { type Assembled, documentOf, type Values } from './document-keys.ts';
-import { describedBy, joined, type Shape, shapeOf, textKind, valueIn } from './shape.ts';
+import {
+  describedBy,
+  joined,
+  namesOfUnknownKind,
+  type Shape,
+  shapeOf,
+  textKind,
+  valueIn,
+} from './shape.ts';
 
 export interface Layer {
   readonly values: Values;
@@ -92,8 +100,12 @@ export function doubtOfTypes(
   const key = hidden.findLast(
     (one) => one !== shapeName && folder.startsWith(one.slice(0, -shapeName.length)),
   );
-  if (key === undefined || outer !== undefined || values.has(shapeName)) return undefined;
-  const [name] = [...values].find(([, text]) => valueIn(text) !== valueIn(text, textKind)) ?? [];
+  if (key === undefined || outer !== undefined) return undefined;
+  const own = shapeOf(values.get(shapeName));
+  const name = [...(own ? namesOfUnknownKind(own) : values.keys())].find((one) => {
+    const text = values.get(one) ?? '';
+    return valueIn(text) !== valueIn(text, textKind);
+  });
   if (name === undefined) return undefined;
   return `cannot tell whether ${folder}${name} and other values are text, because this user may not read ${key}: grant the right to read that key`;
 }

@@ -12,6 +12,8 @@ import { isNumberWord, isWord } from './yaml-words.ts';
 export type Kind = string | readonly DocumentValue[];
 export const textKind = '1';
 export const jsonKind = '0';
+/** Stands in place of a kind that the writer could not know. The name has its place, and other shapes give it its kind. */
+export const unknownKind = 'null';
 
 export interface Shape {
   readonly indent: string;
@@ -135,14 +137,23 @@ export function typeOf(value: DocumentValue): string {
   return value === 'null' ? 'null' : /^[tf]/.test(value) ? 'boolean' : 'number';
 }
 
-/** Returns the kinds by the names of their keys. */
+/** Returns the known kinds by the names of their keys. */
 export function kindsIn({ names }: Pick<Shape, 'names'>): Map<string, Kind> {
   const kinds = new Map<string, Kind>();
   changedKinds(names, (path, kind) => {
-    if (!kinds.has(path)) kinds.set(path, kind);
+    if (kind !== unknownKind && !kinds.has(path)) kinds.set(path, kind);
     return kind;
   });
   return kinds;
+}
+
+export function namesOfUnknownKind({ names }: Pick<Shape, 'names'>): Set<string> {
+  const paths = new Set<string>();
+  changedKinds(names, (path, kind) => {
+    if (kind === unknownKind) paths.add(path);
+    return kind;
+  });
+  return paths;
 }
 
 /** Replaces each kind. A name whose kind becomes undefined is removed, and so is an object without names. */
@@ -222,14 +233,14 @@ function joinedNames(old: DocumentObject, recent: DocumentObject): DocumentObjec
   return addNames(new Map(recent), old);
 }
 
-/** Adds the names that `all` lacks. Copies the objects below it that it changes. */
+/** Adds the names and kinds that `all` lacks. Copies the objects below it that it changes. */
 export function addNames(
   all: Map<string, DocumentValue>,
   more: DocumentObject,
 ): Map<string, DocumentValue> {
   for (const [name, value] of more) {
     const now = all.get(name);
-    if (now === undefined) all.set(name, value);
+    if (now === undefined || (now === unknownKind && !isObject(value))) all.set(name, value);
     else if (isObject(now) && isObject(value)) all.set(name, joinedNames(value, now));
   }
   return all;

@@ -17,7 +17,7 @@ import { mayWrite } from './guarded-write.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
-  hiddenShapesAbove,
+  doubtOfWrite,
   Kinds,
   retypedBy,
   type Shapes,
@@ -75,24 +75,20 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       return false;
     },
   };
-  await noteUnknownTypes(client, exact ? `${from}.` : from, source, note);
+  const inside = exact ? `${from}.` : from;
+  const doubt = await doubtOfWrite(
+    client,
+    inside,
+    async () =>
+      new Map([
+        ...(await shapesAbove(currentKey(client), inside)),
+        ...(await shapesAmong(source.pairs())),
+      ]),
+  );
+  if (doubt !== undefined) note(doubt);
   const shapes = await shapesAfter(client, request, { source, revision, selector: selectorOf(to) });
   const schemas = exact ? [] : await schemasAfter(client, request, count === 0);
   return withValues(comparison, new Map([...shapes, ...schemas]));
-}
-
-async function noteUnknownTypes(
-  client: Client,
-  inside: string,
-  source: StoredKeys,
-  note: CopyRequest['note'],
-): Promise<void> {
-  const hidden = await hiddenShapesAbove(client, inside);
-  if (hidden.length === 0 || (await shapesAmong(source.pairs())).size > 0) return;
-  if ((await shapesAbove(currentKey(client), inside)).size > 0) return;
-  note(
-    `text that looks like a number may become one, because this user may not read ${printableText(hidden.at(-1) ?? '')}: grant the right to read that key`,
-  );
 }
 
 /** Returns the shapes that the target needs, by their keys. */

@@ -42,6 +42,7 @@ import {
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
+  doubtOfWrite,
   Kinds,
   type ReadKey,
   retypedBy,
@@ -118,7 +119,13 @@ export async function revertComparison(
     ...past,
   ]);
   const keys = new Set<string>();
-  for await (const [key] of textsOf(comparison.target)) keys.add(key);
+  let hasNumbers = false;
+  for await (const [key, text] of textsOf(comparison.target)) {
+    keys.add(key);
+    hasNumbers ||= typeOf(valueIn(text)) !== 'text';
+  }
+  const doubt = hasNumbers ? await doubtOfWrite(client, inside, async () => earlier) : undefined;
+  if (doubt !== undefined) request.note(doubt);
   const restored = partOfLostDocument(earlier, shapes, home, keys);
   if (restored !== undefined) shapes.set(home, restored);
   const [before, after] = [new Kinds(earlier), new Kinds(shapes)];

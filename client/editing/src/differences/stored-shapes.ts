@@ -16,17 +16,19 @@ import {
   jsonText,
   type Kind,
   kindsIn,
+  namesOfUnknownKind,
   nested,
   type Shape,
   shapeName,
   shapeOf,
   shapeText,
   typeOf,
+  unknownKind,
   valueIn,
 } from '@lockstep/client/internal';
 import { bytesFromArray, noLease } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
-import { printable, textOf } from '../printable.ts';
+import { printable, printableText, textOf } from '../printable.ts';
 import {
   type Compared,
   isOfShape,
@@ -66,6 +68,23 @@ export function hiddenShapesAbove(client: Client, key: string): Promise<string[]
     client,
     folders.map((folder) => folder + shapeName),
   );
+}
+
+/**
+ * Returns a warning if the types of keys may be in a shape that the user may not read.
+ * @param own returns the shapes that the user may read, above the keys and among them.
+ */
+export async function doubtOfWrite(
+  client: Client,
+  inside: string,
+  own: () => Promise<Shapes>,
+): Promise<string | undefined> {
+  const hidden = (await hiddenShapesAbove(client, inside)).at(-1);
+  if (hidden === undefined) return undefined;
+  const shapes = [...(await own()).values()];
+  if (shapes.length > 0 && shapes.every((shape) => namesOfUnknownKind(shape).size === 0))
+    return undefined;
+  return `text that looks like a number may become one, because this user may not read ${printableText(hidden)}: grant the right to read that key`;
 }
 
 export async function outerShape(read: ReadKey, prefix: string): Promise<Shape | undefined> {
@@ -143,7 +162,11 @@ export class Kinds {
   corrected(): Map<string, string> {
     const texts = [...this.#changed].map(([folder, added]) => {
       const shape = this.#shapes.get(folder) ?? { ...emptyShape, isFlat: true };
-      const names = changedKinds(shape.names, (path) => this.#kinds.get(folder)?.get(path));
+      const names = changedKinds(
+        shape.names,
+        (path, kind) =>
+          this.#kinds.get(folder)?.get(path) ?? (kind === unknownKind ? kind : undefined),
+      );
       return [
         folder + shapeName,
         shapeText({ ...shape, names: addNames(new Map(names), added) }),

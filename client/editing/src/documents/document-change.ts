@@ -21,6 +21,8 @@ import {
   shapeText,
   storedText,
   stringIn,
+  textKind,
+  unknownKind,
   type Values,
   valueIn,
 } from '@lockstep/client/internal';
@@ -39,7 +41,7 @@ export interface Folder {
 export interface DocumentChange {
   /** The keys of the document, with its shape if that must be written. */
   readonly values: Values;
-  /** The kind of each of them. */
+  /** The kind of each of them, if it is known. */
   readonly kinds: ReadonlyMap<string, Kind>;
   /** Keys whose value has become part of another. */
   readonly merged: ReadonlySet<string>;
@@ -73,14 +75,17 @@ export function changeTo(
     const [stored, placed, oldKind] = [
       folder.values.get(path),
       current.placed.get(path),
-      oldKinds.get(path) ?? jsonKind,
+      oldKinds.get(path) ?? (folder.isOuterFixed === true ? unknownKind : jsonKind),
     ];
     const [text, kind] = [storedText(value), kindOf(value)];
     // A `.env` file has no types, so it changes none.
     if (format === 'env') return { text, kind: stored === undefined ? kind : oldKind };
     if (stored === undefined || placed === undefined || !isEqual(placed, value))
       return { text, kind };
-    return { text: stored, kind: isSame(valueIn(stored, kind), placed) ? kind : oldKind };
+    // A shape above that the user cannot see may read the same text differently.
+    const isInDoubt = oldKind === unknownKind && !isAlwaysText(stored);
+    const takesKind = !isInDoubt && isSame(valueIn(stored, kind), placed);
+    return { text: stored, kind: takesKind ? kind : oldKind };
   };
   const add = (object: DocumentObject, before: string): DocumentObject =>
     new Map(
@@ -114,8 +119,16 @@ export function changeTo(
   const drops = deletes && others.some(([name]) => !values.has(name) && !unseen.has(name));
   if (needsNewShape(content, format, folder, { leaves, values, drops }))
     values.set(shapeName, shapeText(newShape(content, format, folder, { names, deletes })));
-  const kinds = new Map([...leaves].map(([name, { kind }]) => [name, kind]));
+  const kinds = new Map(
+    [...leaves].flatMap(([name, { kind }]) =>
+      kind === unknownKind ? [] : [[name, kind] as const],
+    ),
+  );
   return { values, kinds, merged, unseen };
+}
+
+function isAlwaysText(text: string): boolean {
+  return isSame(valueIn(text, textKind), valueIn(text, []));
 }
 
 /** Only YAML tells words from text. */
