@@ -136,6 +136,26 @@ test('files never writes outside its directory', async (t) => {
   assert.deepEqual(readdirSync(home).sort(), ['app', 'outside']);
 });
 
+test('files keeps the access control list of a file', async (t) => {
+  const { member, home, run } = await start(t);
+  const python = (code: string) =>
+    spawnSync(
+      'python3',
+      ['-c', `import os, sys; ${code}`, join(home, 'a'), 'system.posix_acl_access'],
+      { encoding: 'utf8' },
+    );
+  // user::rw-, user:1234:r--, group::---, mask::r--, other::---
+  const list =
+    '0200000001000600ffffffff02000400d204000004000000ffffffff10000400ffffffff20000000ffffffff';
+  writeFileSync(join(home, 'a'), 'old');
+  if (python(`os.setxattr(*sys.argv[1:], bytes.fromhex('${list}'))`).status !== 0)
+    return t.skip('needs python3 and a file system with access control lists');
+  member.put('config/a', 'new');
+  await run(home, '--once');
+  assert.equal(read(home, 'a'), 'new');
+  assert.equal(python('print(os.getxattr(*sys.argv[1:]).hex())').stdout.trim(), list);
+});
+
 test('files keeps the mode of a file, or sets --mode', async (t) => {
   const { member, home, run } = await start(t);
   const mode = (name: string): number => statSync(join(home, name)).mode & 0o777;

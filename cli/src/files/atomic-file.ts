@@ -1,4 +1,6 @@
-import type { Stats } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { constants, type Stats } from 'node:fs';
 import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
@@ -6,7 +8,7 @@ import { reservedStart } from '@lockstep/client/internal';
 const temporaryStart = `${reservedStart}tmp-`;
 
 export interface FileAttributes {
-  /** The file to replace, whose owner and mode are kept. */
+  /** The file to replace, whose owner, mode and access control list are kept. */
   readonly before: Stats | undefined;
   readonly mode: number | undefined;
 }
@@ -23,7 +25,10 @@ export async function replaceFile(
   try {
     try {
       await file.writeFile(content);
-      if (before !== undefined) await keepOwner(file, before);
+      if (before !== undefined) {
+        await keepAccessList(file, path, before);
+        await keepOwner(file, before);
+      }
       if (mode !== undefined) await file.chmod(mode & 0o7777);
       await file.sync();
     } finally {
@@ -35,6 +40,24 @@ export async function replaceFile(
     throw error;
   }
   await syncDirectory(dirname(path));
+}
+
+/**
+ * Copies a POSIX access control list, if the system has the `cp` of GNU. Node has no call for it. The files are passed as
+ * descriptors, so that nobody can put a link in their place.
+ */
+async function keepAccessList(file: FileHandle, path: string, { mode }: Stats): Promise<void> {
+  // With such a list, the bits of the group are its mask, and no entry grants more than the mask.
+  if (process.platform !== 'linux' || (mode & 0o070) === 0) return;
+  const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
+  const old = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(() => undefined);
+  if (old === undefined) return;
+  const options = ['--attributes-only', '--preserve=mode', '/proc/self/fd/3', '/proc/self/fd/4'];
+  const copy = spawn('/bin/cp', options, {
+    stdio: ['ignore', 'ignore', 'ignore', old.fd, file.fd],
+  });
+  await once(copy, 'exit').catch(() => {});
+  await old.close();
 }
 
 async function keepOwner(file: FileHandle, { uid, gid }: Stats): Promise<void> {
