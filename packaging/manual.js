@@ -18,9 +18,13 @@ const parts = [
   'packaging/monitoring',
 ];
 
-/** Copies the manual into `folder`, with the examples and the files that its pages tell users to apply. */
+/**
+ * Copies the manual into `folder`, with the examples and the files that its pages tell users to apply. The fleet demo runs only in a
+ * clone, so only its page is copied.
+ */
 export async function writeManual(folder, repository) {
-  const filter = (path) => !/\/(import-rules\.ts|lockstep-data|node_modules)$/.test(path);
+  const filter = (path) =>
+    !/\/(import-rules\.ts|lockstep-data|node_modules|fleet-demo\/(?!README\.md).+)$/.test(path);
   for (const part of parts) {
     await cp(join(root, part), join(folder, part), { recursive: true, filter });
   }

@@ -17,6 +17,13 @@ const finishes = {
     for (const file of await compiledModulesIn(copy)) {
       await writeFile(file, (await transform(await readFile(file))).code);
     }
+    const commonJs = join(copy, 'dist/cjs');
+    for (const name of await readdir(commonJs, { recursive: true })) {
+      if (!name.endsWith('.js')) continue;
+      const file = join(commonJs, name);
+      const options = { minifyWhitespace: true, lineLimit: 120 };
+      await writeFile(file, (await transform(await readFile(file), options)).code);
+    }
   },
   '@lockstep/server': async (copy) => {
     for (const file of await compiledModulesIn(copy)) await rm(file);

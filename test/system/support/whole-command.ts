@@ -4,7 +4,7 @@ import { run, write } from '../../support/installed-package.ts';
 import { freePortRun, temporaryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
-const builtConsole = new URL('../../server/dist/console/', import.meta.url);
+const builtConsole = new URL('../../../server/dist/console/', import.meta.url);
 
 /** Runs a member with a packaged command, and uses the parts that it loads late or from files, which a package could lack. */
 export async function assertWhole(command: string): Promise<void> {
