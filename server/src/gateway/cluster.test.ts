@@ -195,7 +195,7 @@ test('a cluster is replaced when all its endpoints belong to one other cluster',
   ids[1] = '8';
   await isRefused();
   await isRefused();
-  assert.deepEqual([foreign.includes('8'), replaced], [true, []]);
+  assert.deepEqual([foreign, replaced], [['8'], []]);
   ids[0] = '8';
   await isRefused();
   await isRefused();

@@ -315,7 +315,7 @@ export class UpstreamCluster implements Upstream {
       this.#connected?.();
       return;
     }
-    this.#foreign(endpoint, clusterId);
+    if (this.#foreignIds.get(endpoint) !== clusterId) this.#foreign(endpoint, clusterId);
     this.#foreignIds.set(endpoint, clusterId);
     const isSame = [...this.#foreignIds.values()].every((other) => other === clusterId);
     if (isSame && this.#foreignIds.size === this.endpoints.length)
