@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { LeaseId } from '@lockstep/client/protocol';
+import type { LeaseId, Once } from '@lockstep/client/protocol';
 
 /** The TTL of a client id, in seconds. An idle client registers again after it. */
 export const clientTtl = 600;
@@ -11,9 +11,15 @@ const acknowledgedMin = 64;
 interface ClientRecord {
   readonly renewedMs: number;
   deletedBelow: number;
+  /** No write with a lower number can run any more: it has a receipt, or the client's key refuses it. */
+  closedBelow: number;
+  /** The higher numbers that have a receipt. */
+  closed: readonly number[];
   /** The latest token with which the client's user has written. */
   token: string | undefined;
 }
+
+const newRecord = { deletedBelow: 1, closedBelow: 1, closed: [], token: undefined };
 
 /**
  * What a gateway remembers of the clients that write through it, for all users. Without a record, a client's lease is
@@ -48,9 +54,9 @@ export class ClientRecords {
   }
 
   #keep(clientId: string, renewedMs: number): void {
-    const { deletedBelow = 1, token } = this.#records.get(clientId) ?? {};
+    const known = this.#records.get(clientId) ?? newRecord;
     this.#records.delete(clientId);
-    this.#records.set(clientId, { renewedMs, deletedBelow, token });
+    this.#records.set(clientId, { ...known, renewedMs });
     if (this.#records.size <= clientsMax) return;
     for (const oldest of this.#records.keys()) {
       this.#records.delete(oldest);
@@ -73,12 +79,34 @@ export class ClientRecords {
     this.#records.delete(clientId);
   }
 
-  /** Returns true if the caller should delete the receipts below `ackedBelow`, about once in 64 writes. */
+  /**
+   * Returns true if the caller should acknowledge the writes below `ackedBelow` in the cluster: about once in 64 writes, to delete
+   * their receipts, and whenever one of them may have no receipt. A late copy of that write could otherwise run after this one.
+   */
   takeDeletion(clientId: string, ackedBelow: number): boolean {
     const record = this.#records.get(clientId);
-    if (ackedBelow - (record?.deletedBelow ?? 1) < acknowledgedMin) return false;
-    if (record !== undefined) record.deletedBelow = ackedBelow;
+    const { deletedBelow, closedBelow } = record ?? newRecord;
+    if (ackedBelow <= closedBelow && ackedBelow - deletedBelow < acknowledgedMin) return false;
+    if (record !== undefined) record.deletedBelow = Math.max(deletedBelow, ackedBelow);
     return true;
+  }
+
+  /** Notes that the cluster refuses the writes below `ackedBelow`. */
+  noteDeletion({ clientId, ackedBelow }: Once): void {
+    this.#close(clientId, ackedBelow, []);
+  }
+
+  noteReceipt({ clientId, sequence }: Once): void {
+    this.#close(clientId, 1, [sequence]);
+  }
+
+  #close(clientId: string, below: number, sequences: readonly number[]): void {
+    const record = this.#records.get(clientId);
+    if (record === undefined) return;
+    const closed = [...record.closed, ...sequences];
+    record.closedBelow = Math.max(record.closedBelow, below);
+    while (closed.includes(record.closedBelow)) record.closedBelow++;
+    record.closed = closed.filter((sequence) => sequence > record.closedBelow);
   }
 }
 

@@ -115,10 +115,9 @@ export class NumberedWrites {
     checkOnce(once);
     const { clientId, ackedBelow } = once;
     // At most one operation beside the write, because etcd counts them.
-    let besides = await this.#claim(clientId);
-    if (besides.length === 0 && this.#clients.takeDeletion(clientId, ackedBelow)) {
-      besides = [deleteAcknowledged(once)];
-    }
+    const claim = await this.#claim(clientId);
+    const deletes = claim.length === 0 && this.#clients.takeDeletion(clientId, ackedBelow);
+    const besides = deletes ? [deleteAcknowledged(once)] : claim;
     const request = {
       compares: isNew(once),
       success: [...operations, ...besides],
@@ -127,6 +126,7 @@ export class NumberedWrites {
     const { succeeded, results, stamp } = await this.#txn(request);
     if (!succeeded) return this.#repeated(once);
     this.#renew(clientId);
+    if (deletes) this.#clients.noteDeletion(once);
     return { isFirst: true, results, stamp };
   }
 

@@ -104,6 +104,35 @@ test('receipts of acknowledged writes are deleted, and late copies of these writ
   assert.equal(store.revision, revision);
 });
 
+test('a write that its client has given up does not run after a later write', async () => {
+  for (const isSameGateway of [true, false]) {
+    const { first, second, once } = await setUp();
+    const later = isSameGateway ? first : second;
+    await first.run('kv.put', put('a', '1'), { once: once(1) });
+    // This write fails, so it must not count as the one that has closed the gap.
+    await assert.rejects(later.run('kv.put', put('a', '3', { lease: '9' }), { once: once(3, 3) }));
+    await later.run('kv.put', put('a', '4'), { once: once(4, 4) });
+    for (const sequence of [2, 3]) {
+      const late = first.run('kv.put', put('a', 'late'), { once: once(sequence, sequence) });
+      await assert.rejects(late, code('reply_evicted'));
+    }
+    assert.equal((await first.run('kv.range', all)).kvs[0]?.value, '4');
+  }
+});
+
+test('writes that all have a receipt are not acknowledged one by one', async () => {
+  const { store, first, once } = await setUp();
+  for (const [sequence, ackedBelow] of [
+    [2, 1],
+    [1, 1],
+    [3, 3],
+    [4, 4],
+  ] as const)
+    await first.run('kv.put', put('a'), { once: once(sequence, ackedBelow) });
+  const { kvs } = await store.run('kv.range', all);
+  assert.equal(kvs.filter(({ key }) => /\/a\d$/.test(key)).length, 4);
+});
+
 test('a client with too many unacknowledged writes is refused', async () => {
   const { first, once } = await setUp();
   await first.run('kv.put', put('a'), { once: once(256) });

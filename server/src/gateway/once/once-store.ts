@@ -40,7 +40,7 @@ export class OnceStore implements Pick<Store, 'run'> {
   readonly #writes: NumberedWrites;
   readonly #hasUser: boolean;
   readonly #separate: SeparateWrites;
-  readonly #written: (receipt: KeyValue) => void;
+  readonly #written: (once: Once, revision: number, value?: ByteString) => void;
 
   /**
    * @param clients shared by the stores of all users of a gateway.
@@ -53,7 +53,10 @@ export class OnceStore implements Pick<Store, 'run'> {
     written: (receipt: KeyValue) => void = () => {},
   ) {
     this.#store = store;
-    this.#written = written;
+    this.#written = (once, revision, value) => {
+      clients.noteReceipt(once);
+      written(receiptAt(once, revision, value));
+    };
     this.#writes = new NumberedWrites(store, clients, writer);
     this.#hasUser = writer !== undefined;
     this.#separate = new SeparateWrites(store, this.#writes);
@@ -125,7 +128,7 @@ export class OnceStore implements Pick<Store, 'run'> {
   ): Promise<{ readonly result: TxnOperationReply | undefined; readonly stamp: Stamp }> {
     const outcome = await this.#writes.run(once, [operation, receiptPut(once)]);
     const { stamp } = outcome;
-    this.#written(receiptAt(once, stamp.revision));
+    this.#written(once, stamp.revision);
     const [result] = outcome.isFirst
       ? outcome.results
       : await firstReplies(this.#store, [operation], stamp.revision);
@@ -167,7 +170,7 @@ export class OnceStore implements Pick<Store, 'run'> {
       const { succeeded, results } = replyOf(outcome.results[0], 'txn');
       const branch = succeeded ? txn.success : txn.failure;
       if (hasReceipt(branch)) {
-        this.#written(receiptAt(once, stamp.revision, succeeded ? succeededValue : failedValue));
+        this.#written(once, stamp.revision, succeeded ? succeededValue : failedValue);
       }
       return { succeeded, results: results.slice(0, branch.length), stamp };
     }
