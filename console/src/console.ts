@@ -20,7 +20,7 @@ import { RateBoard } from './members/rate-board.ts';
 import { type Address, fragmentOf, type View, viewAddress } from './page/address.ts';
 import type { Dialog } from './page/dialog.ts';
 import { OnDemand } from './page/on-demand.ts';
-import { isBelowPath, pageBase } from './page/site.ts';
+import { isBelowPath, noteCluster, pageBase } from './page/site.ts';
 import { Toast } from './page/toast.ts';
 import { failureText, textPreview } from './page/wording.ts';
 import { maskedText } from './values/secrets.ts';
@@ -379,6 +379,7 @@ export class Console {
       this.#wake = () => woken.abort();
       if (!document.hidden) {
         await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
+        if (this.cluster.status !== undefined) noteCluster(this.cluster.status.header.clusterId);
         this.keys.feed.checkRights();
         this.#followPrograms();
         this.changed();

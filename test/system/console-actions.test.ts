@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, type TestContext, test } from 'node:test';
 import { Auth, Client, KeyHistory } from '@lockstep/client';
-import { inspectJob, runJobNow } from '@lockstep/election';
+import { inspectJob, PeriodicJob, runJobNow } from '@lockstep/election';
 import { inspectMutex } from '@lockstep/locks';
 import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
+import { until } from '../support/processes.ts';
 import { button, ConsoleSuite, confirm, logIn, shows } from './support/console-page.ts';
 import { stageFailingJob, stageFleet, stageStuckLock, writeHost } from './support/night.ts';
 
@@ -241,6 +242,18 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await button(page, 'Resume…').click();
     await confirm(page, 'Resume');
     assert.equal((await inspectJob(root, 'mail')).pause, undefined);
+  });
+
+  test('lists a job that no process runs, before it is late', async (t) => {
+    const job = new PeriodicJob(root, 'yearly', { everyMs: 86_400_000, task: () => {} });
+    const running = job.run();
+    await until(
+      'the job has run',
+      async () => (await inspectJob(root, 'yearly')).lastRun?.endedAt !== undefined,
+    );
+    job.stop();
+    await running;
+    await concern(await openAs(t, 'ada', ''), 'Job yearly has no process').waitFor();
   });
 
   test('asks again if somebody else has started a run of the job since the question', async (t) => {

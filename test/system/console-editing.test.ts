@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { op } from '@lockstep/client';
+import { Client, op } from '@lockstep/client';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
+import { noEtcd } from '../support/etcd-process.ts';
+import { startGateways } from '../support/gateways.ts';
 import { lockstep, temporaryDirectory, until } from '../support/processes.ts';
 import {
   button,
@@ -184,6 +186,25 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await shows(plan(page), ['add lost/a 1', 'add lost/in/b 2']);
     await confirm(page, 'Restore');
     assert.deepEqual(await suite.values('lost/'), { a: '1', 'in/b': '2' });
+  });
+
+  test('restores a folder to a revision through a gateway, because an etcd knows no times', {
+    skip: noEtcd,
+  }, async (t) => {
+    const { endpoints } = await startGateways(t, { members: 1 });
+    const client = new Client({ endpoints, callTimeoutMs: 20_000 });
+    t.after(() => client.close());
+    await client.put('lost/a', '1');
+    await client.put('lost/a', '2');
+    const page = await suite.open(t, 'keys/lost/', { addresses: endpoints });
+    await inFolderMenu(page, 'Restore to a time…');
+    await page
+      .getByLabel(/^\s*Before revision \d+ a written/)
+      .first()
+      .check();
+    await confirm(page, 'Restore');
+    assert.equal((await client.get('lost/a'))?.value, '1');
+    await page.close();
   });
 
   test('undoes one change of several keys and keeps later ones, unless they touch its keys', async (t) => {

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, Maintenance, Members } from '@lockstep/client';
 import { noBrowser } from '../support/browser.ts';
-import { until } from '../support/processes.ts';
+import { freePortRun, lockstep, temporaryDirectory, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { Server } from '../support/server.ts';
 import { button, ConsoleSuite, editor, row, shows } from './support/console-page.ts';
 
 describe('the members in the console', { skip: noBrowser }, () => {
@@ -46,6 +48,50 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await page.locator('#value').getByText('after').waitFor();
     await row(page, 'b').waitFor();
     await page.locator('body:not(.stale) #connection').getByText('Connected').waitFor();
+  });
+
+  test('says if another cluster answers at its address, and no longer shows the label', async (t) => {
+    const port = await freePortRun(2);
+    const [address, peer] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`];
+    const serve = async (directory: string, ...flags: string[]) => {
+      const args = [
+        'serve',
+        '--listen',
+        address,
+        '--peer-listen',
+        peer,
+        '--data-dir',
+        directory,
+        ...flags,
+      ];
+      const member = new Server({ name: 'the member', address, args });
+      t.after(() => member.kill());
+      await member.run();
+      return member;
+    };
+    const first = await serve(temporaryDirectory(), '--console-label', 'staging');
+    const [file, restored] = ['b.snap', 'data'].map((name) => join(temporaryDirectory(), name));
+    await lockstep(['snapshot', 'save', `${file}`, '--endpoints', address]);
+    await lockstep([
+      'snapshot',
+      'restore',
+      `${file}`,
+      '--data-dir',
+      `${restored}`,
+      '--initial-cluster',
+      `default=${peer}`,
+    ]);
+    const page = await suite.open(t, 'members', { complaints, addresses: [address] });
+    await page.getByText('this member').waitFor();
+    await shows(page.locator('h1 .cluster'), ['staging']);
+    await first.kill();
+    const second = await serve(`${restored}`);
+    await shows(page.locator('.notice'), [/^Another cluster answers now/]);
+    await shows(page.locator('h1 .cluster'), []);
+    await second.kill();
+    await page.getByText(/Disconnected since/).waitFor();
+    await serve(temporaryDirectory(), '--initial-cluster-token', 'unrelated');
+    await shows(page.locator('.notice'), [/^Another cluster answers now/]);
   });
 
   test('moves to another member with its unsaved text, and shows in red which member is down', async (t) => {

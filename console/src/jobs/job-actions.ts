@@ -101,19 +101,28 @@ export function jobConcerns({ name, state, earlierError }: ShownLock, now: numbe
       actions: jobActions(job),
     },
   ];
-  if (lastRun?.state === 'failed')
-    return concern('bad', 'has failed', `Run ${lastRun.number}: ${lastRun.error}`, lastRun.endedAt);
+  const noProcess = 'No process runs the job.';
+  if (lastRun?.state === 'failed') {
+    const detail = `${leader === undefined ? `${noProcess} ` : ''}Run ${lastRun.number}: ${lastRun.error}`;
+    return concern('bad', 'has failed', detail, lastRun.endedAt);
+  }
   if (earlierError !== undefined)
     return concern('bad', 'has failed', `It runs again. The run before: ${earlierError}`);
   if (isLate(job, now)) {
     const why =
       leader === undefined
-        ? 'No process runs the job.'
+        ? noProcess
         : lastRun?.state === 'running'
           ? `Run ${lastRun.number} is still in progress.`
           : `${clientText(leader)} has not started the run.`;
     return concern('warn', 'is late', why, nextAt);
   }
+  if (leader === undefined && lastRun?.state !== 'unknown')
+    return concern(
+      'warn',
+      'has no process',
+      'Its next run will not start. Start a program that runs the job.',
+    );
   // A leader of an earlier version records no end.
   if (lastRun?.state !== 'unknown' || (leader !== undefined && leader.process === undefined))
     return [];

@@ -2,7 +2,7 @@ import type { MemberInfo } from '@lockstep/client';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
-import { isBelowPath, pageBase } from '../page/site.ts';
+import { isBelowPath, isOtherCluster, pageBase } from '../page/site.ts';
 import { clockText, failureText } from '../page/wording.ts';
 import { consequenceOf } from './outage.ts';
 
@@ -17,9 +17,12 @@ export function notices(console: Console): TemplateResult {
   return html`<div class="notices" role="status">${lines}</div>`;
 }
 
+const otherClusterNotice = html`<p class="notice bad"><strong>Another cluster answers now,</strong> perhaps one that was restored from a backup. Reload the page to work with it.</p>`;
+
 function connectionNotice(console: Console): TemplateResult | typeof nothing {
   const { lostAt, connection, cluster } = console;
   if (lostAt === undefined && connection.reason === undefined) return nothing;
+  if (connection.reason?.includes('belongs to cluster') === true) return otherClusterNotice;
   const others = cluster.members.filter(
     (member) =>
       member.memberId !== cluster.status?.header.memberId && originOf(member) !== undefined,
@@ -41,7 +44,7 @@ function connectionNotice(console: Console): TemplateResult | typeof nothing {
 function clusterNotices(console: Console): readonly TemplateResult[] {
   const { status, members, down } = console.cluster;
   if (status === undefined) return [];
-  const lines: TemplateResult[] = [];
+  const lines: TemplateResult[] = isOtherCluster ? [otherClusterNotice] : [];
   if (down.length > 0) {
     const names = down.map(({ member }) => member.name || member.peerAddress).join(', ');
     lines.push(html`

@@ -8,5 +8,14 @@ export const isBelowPath = pageBase !== `${location.origin}/`;
 
 const [name = '', colour = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');
 
-/** From `--console-label`. */
-export const clusterLabel = name === '' ? undefined : { name, colour };
+/** From `--console-label`. It came with the page, so it is undefined once another cluster has answered. */
+export let clusterLabel = name === '' ? undefined : { name, colour };
+
+let firstClusterId: string | undefined;
+export let isOtherCluster = false;
+
+export function noteCluster(clusterId: string): void {
+  firstClusterId ??= clusterId;
+  isOtherCluster ||= clusterId !== firstClusterId;
+  if (isOtherCluster) clusterLabel = undefined;
+}

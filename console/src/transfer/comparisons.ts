@@ -40,6 +40,8 @@ export interface Choices {
   readonly format: DocumentFormat;
   /** For `restore`: the time to return to, in milliseconds since the Unix epoch. */
   readonly time: number | undefined;
+  /** In place of the time, if the store knows no times. */
+  readonly revision?: number | undefined;
   /** Whether to restore the known keys if the store no longer knows all. */
   readonly isPartial: boolean;
 }
@@ -95,11 +97,11 @@ export async function comparisonOf(
 async function reversal(
   client: Client,
   { kind, from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
-  { time, isPartial }: Pick<Choices, 'time' | 'isPartial'>,
+  { time, revision: chosen, isPartial }: Pick<Choices, 'time' | 'revision' | 'isPartial'>,
   note: (sentence: string) => void,
 ): Promise<Comparison | undefined> {
   const until = kind === 'revert' ? revision : undefined;
-  const moment = until !== undefined ? until - 1 : (revision ?? (time && new Date(time)));
+  const moment = until !== undefined ? until - 1 : (revision ?? chosen ?? (time && new Date(time)));
   if (!moment) return undefined;
   const selector = exact ? { key: from } : { prefix: from };
   const request = { selector, moment, until, isPartial, note };

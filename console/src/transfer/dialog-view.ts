@@ -157,14 +157,20 @@ function timeFields(
   transfer: Transfer,
   moments: readonly Moment[],
 ): TemplateResult {
-  const { time, isPartial } = transfer.choices;
+  const { time, revision, isPartial } = transfer.choices;
   const typed = (event: Event) =>
-    transfer.choose({ time: new Date(typedIn(event)).getTime() || undefined });
-  // The store knows the times of writes to the second.
-  const option = ({ time: changedAt, what }: Moment) => html`
-    <label class="check"><input type="radio" name="moment" .checked=${live(time === changedAt - 1_000)}
-      @change=${() => transfer.choose({ time: changedAt - 1_000 })}>
-      <span class="cut">Before ${momentText(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
+    transfer.choose({ time: new Date(typedIn(event)).getTime() || undefined, revision: undefined });
+  const option = ({ time: changedAt, revision: first, what }: Moment) => {
+    // The store knows the times of writes to the second, or not at all.
+    const before =
+      changedAt === undefined
+        ? { time: undefined, revision: first - 1 }
+        : { time: changedAt - 1_000, revision: undefined };
+    return html`
+      <label class="check"><input type="radio" name="moment" .checked=${live(time === before.time && revision === before.revision)}
+        @change=${() => transfer.choose(before)}>
+        <span class="cut">Before ${changedAt === undefined ? `revision ${first}` : momentText(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
+  };
   return html`
     <fieldset class="moments"><legend class="hidden">The last changes</legend>${moments.map(option)}</fieldset>
     <p class="field">

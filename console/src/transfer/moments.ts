@@ -6,10 +6,12 @@ import { bytesOf, countOf, keyText } from '../page/wording.ts';
 const changesRead = 1_000;
 const momentsMax = 4;
 
-/** A second in which keys of a folder were changed. */
+/** A second in which keys of a folder were changed, or a revision if the store knows no times. */
 export interface Moment {
   /** Milliseconds since the Unix epoch. */
-  readonly time: number;
+  readonly time: number | undefined;
+  /** Of the first change. */
+  readonly revision: number;
   /** `14 keys deleted by ada` */
   readonly what: string;
 }
@@ -18,14 +20,14 @@ export interface Moment {
 export async function lastMoments(client: Client, prefix: string): Promise<Moment[]> {
   const options = { limit: changesRead, keysOnly: true };
   const { events, more } = await new KeyHistory(client).changes({ prefix }, options);
-  const bySecond = new Map<number, typeof events>();
+  const byMoment = new Map<string, typeof events>();
   for (const event of events) {
-    const time = event.kv.writtenAt?.getTime();
-    if (time === undefined || isInternal(event.prevKv ?? event.kv)) continue;
+    if (isInternal(event.prevKv ?? event.kv)) continue;
     if (jobOfKey(event.kv.wireKey) !== undefined) continue;
-    bySecond.set(time, [...(bySecond.get(time) ?? []), event]);
+    const moment = event.kv.writtenAt?.toISOString() ?? String(event.revision);
+    byMoment.set(moment, [...(byMoment.get(moment) ?? []), event]);
   }
-  return [...bySecond].slice(0, momentsMax).map(([time, changes]) => {
+  return [...byMoment.values()].slice(0, momentsMax).map((changes) => {
     const keys = [
       ...new Set(changes.map(({ kv }) => keyText(bytesOf(kv.wireKey)).slice(prefix.length))),
     ];
@@ -35,7 +37,8 @@ export async function lastMoments(client: Client, prefix: string): Promise<Momen
       keys.length === 1 ? keys[0] : `${isCut ? 'at least ' : ''}${countOf(keys.length, 'key')}`;
     const verb = changes.every(({ type }) => type === 'delete') ? 'deleted' : 'written';
     return {
-      time,
+      time: changes[0]?.kv.writtenAt?.getTime(),
+      revision: changes.at(-1)?.revision ?? 0,
       what: `${subject} ${verb}${authors.length === 0 ? '' : ` by ${authors.join(', ')}`}`,
     };
   });
