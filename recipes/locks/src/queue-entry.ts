@@ -298,7 +298,7 @@ function failedToEnter(session: Session, keys: readonly string[], error: unknown
     throw new LeaseLostError('the session is lost: its lease has expired or was revoked', error);
   }
   if (isWithoutEffect(error)) throw error;
-  removeInDoubt(session, () => session.client.txn({ success: keys.map((key) => op.delete(key)) }));
+  removeInDoubt(session, keys);
   throw error;
 }
 
@@ -329,8 +329,8 @@ function keysOf(rules: QueueRules, id: string): readonly string[] {
 }
 
 const retryMs = 1_000;
-/** Much longer than the timeout of a request. */
-const secondRemovalMs = 15_000;
+/** The delay before each removal. The last one is much longer than the timeout of a request. */
+const removalsMs = [0, 100, 1_000, 15_000];
 
 /**
  * Deletes keys of a session in the background. Retries until it succeeds or the session is lost, because its lease then
@@ -341,13 +341,17 @@ function removeUntilGone(session: Session, remove: () => Promise<unknown>): void
 }
 
 /**
- * Deletes keys after a put with an unknown outcome. A member may still apply the put after the first deletion, so the keys are
- * deleted a second time much later.
+ * Deletes keys after a put with an unknown outcome. A deletion may overtake the put, so it is repeated until it finds the keys.
  */
-function removeInDoubt(session: Session, remove: () => Promise<unknown>): void {
-  runLater(session, 0, async () => {
-    await remove();
-    runLater(session, secondRemovalMs, remove);
+function removeInDoubt(
+  session: Session,
+  keys: readonly string[],
+  [ms, ...later]: readonly number[] = removalsMs,
+): void {
+  if (ms === undefined) return;
+  runLater(session, ms, async () => {
+    const { results } = await session.client.txn({ success: keys.map((key) => op.delete(key)) });
+    if (results.every(({ deleted }) => deleted === 0)) removeInDoubt(session, keys, later);
   });
 }
 

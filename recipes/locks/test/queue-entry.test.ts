@@ -6,6 +6,24 @@ import { startCluster } from '../../../test/support/contenders.ts';
 
 const rules: QueueRules = { prefix: 'q/', scope: 'q/', value: () => '', judge: () => 'blocks' };
 
+test('an entry whose put is overtaken by its removal is removed soon', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  const session = await Session.open(client);
+  const send = client.txn.bind(client);
+  const late = t.mock.method(client, 'txn', async (request) => {
+    late.mock.restore();
+    client.clock.after(50, () => send(request));
+    throw new Error('given up');
+  });
+  await assert.rejects(QueueEntry.take(session, [rules], {}), /given up/);
+  const count = async () => (await client.range({ prefix: 'q/' })).count;
+  await cluster.advance(75);
+  assert.equal(await count(), 1);
+  await cluster.advance(200);
+  assert.equal(await count(), 0);
+});
+
 test('an entry that replaces another waits for all older entries, but not for the replaced one', async (t) => {
   const cluster = await startCluster(t, 1);
   const session = await Session.open(cluster.client());
