@@ -45,6 +45,18 @@ test('revert resets the keys with a prefix to an earlier revision', async (t) =>
   assertPrints(await run(...words, '--yes'), 'no differences\n');
 });
 
+test('revert of several changes refuses a key that a change between them has written', async (t) => {
+  const { member, run } = await start(t);
+  member.putAll(['app/a', 'app/b', 'app/c'], '1');
+  const first = member.store.revision + 1;
+  for (const [key, value] of ['a2', 'a3', 'b2', 'c2', 'a4']) member.put(`app/${key}`, `${value}`);
+  const undo = (...offsets: number[]) =>
+    run('revert', 'app/', '--yes', '--change', offsets.map((offset) => first + offset).join());
+  assert.match((await undo(0, 2, 4)).stderr, /nothing was written, .* changed again: app\/a\n$/);
+  await undo(2, 4);
+  assertPrints(await run('get', 'app/', '--prefix'), 'app/a\n3\napp/b\n1\napp/c\n2\n');
+});
+
 test('revert --exact selects one key', async (t) => {
   const { member, run } = await start(t);
   member.putAll(['color', 'colors'], 'old');

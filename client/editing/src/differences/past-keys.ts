@@ -199,12 +199,15 @@ async function withTypes(keys: Pairs, read: ReadKey, inside: string, home: strin
   };
 }
 
-/** Returns the keys that other clients have written between the revisions of a change. */
+/**
+ * Returns the keys that other clients have written between the revisions of a change.
+ * @throws Error if the change has written one of them, too.
+ */
 async function keysOfOthers(
   client: Client,
   { selector, moment, until = 0, isOwn }: RevertRequest,
 ): Promise<Set<ByteString>> {
-  const keys = new Set<ByteString>();
+  const [own, keys] = [new Set<ByteString>(), new Set<ByteString>()];
   let before: WatchEvent | undefined;
   for (let more = isOwn !== undefined; more; ) {
     const page = await new KeyHistory(client).changes(selector, {
@@ -213,12 +216,22 @@ async function keysOfOthers(
       limit: 100_000,
     });
     for (const { revision, kv } of page.events)
-      if (revision > Number(moment) && revision <= until && !isOwn?.(revision))
-        keys.add(bytesFromArray(kv.keyBytes));
+      if (revision > Number(moment) && revision <= until)
+        (isOwn?.(revision) ? own : keys).add(bytesFromArray(kv.keyBytes));
     before = page.events.at(-1);
     more = page.more && (before?.revision ?? 0) > Number(moment);
   }
+  refuseChangedAgain([...keys].filter((key) => own.has(key)).map(arrayFromBytes));
   return keys;
+}
+
+/** @throws Error unless all of the keys are shapes. */
+function refuseChangedAgain(keys: readonly Uint8Array[]): void {
+  const ofValues = keys.filter((key) => !isOfShape({ key }));
+  if (ofValues.length === 0) return;
+  throw new Error(
+    `nothing was written, because these keys were changed again: ${listed(ofValues.map(printable), ', ')}`,
+  );
 }
 
 /** Returns the keys that a change has written. @throws Error if one was changed again. */
@@ -250,12 +263,7 @@ async function keysToUndo(
   const later = [...changed]
     .filter(([key, values]) => !values.some((value) => isEqual(value, current.get(key))))
     .map(([key]) => arrayFromBytes(key));
-  const ofValues = later.filter((key) => !isOfShape({ key }));
-  if (ofValues.length > 0) {
-    throw new Error(
-      `nothing was written, because these keys were changed again: ${listed(ofValues.map(printable), ', ')}`,
-    );
-  }
+  refuseChangedAgain(later);
   for (const key of later) changed.delete(bytesFromArray(key));
   return new Set(changed.keys());
 }
