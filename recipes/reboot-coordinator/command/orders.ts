@@ -169,7 +169,8 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
     summary: 'remove a host permanently, and release its slot',
     description:
       'Removes the record and the slot of a host. Its failures still count for breakers. If ' +
-      'its agent is running, it exits; when started again, it registers as a new host. A pause ' +
+      'its agent is running, it exits; when started again, as by systemd, it registers as a new ' +
+      'host, so stop and disable the agent first. A pause ' +
       'of the host lasts until "lockstep reboot resume --host".',
     options: { '--reason <text>': 'reason, for the history' },
     examples: `${hostForATry}
@@ -249,7 +250,19 @@ async function groupNow(
     );
   }
   const time = lengthOf(length);
-  const hosts = await withOperator(context, (operator) => operator.nowInGroup(group, reason, time));
+  const hosts = await withOperator(context, async (operator) => {
+    const ordered = await operator.nowInGroup(group, reason, time);
+    const isOrdered = new Set(ordered);
+    const status = await operator.status().catch(() => undefined);
+    for (const host of status?.hosts ?? []) {
+      if (host.group !== group || host.via !== 'agent' || isOrdered.has(host.id)) continue;
+      warn(
+        context.io,
+        printableText(`${host.name ?? host.id} got no order, because it held a slot`),
+      );
+    }
+    return ordered;
+  });
   const line = `${counted(hosts.length, 'host')} of ${name} will reboot once; limits, windows, pauses and checks still apply`;
   return { json: { order: 'now', group, hosts, reason }, text: [line] };
 }

@@ -74,6 +74,35 @@ test('an order outlasts failed drains, with growing pauses, and the pause of its
   assert.deepEqual([failing.boots, paused.boots], [2, 2]);
 });
 
+test('an order that is cancelled during the drain leads to no reboot, and one that ends then does', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  const [machine = assert.fail()] = fleet.addGroup('web', 1);
+  await ready(fleet, 1);
+  machine.habits.drains = async () => {
+    await new Promise((resolve) => fleet.cluster.clock.after(120_000, () => resolve(0)));
+    return { isDone: true };
+  };
+  await fleet.run(fleet.operator.now('web-1', 'a mistake'));
+  await fleet.inState('web-1', 'draining');
+  await fleet.run(fleet.operator.resume({ host: 'web-1' }));
+  await fleet.pass(hourMs / 4);
+  assert.deepEqual([machine.boots, (await fleet.host('web-1')).state], [1, 'idle']);
+  await fleet.run(fleet.operator.now('web-1', 'a test', { forMs: 90_000 }));
+  await fleet.inState('web-1', 'done');
+  assert.equal(machine.boots, 2);
+});
+
+test('a host that holds its slot after its reboot refuses an order, which the release would end', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 }, soakMs: 60_000 });
+  const [machine = assert.fail()] = fleet.addGroup('web', 1);
+  await ready(fleet, 1);
+  machine.habits.installed = 'v2';
+  await fleet.inState('web-1', 'verifying');
+  await assert.rejects(fleet.run(fleet.operator.now('web-1', '')), /still holds its slot/);
+});
+
 test('a version that an operator has paused is installed on no host until it is resumed', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 3 } });

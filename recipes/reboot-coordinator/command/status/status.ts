@@ -44,7 +44,8 @@ lockstep reboot status --watch`,
     description:
       'Prints the hosts that wait for a reboot and since when, the hosts that cannot tell ' +
       'whether they need one, and the groups that stand still. Exits with 0 if there are none, ' +
-      'and otherwise with 5.',
+      'and otherwise with 5. Each agent asks its sources once in --poll, so after an update, ' +
+      'wait that long first.',
     options: {
       '--group <name>': { help: 'look only at this group, and print all its hosts', collect: once },
     },

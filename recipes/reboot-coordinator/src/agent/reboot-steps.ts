@@ -9,6 +9,7 @@ import {
   draining,
   failed,
   givenBack,
+  isByOrder,
   rebooting,
   type Step,
 } from '../policy/slots.ts';
@@ -63,7 +64,7 @@ export class RebootSteps {
 
   async #drain(own: HostRecord, grant: string): Promise<boolean> {
     const { settings, until, store, record } = this.#context;
-    let objection: Objection = { whyNot: await this.#becameLast(own) };
+    let objection: Objection = { whyNot: await this.#ownObjection(own) };
     if (objection.whyNot === undefined) {
       const result = await settings.host.drain(factsOf(own), until);
       if (until.aborted) return false;
@@ -96,7 +97,7 @@ export class RebootSteps {
   /** Returns what speaks against the reboot after the drain, which may have taken long. */
   async #decideAgain(own: HostRecord, grant: string): Promise<Objection> {
     const { store, until } = this.#context;
-    let whyNot = await this.#becameLast(own);
+    let whyNot = await this.#ownObjection(own);
     if (own.member !== undefined) {
       whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
     }
@@ -152,6 +153,16 @@ export class RebootSteps {
       const step = givenBack(now, back);
       return { ...step, ...asked(step.record, identity.session.leaseId) };
     });
+  }
+
+  /** Returns what speaks against the reboot, as far as the agent knows it without the coordinator. */
+  async #ownObjection(own: HostRecord): Promise<string | undefined> {
+    const { store, until } = this.#context;
+    if (own.request !== undefined && isByOrder(own.request)) {
+      const order = await store.client.get(store.keys.now(own.id), { signal: until });
+      if (order === undefined) return 'the order to reboot was cancelled';
+    }
+    return this.#becameLast(own);
   }
 
   /**

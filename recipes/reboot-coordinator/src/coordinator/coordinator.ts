@@ -303,6 +303,13 @@ async function endOrders(
       continue;
     }
     const { kind, ...scope } = { kind: '', ...store.keys.read(key) };
+    // The agent would take the end of the order for its cancellation.
+    if (
+      kind === 'now' &&
+      'host' in scope &&
+      fleet.hosts.get(scope.host)?.record.grant !== undefined
+    )
+      continue;
     const row = {
       kind: 'resumed',
       at: now,

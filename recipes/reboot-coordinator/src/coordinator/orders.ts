@@ -5,7 +5,7 @@ import type { HistoryKind, HostRecord, Order, RefusedMachine } from '../policy/r
 import { confirmed, machineToConfirm } from '../policy/refusals.ts';
 import { policyDefaults } from '../policy/settings.ts';
 import { readFailure, readOrder } from '../policy/shapes.ts';
-import { orderedReason, released, requested, type Step } from '../policy/slots.ts';
+import { isPastReboot, orderedReason, released, requested, type Step } from '../policy/slots.ts';
 import { type FleetStore, orInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
 
@@ -102,8 +102,7 @@ export class Orders {
         success.push(op.delete(keys.now(scope.host)));
       await this.#store.change(
         scope.host,
-        ({ record }) =>
-          record && (record.loop ?? record.repeats) ? unquarantined(record) : undefined,
+        ({ record }) => record && forgiven(record, this.#store.clock.now()),
         { by: this.#by, ...call },
       );
     }
@@ -152,6 +151,12 @@ export class Orders {
       const { clock, keys } = this.#store;
       const { record, revision } = await this.#store.read(host, call);
       if (record === undefined) throw unknownHost(host);
+      // The release of the slot would end the order.
+      if (isPastReboot(record)) {
+        throw invalid(
+          `the host ${host} is ${record.state} and still holds its slot; give the order when it is done, or after: lockstep reboot release ${host} --reason WHY`,
+        );
+      }
       const at = clock.now();
       const order: Order = {
         by: this.#by,
@@ -293,6 +298,9 @@ export function checkLength(forMs: number | undefined): void {
   if (forMs !== undefined && !(forMs > 0)) throw invalid(`forMs is ${forMs}; it must be above 0`);
 }
 
-function unquarantined({ loop: _, repeats: __, ...record }: HostRecord): Step {
-  return { record };
+/** Ends the quarantine of a host, and the failure of a host that is in service. Returns undefined if it has neither. */
+function forgiven({ loop, repeats, ...record }: HostRecord, at: number): Step | undefined {
+  if (record.state === 'failed' && record.grant === undefined)
+    return { record: { ...record, state: 'idle', since: at, failure: undefined } };
+  return (loop ?? repeats) === undefined ? undefined : { record };
 }

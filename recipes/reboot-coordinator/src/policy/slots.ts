@@ -203,7 +203,7 @@ export function orderedReason(order: Order): string {
   return orderedBy + orderText(order);
 }
 
-function isByOrder({ reason }: RebootRequest): boolean {
+export function isByOrder({ reason }: RebootRequest): boolean {
   return reason.startsWith(orderedBy);
 }
 
@@ -251,6 +251,14 @@ export function withdrawn(record: HostRecord, at: number): Step | undefined {
   if (record.grant !== undefined) return undefined;
   if (record.state === 'waiting') return { record: { ...rest, state: 'idle', since: at } };
   return loop === undefined ? undefined : { record: rest };
+}
+
+/** Returns whether the host holds a slot, but has no reboot ahead of it. */
+export function isPastReboot({ grant, state, overdueIn }: HostRecord): boolean {
+  return (
+    grant !== undefined &&
+    (state === 'verifying' || state === 'failed' || overdueIn === 'verifying')
+  );
 }
 
 /** @throws PolicyError when the host is not waiting. */

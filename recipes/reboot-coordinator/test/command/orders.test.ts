@@ -324,6 +324,20 @@ describe('a fleet that is not patched', () => {
     assert.match((await reboot('now', '--group', 'wbe')).stderr, /unknown group "wbe"/);
   });
 
+  test('now names the hosts of a group that get no order', async () => {
+    await writeHost(member.client, { id: 'w2', group: 'web', ...holding('7', 'verifying') });
+    assert.match((await reboot('now', '--group', 'web')).stderr, /w2 got no order/);
+  });
+
+  test('resume ends the failure of a host that is in service', async () => {
+    const failure = { at: Date.now(), reason: 'it runs v1 instead of v2' };
+    await printed(member, 'groups', 'set', 'app', '--limit', '1');
+    await writeHost(member.client, { id: 'a1', group: 'app', state: 'failed', failure });
+    assert.equal((await reboot('patched', '--group', 'app')).exitCode, 5);
+    await reboot('resume', '--host', 'a1');
+    assert.equal((await reboot('patched', '--group', 'app')).exitCode, 0);
+  });
+
   test('status names the command that confirms a limit above the number of hosts', async () => {
     const { exitCode, stderr } = await reboot('groups', 'set', 'db', '--limit', '25');
     assert.deepEqual([exitCode, /counts as 1/.test(stderr)], [0, true]);
