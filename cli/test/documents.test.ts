@@ -357,6 +357,48 @@ describe('with users', () => {
       doubt,
     );
   });
+
+  test('a user of sections keeps the types of what it moves and undoes, or is warned', async (t) => {
+    const as = (user: string, words: string, input?: string) =>
+      lockstep([...words.split(' '), '--user', `${user}:secret`], { env: member.env, input });
+    const load = (user: string, folder: string, document: object) =>
+      as(user, `import - ${folder} --format json --yes`, JSON.stringify(document));
+    const read = async () => JSON.parse(`${(await as('root', 'export q')).stdout}`);
+    const root = new Client({
+      endpoints: member.env.LOCKSTEP_ENDPOINTS,
+      auth: { name: 'root', password: 'secret' },
+    });
+    t.after(() => root.close());
+    const auth = new Auth(root);
+    for (const prefix of ['q/a/', 'q/b/'])
+      await auth.grantPermission('db', 'readwrite', { prefix });
+    const start = async () => {
+      await root.delete({ prefix: 'q/' });
+      await load('root', 'q', { a: { tls: true, v: '1.10' }, b: { tls: 'auto' } });
+    };
+
+    await start();
+    await load('db', 'q/a', { tls: false });
+    const doubt = /may not read q\/.lockstep-document/;
+    assert.match((await as('db', 'export q/a')).stderr, doubt);
+    assert.match((await as('db', 'copy q/a q/b --yes')).stderr, doubt);
+    assert.equal((await read()).b.tls, false);
+
+    await auth.grantPermission('db', 'read', 'q/.lockstep-document');
+    await start();
+    const { revision } = (await root.range('q/')).header;
+    await load('root', 'q', { a: { v: 2 } });
+    for (const words of [
+      `revert q/a --rev ${revision}`,
+      'copy q/a q/b',
+      'rename q/a/v q/a/w --exact',
+    ]) {
+      const { exitCode, stderr } = await as('db', `${words} --yes`);
+      assert.equal(exitCode, 0, stderr);
+      assert.doesNotMatch(stderr, doubt);
+    }
+    assert.deepEqual(await read(), { a: { tls: true, w: '1.10' }, b: { tls: true, v: '1.10' } });
+  });
 });
 
 test('the key with the types holds no value', async (t) => {

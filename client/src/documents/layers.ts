@@ -8,20 +8,13 @@ import type { LockFilterOption } from '../watch/lock-filter.ts';
 import {
   type DocumentObject,
   type DocumentValue,
+  describedFolder,
   foldersAbove,
   isObject,
   shapeName,
 } from './document.ts';
-import { type Assembled, documentOf, type Values } from './document-keys.ts';
-import {
-  describedBy,
-  joined,
-  namesOfUnknownKind,
-  type Shape,
-  shapeOf,
-  textKind,
-  valueIn,
-} from './shape.ts';
+import { type Assembled, documentOf, type Values, wholeShape } from './document-keys.ts';
+import { describedBy, joined, kindsIn, type Shape, shapeOf, textKind, valueIn } from './shape.ts';
 
 export interface Layer {
   readonly values: Values;
@@ -100,12 +93,13 @@ export function doubtOfTypes(
   const key = hidden.findLast(
     (one) => one !== shapeName && folder.startsWith(one.slice(0, -shapeName.length)),
   );
-  if (key === undefined || outer !== undefined) return undefined;
-  const own = shapeOf(values.get(shapeName));
-  const name = [...(own ? namesOfUnknownKind(own) : values.keys())].find((one) => {
-    const text = values.get(one) ?? '';
-    return valueIn(text) !== valueIn(text, textKind);
-  });
+  if (key === undefined) return undefined;
+  const kinds = kindsIn(wholeShape(values, outer));
+  const isInDoubt = ([name, text]: readonly [string, string]): boolean =>
+    !kinds.has(name) &&
+    describedFolder(name) === undefined &&
+    valueIn(text) !== valueIn(text, textKind);
+  const [name] = [...values].find(isInDoubt) ?? [];
   if (name === undefined) return undefined;
   return `cannot tell whether ${folder}${name} and other values are text, because this user may not read ${key}: grant the right to read that key`;
 }

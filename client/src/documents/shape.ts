@@ -107,6 +107,11 @@ export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
   });
 }
 
+/** Returns true if the text stands for a string with each kind. */
+export function isAlwaysText(text: string): boolean {
+  return isSame(valueIn(text, textKind), valueIn(text, []));
+}
+
 /** Returns the word whose JSON is this scalar, if there is one. */
 function wordIn(scalar: string | Word): string | undefined {
   if (scalar instanceof Word) return undefined;
@@ -145,15 +150,6 @@ export function kindsIn({ names }: Pick<Shape, 'names'>): Map<string, Kind> {
     return kind;
   });
   return kinds;
-}
-
-export function namesOfUnknownKind({ names }: Pick<Shape, 'names'>): Set<string> {
-  const paths = new Set<string>();
-  changedKinds(names, (path, kind) => {
-    if (kind === unknownKind) paths.add(path);
-    return kind;
-  });
-  return paths;
 }
 
 /** Replaces each kind. A name whose kind becomes undefined is removed, and so is an object without names. */

@@ -4,6 +4,7 @@ import {
   describedBy,
   describedFolder,
   foldersAbove,
+  isAlwaysText,
   joined,
   type Shape,
   shapeName,
@@ -18,6 +19,8 @@ import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
   doubtOfWrite,
+  fixedAbove,
+  hiddenShapesAbove,
   Kinds,
   retypedBy,
   type Shapes,
@@ -75,17 +78,6 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       return false;
     },
   };
-  const inside = exact ? `${from}.` : from;
-  const doubt = await doubtOfWrite(
-    client,
-    inside,
-    async () =>
-      new Map([
-        ...(await shapesAbove(currentKey(client), inside)),
-        ...(await shapesAmong(source.pairs())),
-      ]),
-  );
-  if (doubt !== undefined) note(doubt);
   const shapes = await shapesAfter(client, request, { source, revision, selector: selectorOf(to) });
   const schemas = exact ? [] : await schemasAfter(client, request, count === 0);
   return withValues(comparison, new Map([...shapes, ...schemas]));
@@ -94,7 +86,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
 /** Returns the shapes that the target needs, by their keys. */
 async function shapesAfter(
   client: Client,
-  { from, to, exact, deletes }: CopyRequest,
+  { from, to, exact, deletes, note }: CopyRequest,
   {
     source,
     revision,
@@ -135,9 +127,16 @@ async function shapesAfter(
     shapes.set(folder, next);
     texts.set(folder + shapeName, shapeText(next));
   }
-  if (shapes.size === 0 && above.size === 0) return texts;
-  const [before, after] = [new Kinds(exact ? above : moved), new Kinds(shapes)];
+  const doubt = await doubtOfWrite(client, exact ? [`${from}.`, `${to}.`] : [from, to]);
+  if (shapes.size === 0 && above.size === 0 && doubt === undefined) return texts;
   const home = exact ? (foldersAbove(`${to}.`).at(-1) ?? '') : to;
+  const fixed = await fixedAbove(client, shapes, home);
+  const hasHidden = (await hiddenShapesAbove(client, home)).length > 0;
+  const [before, after] = [
+    new Kinds(exact ? above : moved),
+    new Kinds(shapes, { fixed, hasHidden }),
+  ];
+  let isInDoubt = false;
   for await (const pair of source.pairs()) {
     const [key, text] = [textOf(pair.key), textOf(pair.value)];
     if (
@@ -147,8 +146,11 @@ async function shapesAfter(
       describedFolder(key) !== undefined
     )
       continue;
-    after.keep(key, text, exact ? before.of(from, '') : before.of(key, to), home);
+    const kind = exact ? before.of(from, '') : before.of(key, to);
+    isInDoubt ||= kind === undefined && !isAlwaysText(text);
+    after.keep(key, text, kind, home);
   }
+  if (isInDoubt && doubt !== undefined) note(doubt);
   return new Map([...texts, ...after.corrected()]);
 }
 

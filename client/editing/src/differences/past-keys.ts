@@ -12,6 +12,7 @@ import {
   describedBy,
   describedFolder,
   foldersAbove,
+  isAlwaysText,
   jobOfKey,
   joined,
   type Shape,
@@ -43,6 +44,7 @@ import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import {
   currentKey,
   doubtOfWrite,
+  fixedAbove,
   Kinds,
   type ReadKey,
   retypedBy,
@@ -119,23 +121,26 @@ export async function revertComparison(
     ...past,
   ]);
   const keys = new Set<string>();
-  let hasNumbers = false;
-  for await (const [key, text] of textsOf(comparison.target)) {
-    keys.add(key);
-    hasNumbers ||= typeOf(valueIn(text)) !== 'text';
-  }
-  const doubt = hasNumbers ? await doubtOfWrite(client, inside, async () => earlier) : undefined;
-  if (doubt !== undefined) request.note(doubt);
+  for await (const [key] of textsOf(comparison.target)) keys.add(key);
   const restored = partOfLostDocument(earlier, shapes, home, keys);
   if (restored !== undefined) shapes.set(home, restored);
-  const [before, after] = [new Kinds(earlier), new Kinds(shapes)];
+  const [before, after] = [
+    new Kinds(earlier),
+    new Kinds(shapes, { fixed: await fixedAbove(client, shapes, home) }),
+  ];
   const staying = new Set(keys);
   if (until !== undefined)
     for await (const [key] of textsOf(now)) if (!isWanted(bytesOfText(key))) staying.add(key);
   after.forget((key) => 'prefix' in selector && key.startsWith(home) && !staying.has(key));
   after.restoreNames(earlier, keys);
-  for await (const [key, text] of textsOf(comparison.target))
-    after.keep(key, text, before.of(key, 'key' in selector ? '' : home), home);
+  let isInDoubt = false;
+  for await (const [key, text] of textsOf(comparison.target)) {
+    const kind = before.of(key, 'key' in selector ? '' : home);
+    isInDoubt ||= kind === undefined && !isAlwaysText(text);
+    after.keep(key, text, kind, home);
+  }
+  const doubt = isInDoubt ? await doubtOfWrite(client, [inside]) : undefined;
+  if (doubt !== undefined) request.note(doubt);
   const texts = restored === undefined ? [] : [[home + shapeName, shapeText(restored)] as const];
   return withValues(comparison, new Map([...texts, ...after.corrected()]));
 }

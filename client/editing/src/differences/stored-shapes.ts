@@ -10,13 +10,13 @@ import {
   describedFolder,
   emptyShape,
   foldersAbove,
+  isAlwaysText,
   isOfDocument,
   isSame,
   joined,
   jsonText,
   type Kind,
   kindsIn,
-  namesOfUnknownKind,
   nested,
   type Shape,
   shapeName,
@@ -37,6 +37,7 @@ import {
   type Shown,
   type TargetPair,
 } from './difference.ts';
+import { mayWrite } from './guarded-write.ts';
 
 /** By their folders. */
 export type Shapes = Map<string, Shape>;
@@ -70,21 +71,31 @@ export function hiddenShapesAbove(client: Client, key: string): Promise<string[]
   );
 }
 
-/**
- * Returns a warning if the types of keys may be in a shape that the user may not read.
- * @param own returns the shapes that the user may read, above the keys and among them.
- */
+/** Returns a warning for values whose type no shape knows, if the user may not read a shape above one of these keys or folders. */
 export async function doubtOfWrite(
   client: Client,
-  inside: string,
-  own: () => Promise<Shapes>,
+  keys: readonly string[],
 ): Promise<string | undefined> {
-  const hidden = (await hiddenShapesAbove(client, inside)).at(-1);
-  if (hidden === undefined) return undefined;
-  const shapes = [...(await own()).values()];
-  if (shapes.length > 0 && shapes.every((shape) => namesOfUnknownKind(shape).size === 0))
-    return undefined;
-  return `text that looks like a number may become one, because this user may not read ${printableText(hidden)}: grant the right to read that key`;
+  const [hidden] = (await Promise.all(keys.map((key) => hiddenShapesAbove(client, key)))).flatMap(
+    (one) => one.slice(-1),
+  );
+  return (
+    hidden &&
+    `text may become a number or a boolean, or the reverse, because this user may not read ${printableText(hidden)}: grant the right to read that key`
+  );
+}
+
+/** Returns the folders above `home` whose shapes the user may read, but not write. */
+export async function fixedAbove(
+  client: Client,
+  shapes: Shapes,
+  home: string,
+): Promise<Set<string>> {
+  const fixed = new Set<string>();
+  for (const folder of foldersAbove(home))
+    if (shapes.has(folder) && !(await mayWrite(client, [bytesOfText(folder + shapeName)])))
+      fixed.add(folder);
+  return fixed;
 }
 
 export async function outerShape(read: ReadKey, prefix: string): Promise<Shape | undefined> {
@@ -102,6 +113,13 @@ export async function shapesAmong(pairs: AsyncIterable<TargetPair>): Promise<Sha
   return shapes;
 }
 
+/** The shapes that a user cannot correct. The shape of the user's own folder then overrides them. */
+interface OutOfReach {
+  /** The folders of those that the user may read. */
+  readonly fixed?: ReadonlySet<string>;
+  readonly hasHidden?: boolean;
+}
+
 /** Finds the kinds of keys in the shapes of their folders, and corrects these. */
 export class Kinds {
   readonly #shapes: Shapes;
@@ -109,7 +127,11 @@ export class Kinds {
   /** The folders whose kinds have changed, with the names that their shapes lack. */
   readonly #changed = new Map<string, Map<string, DocumentValue>>();
 
-  constructor(shapes: Shapes) {
+  readonly #outOfReach: OutOfReach;
+  readonly #overriding = new Set<string>();
+
+  constructor(shapes: Shapes, outOfReach: OutOfReach = {}) {
+    this.#outOfReach = outOfReach;
     this.#shapes = shapes;
     for (const [folder, shape] of shapes) this.#kinds.set(folder, kindsIn(shape));
   }
@@ -129,14 +151,26 @@ export class Kinds {
   keep(key: string, text: string, kind: Kind | undefined, home: string): void {
     const isRight = (other: Kind | undefined): boolean =>
       other === kind || isSame(valueIn(text, other), valueIn(text, kind));
+    const { fixed, hasHidden = false } = this.#outOfReach;
+    const add = (folder: string): void =>
+      void addNames(this.#set(folder, key, kind), nested(key.slice(folder.length), kind ?? '0'));
     const knowing = this.#knowing(key);
-    for (const folder of knowing) {
-      if (!isRight(this.#kinds.get(folder)?.get(key.slice(folder.length))))
-        this.#set(folder, key, kind);
+    const wrong = knowing.filter(
+      (folder) => !isRight(this.#kinds.get(folder)?.get(key.slice(folder.length))),
+    );
+    for (const folder of wrong) if (!fixed?.has(folder)) this.#set(folder, key, kind);
+    if (
+      wrong.some((folder) => fixed?.has(folder)) ||
+      (hasHidden && kind !== undefined && !isAlwaysText(text))
+    ) {
+      this.#overriding.add(home);
+      add(home);
+    } else if (knowing.length === 0 && !isRight(undefined)) {
+      add(
+        foldersAbove(`${key}.`).findLast((one) => this.#shapes.has(one) && !fixed?.has(one)) ??
+          home,
+      );
     }
-    if (knowing.length > 0 || isRight(undefined)) return;
-    const folder = foldersAbove(`${key}.`).findLast((one) => this.#shapes.has(one)) ?? home;
-    addNames(this.#set(folder, key, kind), nested(key.slice(folder.length), kind ?? '0'));
   }
 
   /** Frees the names of keys that do not exist, so that a value can take the place of an object, or the reverse. */
@@ -169,7 +203,11 @@ export class Kinds {
       );
       return [
         folder + shapeName,
-        shapeText({ ...shape, names: addNames(new Map(names), added) }),
+        shapeText({
+          ...shape,
+          overrides: shape.overrides || this.#overriding.has(folder),
+          names: addNames(new Map(names), added),
+        }),
       ] as const;
     });
     return new Map(texts);

@@ -6,6 +6,7 @@ import {
   type DocumentValue,
   describedFolder,
   documentOf,
+  isAlwaysText,
   isObject,
   isOfDocument,
   isSame,
@@ -21,7 +22,6 @@ import {
   shapeText,
   storedText,
   stringIn,
-  textKind,
   unknownKind,
   type Values,
   valueIn,
@@ -125,10 +125,6 @@ export function changeTo(
     ),
   );
   return { values, kinds, merged, unseen };
-}
-
-function isAlwaysText(text: string): boolean {
-  return isSame(valueIn(text, textKind), valueIn(text, []));
 }
 
 /** Only YAML tells words from text. */
