@@ -47,6 +47,27 @@ test('a broken source shows in the status, the history, a metric and the report,
   await fleet.until((status) => patchReport(status).isPatched);
 });
 
+test('a host whose source is slow does not count as patched until the answer, and nobody is alarmed', async (t) => {
+  const { fleet, machines } = await startWeb(t);
+  const [machine] = machines;
+  machine.killAgent();
+  const ask = machine.needsReboot.bind(machine);
+  const slow = t.mock.method(machine, 'needsReboot', async () => {
+    await new Promise((resolve) => fleet.cluster.clock.after(400_000, () => resolve(0)));
+    return ask();
+  });
+  machine.startAgent();
+  await fleet.pass(200_000);
+  const { unknown } = patchReport(await fleet.status());
+  assert.deepEqual(
+    unknown.map(({ why }) => why),
+    ['its sources have not answered yet'],
+  );
+  slow.mock.restore();
+  await fleet.until((status) => patchReport(status).isPatched);
+  assert.deepEqual(await told(fleet, 'cannot tell'), []);
+});
+
 test('an agent that stays away is reported once', async (t) => {
   const { fleet, machines } = await startWeb(t);
   machines[0].killAgent();

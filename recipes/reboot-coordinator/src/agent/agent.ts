@@ -13,6 +13,7 @@ import {
   orderedReason,
   registered,
   requested,
+  unansweredText,
   undrained,
   withdrawn,
 } from '../policy/slots.ts';
@@ -31,6 +32,8 @@ import { undrainWhenReady } from './undrain.ts';
 import { Verification } from './verification.ts';
 
 const retryMs = 2_000;
+/** How long the first answer of the sources may take before the need counts as unknown. */
+const firstAnswerMs = 1_000;
 
 /**
  * Reboots one host when needed: requests a slot, drains and reboots the host, and releases the slot when the host's
@@ -49,6 +52,7 @@ export class Agent {
   #machine: MachineFacts = {};
   #member: string | undefined;
   #isRunning = false;
+  #hasAnswer = false;
   #lastEvent = '';
 
   /** @throws InvalidError when an option is invalid. */
@@ -261,13 +265,12 @@ export class Agent {
 
   async #updateRequest(own: HostRecord, context: AgentContext): Promise<void> {
     const { record, until } = context;
-    const need = await this.#need(own, until);
+    const need = await this.#awaitNeed(own, context);
     if (until.aborted) return;
-    const why = need.needed === 'unknown' ? need.why : undefined;
-    if ((why ?? own.unknownNeed) !== undefined) {
-      await record.change(({ record: now }) => now && needKnown(now, why, this.#clock.now()));
-    }
+    const noteNeed = (why: string | undefined): Promise<unknown> =>
+      record.change(({ record: now }) => now && needKnown(now, why, this.#clock.now()));
     if (need.needed === 'unknown') {
+      await noteNeed(need.why);
       this.#report(`cannot determine whether a reboot is needed: ${need.why}`);
       return;
     }
@@ -282,11 +285,39 @@ export class Agent {
       if (need.needed === 'no') return withdrawn(now, at);
       return this.#retryPause.applyTo(now, requested(now, { ...need, isLast }, at));
     });
+    // After the request, so that the host never looks patched in between.
+    if (record.latest?.unknownNeed !== undefined) await noteNeed(undefined);
     if (next?.record.state === 'waiting' && before !== 'waiting') {
       this.#report(`reboot needed: ${next.record.request?.reason ?? ''}; waiting for a slot`);
     }
     if (next?.record.state === 'idle' && before === 'waiting')
       this.#report('reboot no longer needed');
+  }
+
+  /** Asks the sources. While their answer is late, the host must not count as patched. */
+  async #awaitNeed(own: HostRecord, { record, until }: AgentContext): Promise<Need> {
+    const answered = new AbortController();
+    const over = AbortSignal.any([answered.signal, until]);
+    const noting = async (): Promise<void> => {
+      const patienceMs = this.#hasAnswer
+        ? Math.max(this.#settings.pollMs, firstAnswerMs)
+        : firstAnswerMs;
+      await pause(this.#client.clock, patienceMs, over);
+      if (over.aborted) return;
+      await record.change(({ record: now }) =>
+        now === undefined || (now.unknownNeed ?? now.request) !== undefined
+          ? undefined
+          : needKnown(now, unansweredText, this.#clock.now()),
+      );
+    };
+    const [need, noted] = await Promise.allSettled([
+      this.#need(own, until).finally(() => answered.abort()),
+      noting(),
+    ]);
+    if (need.status === 'rejected') throw need.reason;
+    if (noted.status === 'rejected') throw noted.reason;
+    this.#hasAnswer = true;
+    return need.value;
   }
 
   async #need(own: HostRecord, until: AbortSignal): Promise<Need> {

@@ -2,6 +2,7 @@ import type { Fleet } from './fleet.ts';
 import { type FleetHost, isQuarantined } from './fleet-host.ts';
 import type { HistoryEntry } from './records.ts';
 import { versionOption } from './records.ts';
+import { unansweredText } from './slots.ts';
 
 /** A condition that stops hosts until an operator acts. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
@@ -53,7 +54,8 @@ function unknownNeeds(hosts: Iterable<FleetHost>): Alert[] {
   const alerts: Alert[] = [];
   for (const { record } of hosts) {
     const { id: host, name = host, group, unknownNeed } = record;
-    if (unknownNeed === undefined) continue;
+    // A source that never answers fails at its timeout.
+    if (unknownNeed === undefined || unknownNeed.why === unansweredText) continue;
     const { since, why: reason } = unknownNeed;
     alerts.push({ kind: 'cannot tell', group, host, name, since, reason });
   }

@@ -207,6 +207,9 @@ export function isByOrder({ reason }: RebootRequest): boolean {
   return reason.startsWith(orderedBy);
 }
 
+/** The reason for an unknown need while the sources still run. */
+export const unansweredText = 'its sources have not answered yet';
+
 /** Records why the sources cannot tell the need; undefined if they can. Returns undefined if nothing changes. */
 export function needKnown(
   record: HostRecord,
