@@ -303,6 +303,20 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(JSON.parse(stdout), { debug: false, pin: '1234' });
   });
 
+  test('undoes the change of a type together with that of a value', async (t) => {
+    const file = join(temporaryDirectory(), 'app.json');
+    const command = (...words: string[]) => lockstep([...words, '--endpoints', suite.address]);
+    for (const text of ['{"name":"a","web":{"on":true}}', '{"name":"b","web":{"on":"true"}}']) {
+      await writeFile(file, text);
+      await command('import', file, 'both/', '--yes');
+    }
+    const page = await suite.open(t, 'keys/both/');
+    await page.locator('.log .undo').first().click();
+    await confirm(page, 'Undo');
+    const { stdout } = await command('export', 'both/');
+    assert.deepEqual(JSON.parse(stdout), { name: 'a', web: { on: true } });
+  });
+
   test('undoes a whole change, also the keys that the page does not list, and shows its deletions first', async (t) => {
     const names = Array.from({ length: 250 }, (_, at) => `k${at}`);
     await suite.client.txn({

@@ -1,5 +1,6 @@
-import { type Client, KeyHistory, WatchEvent } from '@lockstep/client';
-import { type ByteString, textFromBytes } from '@lockstep/client/protocol';
+import { type Client, KeyHistory, type KeyValue, WatchEvent } from '@lockstep/client';
+import { describedFolder } from '@lockstep/client/internal';
+import { type ByteString, schemaKeyStart, textFromBytes } from '@lockstep/client/protocol';
 import { isInternal } from '../keys/key-index.ts';
 import { type KeyRange, selectorOf } from '../keys/key-range.ts';
 import { folderOf, parentOf } from '../page/address.ts';
@@ -14,8 +15,15 @@ export async function scopeOfChange(
   client: Client,
   readable: readonly KeyRange[],
   { key, modRevision }: { readonly key: ByteString; readonly modRevision: number },
-): Promise<{ readonly from: string; readonly exact: boolean }> {
+): Promise<{ readonly from: string; readonly exact: boolean; readonly hasSchema: boolean }> {
   const keys = new Set([key]);
+  let hasSchema = false;
+  const note = (kv: KeyValue): void => {
+    const written = bytesOf(kv.wireKey);
+    if (written.startsWith(schemaKeyStart)) hasSchema = true;
+    // The change of a shape may give any key of its folder another type.
+    else if (!isInternal(kv) || describedFolder(written) !== undefined) keys.add(written);
+  };
   for (const range of readable) {
     const kv = { key: '', value: '', createRevision: 0, modRevision, version: 0 };
     // No key is empty, so the changes before this one begin with all of its revision.
@@ -23,13 +31,12 @@ export async function scopeOfChange(
     while (before?.revision === modRevision) {
       const options = { before, keysOnly: true, limit: 1_000 } as const;
       const { events, more } = await new KeyHistory(client).changes(selectorOf(range), options);
-      for (const { revision, kv: written } of events)
-        if (revision === modRevision && !isInternal(written)) keys.add(bytesOf(written.wireKey));
+      for (const { revision, kv: written } of events) if (revision === modRevision) note(written);
       before = more ? events.at(-1) : undefined;
     }
   }
   let folder = folderOf(key);
   for (const one of keys) while (!one.startsWith(folder)) folder = parentOf(folder);
   const exact = keys.size === 1;
-  return { from: textFromBytes(exact ? key : folder) ?? '', exact };
+  return { from: textFromBytes(exact ? key : folder) ?? '', exact, hasSchema };
 }

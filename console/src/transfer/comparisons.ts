@@ -28,6 +28,8 @@ export type Job =
       readonly exact?: boolean;
       /** For `revert`: the change to undo. For the `restore` of a key: the version to return to. */
       readonly revision?: number;
+      /** For `revert`: whether the change has also set or moved a schema. */
+      readonly hasSchema?: boolean;
     }
   | { readonly kind: 'undo'; readonly comparison: Comparison };
 
@@ -72,6 +74,10 @@ export async function comparisonOf(
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
   if (kind === 'delete') return deletion(from, leftOut);
+  if (job.hasSchema === true)
+    note(
+      'This change has also set or moved a schema, which stays as it is. To undo a rename with its schema, rename the folder back.',
+    );
   if (kind === 'restore' || kind === 'revert') return reversal(client, job, choices, noteOf);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
