@@ -14,7 +14,8 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is all of ASCII, on purpose.
 const ascii = /^[\x00-\x7f]*$/;
 const loneSurrogate = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/;
-const base64Alphabet = /^(?:[a-z\d+/]{4})*(?:[a-z\d+/]{2}==|[a-z\d+/]{3}=)?$/i;
+/** A repeated group would overflow the stack for some megabytes. */
+const base64Alphabet = /^[a-z\d+/]*={0,2}$/i;
 const charactersPerCall = 8192;
 
 export const emptyBytes = '' as ByteString;
@@ -63,7 +64,7 @@ export function wireFromBytes(bytes: ByteString): WireBytes {
 /** Returns undefined if the value is neither valid text nor canonical base64. */
 export function bytesFromWire(wire: WireBytes): ByteString | undefined {
   if (typeof wire === 'string') return bytesFromText(wire);
-  if (!base64Alphabet.test(wire.base64)) return undefined;
+  if (wire.base64.length % 4 !== 0 || !base64Alphabet.test(wire.base64)) return undefined;
   return atob(wire.base64) as ByteString;
 }
 

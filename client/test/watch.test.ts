@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WatchCompactedError } from '@lockstep/client';
+import { Client, WatchCompactedError } from '@lockstep/client';
 import { formatNotification, limits } from '@lockstep/client/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
+import { openApis } from '../../test/support/apis.ts';
 import { connect, iterate, startMember, startPair, take } from '../../test/support/clients.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
@@ -321,4 +322,20 @@ test('requestProgress() resolves with a revision up to which all events have bee
   await lost;
   watch.close();
   await assert.rejects(watch.requestProgress(), { code: 'closed' });
+});
+
+test('an event arrives although JSON makes both of its values six times as large', async (t) => {
+  const { apis } = await openApis(t);
+  const client = new Client({ endpoints: apis.address, callTimeoutMs: 30_000 });
+  t.after(() => client.close());
+  const put = () =>
+    fetch(`http://${apis.address}/v1/kv/big`, { method: 'PUT', body: new Uint8Array(1_500_000) });
+  await put();
+  const watch = client.watch({ key: 'big', prevKv: true });
+  await watch.ready();
+  await put();
+  const timer = setTimeout(() => watch.close(), 20_000);
+  t.after(() => clearTimeout(timer));
+  const { value: event } = await watch[Symbol.asyncIterator]().next();
+  assert.deepEqual([event?.kv.value.length, event?.prevKv?.value.length], [1_500_000, 1_500_000]);
 });

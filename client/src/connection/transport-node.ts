@@ -1,15 +1,17 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { bytesSubprotocol, limits, subprotocol } from '@lockstep/client/protocol';
+import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { isObject } from '../errors.ts';
 import { parseBinaryMessage, textFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
 import { broken, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';
 
-/** Larger than any frame from a member: a response of maximum size, with its encoding overhead. */
-const frameBytesMax = 4 * limits.answerBytesMax;
+/**
+ * Larger than any frame from a member: an event can have two values of 10 MiB, and JSON takes six bytes for a control character.
+ */
+const frameBytesMax = 128 * 1024 * 1024;
 
 export const dialNode: Dial = (url, handler, tls) => {
   const route = routeTo(url);
