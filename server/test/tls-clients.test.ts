@@ -236,6 +236,11 @@ test('the client refuses a member with an unknown CA, an expired certificate or 
   scene.authority.issue('server', { hosts: ['a.example'] });
   assert.match(await said(at, { ca }), /it has DNS:a\.example, but not 127\.0\.0\.1/);
   scene.authority.issue('server', { validFrom: inDays(-9), validTo: inDays(-1) });
+  // The member took the certificate while it was valid.
+  const then = inDays(-2).getTime();
+  const earlier = t.mock.method(Date, 'now', () => then);
+  await said(at, { ca });
+  earlier.mock.restore();
   assert.match(await said(at, { ca }), /its certificate has expired/);
 });
 
@@ -339,6 +344,23 @@ test('after invalid certificate files are reported once, the old certificate rem
   const socket = await handshake(port, tls);
   assert.equal(socket.getPeerCertificate().subject.CN, 'renewed');
   socket.destroy();
+});
+
+test('a certificate that is not valid now does not replace a valid one', async (t) => {
+  const scene = await secureApis(t);
+  for (const [from, to] of [
+    [-9, -1],
+    [1, 9],
+  ] as const) {
+    scene.authority.issue('server', { validFrom: inDays(from), validTo: inDays(to) });
+    for (const _ of [1, 2]) (await handshake(scene.port, clientOf(scene))).destroy();
+  }
+  assert.deepEqual(
+    scene.warned.map(
+      (text) => /^the old certificate stays .* (has expired|is not valid before)/.exec(text)?.[1],
+    ),
+    ['has expired', 'is not valid before'],
+  );
 });
 
 test('an empty file of trusted authorities is refused, and does not stand for the default ones', async (t) => {

@@ -165,7 +165,11 @@ test('a replaced certificate is used without a restart, also for outgoing links'
   const b = await tlsOf(authority, dialer);
   assert.deepEqual(await a.dial(b), Uint8Array.of(1, 2, 3));
   authority.issue('b', { validFrom: inDays(-9), validTo: inDays(-1) });
+  // The member takes the certificate while it is valid.
+  const then = inDays(-2).getTime();
+  const earlier = t.mock.method(Date, 'now', () => then);
   await b.tls?.refresh();
+  earlier.mock.restore();
   assert.equal(typeof (await a.dial(b)), 'string');
   assert.match(a.refused.join(), /its certificate has expired/);
 });

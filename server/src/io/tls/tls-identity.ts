@@ -46,6 +46,7 @@ export class TlsIdentity {
   #generation = 0;
   #checkedAt = performance.now();
   #refusedStamp = '';
+  #untimelyStamp = '';
   #warnedAt = 0;
   #checking: Promise<void> | undefined;
 
@@ -120,7 +121,9 @@ export class TlsIdentity {
     const stamp = await stampOf(this.#options);
     if (stamp === this.#loaded.stamp || stamp === this.#refusedStamp) return;
     try {
-      this.#loaded = await load(this.#options);
+      const loaded = await load(this.#options);
+      if (this.#keepsValid(loaded)) return;
+      this.#loaded = loaded;
       this.#refusedStamp = '';
       this.#generation++;
       this.#events.reloaded(
@@ -135,6 +138,18 @@ export class TlsIdentity {
         `the old certificate stays in use, because the new files are invalid: ${reason}`,
       );
     }
+  }
+
+  /** Returns true if the present certificate is valid and the new one is not. Time can change that, so each check asks again. */
+  #keepsValid({ firstToExpire: { own }, stamp }: Loaded): boolean {
+    if (isValidNow(own) || !isValidNow(this.#loaded.firstToExpire.own)) return false;
+    if (this.#untimelyStamp !== stamp)
+      this.#warnOf(
+        `the old certificate stays in use, because the new one in ${this.#options.certFile}`,
+        own,
+      );
+    this.#untimelyStamp = stamp;
+    return true;
   }
 
   #warnOfExpiry(): void {
@@ -163,6 +178,10 @@ export class TlsIdentity {
     this.#warnedAt = now;
     this.#events.warned(`${what} ${problem}`);
   }
+}
+
+function isValidNow({ validFrom, validTo }: X509Certificate): boolean {
+  return Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
 }
 
 interface FirstToExpire {
