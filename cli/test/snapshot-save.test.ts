@@ -1,6 +1,16 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,6 +44,21 @@ test('snapshot save supports TLS and authentication', async (t) => {
   const { exitCode, stderr } = await lockstep([...save, '--user', 'root:root']);
   assert.equal(exitCode, 0, stderr);
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
+});
+
+test('snapshot save --force replaces only a regular file, and keeps a link to it', async (t) => {
+  const { apis } = await openApis(t);
+  const [file = '', link = '', pipe = ''] = ['file', 'link', 'pipe'].map((name) =>
+    join(directory(t), name),
+  );
+  const save = (path: string) =>
+    lockstep(['snapshot', 'save', path, '--force', '--endpoints', apis.address]);
+  execFileSync('mkfifo', [pipe]);
+  assertEnds(await save(pipe), 1, /is not a regular file/);
+  writeFileSync(file, 'old');
+  symlinkSync(file, link);
+  assert.equal((await save(link)).exitCode, 0);
+  assert.deepEqual([readlinkSync(link), readFileSync(file, 'utf8') === 'old'], [file, false]);
 });
 
 test('snapshot save removes the temporary files of earlier killed saves, but not recent ones', async (t) => {
