@@ -50,6 +50,8 @@ const misread = [
   /^:|^[-+]?\d[\d,_]*(?:\.[\d_]*)?(?:e[-+]?\d+)?$|^(?:yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan))$/i,
   // Go reads the prefixes of numbers in capitals too.
   /^[-+]?0[xob][-+\da-f_,]+$/i,
+  // Go drops all underscores first.
+  /^[-+]_+[\d.][\w.+-]*$/,
 ];
 
 function textNode(text: string): Scalar {
