@@ -266,6 +266,10 @@ test('the state and the log fit a small heap, unless their sizes are given', () 
   assert.deepEqual(sizesAt(176, given), [41, 4, 8, 64, 4]);
 });
 
+test('a time can be given in days', () => {
+  assert.equal(resolveConfig({ archiveRetentionMs: '30d' }).archiveRetentionMs, 30 * 86_400_000);
+});
+
 test('history is kept for an hour by default', () => {
   const { autoCompactionMode, autoCompactionRetentionMs } = resolveConfig({});
   assert.deepEqual([autoCompactionMode, autoCompactionRetentionMs], ['periodic', 3_600_000]);

@@ -1,4 +1,5 @@
 /** The types of setting values, with error messages that state the valid values. */
+import { parseDuration } from '@lockstep/client/internal/base';
 import * as z from 'zod';
 import { booleanOf, durationMs, plainNumber, sizeBytes } from './units.ts';
 
@@ -26,7 +27,11 @@ export const wholeNumber = (least: number, most: number, withUnit: WithUnit = ()
       ),
   );
 
-export const milliseconds = (least: number, most: number) => wholeNumber(least, most, durationMs);
+export const milliseconds = (least: number, most: number) =>
+  wholeNumber(least, most, (text) => {
+    const ms = parseDuration(text);
+    return ms === undefined ? undefined : Math.round(ms);
+  });
 
 export const seconds = (least: number, most: number) =>
   wholeNumber(least, most, (text) => {
