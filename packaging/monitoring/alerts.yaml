@@ -11,7 +11,9 @@ groups:
 
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
-        expr: sum by (job) (up{job=~".*lockstep.*"}) <= count by (job) (up{job=~".*lockstep.*"}) / 2
+        expr: >-
+          sum by (job) (up{job=~".*lockstep.*", job!~".*gateway.*"})
+          <= count by (job) (up{job=~".*lockstep.*"}) / 2
         for: 1m
         labels: { severity: critical }
         annotations:
