@@ -14,6 +14,8 @@ export type Created = (error: Error | undefined, file?: DiskFile) => void;
 export interface Disk {
   /** The path of the directory, for log messages and errors. */
   readonly location: string;
+  /** Returns how many more bytes the disk can take. */
+  freeBytes?(): number;
   /** Returns all file names, sorted. */
   list(): string[];
   /**

@@ -76,6 +76,22 @@ test('[W-88] an erased value leaves history and all disks, also with crashes and
   }
 });
 
+test('a member whose disk has no room for an erasure serves, and erases when there is room', async () => {
+  await using cluster = await createTestCluster({ members: 1, settings: smallLogs });
+  const client = cluster.client();
+  for (const value of [secret, 'new']) await cluster.advanceUntil(client.put('pw', value));
+  await cluster.advance(1_000);
+  const [{ disk }] = cluster.members;
+  disk.capacityBytes = disk.usedBytes() + 100;
+  await cluster.advanceUntil(new KeyHistory(client).erase('pw'));
+  await cluster.advance(5_000);
+  await cluster.advanceUntil(client.put('other', '1'));
+  assert.equal((await cluster.advanceUntil(new Maintenance(client).status())).isErasing, true);
+  disk.capacityBytes = Infinity;
+  await cluster.advance(5_000);
+  assert.deepEqual(filesWithSecret(cluster), []);
+});
+
 test('an erased key is unknown at its time, and not absent', async () => {
   await using cluster = await createTestCluster({ members: 1 });
   const client = cluster.client();

@@ -221,6 +221,10 @@ export class SimDisk implements Disk {
     return bytes;
   }
 
+  freeBytes(): number {
+    return this.capacityBytes - this.usedBytes();
+  }
+
   /** Returns a disk with the same files, all durable. With copies, a test can try many kinds of damage on one log. */
   copy(): SimDisk {
     const { latencyMsMax, capacityBytes, location } = this;

@@ -39,6 +39,7 @@ test('after "lockstep erase", neither a data directory nor a new backup has the 
   const second = await run('erase', 'password', '--yes');
   assert.deepEqual([second.exitCode, second.stderr, holders()], [0, '', []]);
   assert.match(`${second.stdout}`, /the current value of 1 key stays/);
+  assert.equal((await run('erase', 'pasword', '--yes')).exitCode, 1);
   const backups = temporaryDirectory();
   assert.equal((await run('snapshot', 'save', join(backups, 'new.snap'))).exitCode, 0);
   assert.equal(hasSecret(backups), false);

@@ -6,7 +6,6 @@ import {
   printableText,
   UsageError,
   verb,
-  warn,
   withClient,
 } from '../shell/index.ts';
 
@@ -24,7 +23,9 @@ export const erase = verb({
     '--yes': 'do not ask',
   },
   help: `
-The exit code is 3 if a member has not confirmed that its disk is clean.`,
+Erasing compacts the store, and each member needs free disk space for a snapshot and a new log file.
+The exit code is 1 if the store knows no value of the key, and 3 if a member has not confirmed that
+its disk is clean.`,
   examples: `
 lockstep put app/password new
 lockstep erase app/password --yes`,
@@ -43,10 +44,11 @@ lockstep erase app/password --yes`,
     return withClient(context, async (client) => {
       const history = new KeyHistory(client);
       const { events } = await history.changes(selector, { limit: 1, keysOnly: true });
-      const isKnown = events.length > 0;
       const hint =
         options.prefix === true ? '' : ', and --prefix selects all keys that begin with it';
-      if (!isKnown) warn(io, `the store knows no value of ${what}${hint}`);
+      // The compaction can cost other keys their history.
+      if (events.length === 0)
+        throw new Error(`nothing was erased: the store knows no value of ${what}${hint}`);
       const { header, index } = await history
         .erase(selector, { timeoutMs: workMsMax })
         .catch(explain);
@@ -55,12 +57,10 @@ lockstep erase app/password --yes`,
       const stays = count === 0 ? '' : `; the current value of ${counted(count, 'key')} stays`;
       const answer = {
         json: { header, pending },
-        text: isKnown
-          ? `erased the earlier values of ${what}${stays}\n`
-          : 'no value was erased; the files of the members were cleared all the same\n',
+        text: `erased the earlier values of ${what}${stays}\n`,
       };
       if (pending.length === 0) return answer;
-      const warning = `the disk of ${pending.map(printableText).join(', ')} may still have them: each member clears its disk as soon as it runs and has caught up`;
+      const warning = `the disk of ${pending.map(printableText).join(', ')} may still have them: each member clears its disk as soon as it runs, has caught up and has free space`;
       return { ...answer, warnings: [warning], exitCode: exitCodes.unknownOutcome };
     });
   },

@@ -40,6 +40,15 @@ export class SystemDisk implements Disk {
     }
   }
 
+  freeBytes(): number {
+    try {
+      const { blocks, bavail, bsize } = fs.statfsSync(this.location);
+      return blocks === 0 ? Infinity : bavail * bsize;
+    } catch {
+      return Infinity; // Not every file system tells its size.
+    }
+  }
+
   list(): string[] {
     return fs
       .readdirSync(this.location, { withFileTypes: true })

@@ -3,6 +3,10 @@ import type { Wal } from '../storage/wal/wal.ts';
 
 export interface ErasureEvents {
   saveSnapshot(): void;
+  /** Returns at least the size of a snapshot. */
+  stateBytes(): number;
+  /** Called once if the work waits for this much more free space. */
+  postponed(bytes: number): void;
   /** Called when the next step is possible. */
   changed(): void;
   failed(error: Error): void;
@@ -17,6 +21,9 @@ export class DiskErasure {
   readonly #files: SnapshotFiles;
   readonly #events: ErasureEvents;
   #isRemoving = false;
+  /** The latest erasures for which the disk had room, and had none. */
+  #begunIndex = 0;
+  #postponedIndex = 0;
 
   constructor(wal: Wal, files: SnapshotFiles, events: ErasureEvents) {
     this.#wal = wal;
@@ -33,7 +40,7 @@ export class DiskErasure {
 
   /** Must not be called while a snapshot is saved or received. */
   step(index: number, appliedIndex: number): void {
-    if (this.#isRemoving || !this.isPending(index)) return;
+    if (this.#isRemoving || !this.isPending(index) || !this.#hasRoom(index)) return;
     const needed = this.#wal.closeUpTo(index, this.#events.changed);
     if (needed === undefined || appliedIndex < needed) return;
     if (this.#files.newestIndex < needed) return this.#events.saveSnapshot();
@@ -44,5 +51,17 @@ export class DiskErasure {
         this.#isRemoving = false;
       });
     });
+  }
+
+  /** All members do this work at the same time, so full disks would stop all of them. */
+  #hasRoom(index: number): boolean {
+    if (this.#begunIndex === index) return true;
+    const lacking = this.#events.stateBytes() - this.#wal.spareBytes;
+    if (lacking <= 0) this.#begunIndex = index;
+    else if (this.#postponedIndex !== index) {
+      this.#postponedIndex = index;
+      this.#events.postponed(lacking);
+    }
+    return lacking <= 0;
   }
 }

@@ -183,6 +183,11 @@ export class EventReports {
     return true;
   }
 
+  erasurePostponed(bytes: number): void {
+    const sentence = `erased values stay on the disk until it has ${Math.ceil(bytes / 2 ** 20)} MiB more free space`;
+    this.#report('erasure_postponed', sentence, { bytes });
+  }
+
   /** Called once per tick with the duration of the slowest log write since the last tick. */
   logWriteTook(writeMs: number): void {
     if (this.#quietTicks > 0) this.#quietTicks--;

@@ -108,6 +108,11 @@ export const memberEventKinds = {
     meaning:
       'A write to the Raft log on disk took 500 ms or more. Fields: `ms`. Logged at most once in 100 heartbeats.',
   },
+  erasure_postponed: {
+    level: 'warn',
+    meaning:
+      'The disk has no room for the new files that replace those with erased values. The member continues that work when there is room. Fields: `bytes`, the missing space.',
+  },
   cluster_version_raised: {
     level: 'info',
     meaning:

@@ -172,6 +172,8 @@ export class Member {
     this.snapshots = new Snapshots(saving, this.#snapshotsEvents());
     this.erasure = new DiskErasure(this.wal, files, {
       saveSnapshot: () => this.snapshots.saveNow(this.#machine, this.#savePoint()),
+      stateBytes: () => this.#machine.stateBytes,
+      postponed: (bytes) => reports.erasurePostponed(bytes),
       changed: () => this.wakeUp(),
       failed: (error) => this.fail(error),
     });

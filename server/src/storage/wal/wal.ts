@@ -65,6 +65,7 @@ export class Wal {
   readonly #disk: Disk;
   readonly #identity: StorageIdentity;
   readonly #seed: number;
+  readonly #segmentBytes: number;
   readonly #batchBytesMax: number;
   readonly #onFailure: (error: Error) => void;
   readonly #filler: SegmentFiller;
@@ -96,6 +97,11 @@ export class Wal {
     return this.#disk.location;
   }
 
+  /** The free space of the disk that would be left after one more segment. */
+  get spareBytes(): number {
+    return (this.#disk.freeBytes?.() ?? Infinity) - this.#segmentBytes;
+  }
+
   /** Call `openWal` or `createWal` instead. */
   constructor(disk: Disk, identity: StorageIdentity, options: WalOptions, start: WalStart) {
     const segmentBytes = options.segmentBytes ?? segmentBytesDefault;
@@ -105,6 +111,7 @@ export class Wal {
     );
     this.#disk = disk;
     this.#identity = identity;
+    this.#segmentBytes = segmentBytes;
     this.#seed = checksumSeed(identity);
     this.#onFailure = options.onFailure;
     this.#monotonicMs = options.monotonicMs;
