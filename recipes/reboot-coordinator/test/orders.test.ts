@@ -93,6 +93,30 @@ test('an order that is cancelled during the drain leads to no reboot, and one th
   assert.equal(machine.boots, 2);
 });
 
+test('an order that is cancelled during the last checks leads to no reboot, also with a broken source', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  const [machine = assert.fail()] = fleet.addGroup('web', 1);
+  await ready(fleet, 1);
+  machine.need({ needed: 'unknown', why: 'exit code 127' });
+  let isDrained = false;
+  machine.habits.drains = () => {
+    isDrained = true;
+    return { isDone: true };
+  };
+  const check = machine.check.bind(machine);
+  machine.check = async (...given) => {
+    if (isDrained) await fleet.operator.resume({ host: 'web-1' });
+    return check(...given);
+  };
+  await fleet.run(fleet.operator.now('web-1', 'a mistake'));
+  await fleet.pass(hourMs / 4);
+  assert.deepEqual(
+    [isDrained, machine.boots, (await fleet.host('web-1')).state],
+    [true, 1, 'idle'],
+  );
+});
+
 test('a host that holds its slot after its reboot refuses an order, which the release would end', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, soakMs: 60_000 });

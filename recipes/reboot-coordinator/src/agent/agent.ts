@@ -7,6 +7,7 @@ import { refused } from '../policy/refusals.ts';
 import { readOrder } from '../policy/shapes.ts';
 import {
   type HostFacts,
+  isByOrder,
   left,
   leftDrained,
   needKnown,
@@ -271,6 +272,11 @@ export class Agent {
       record.change(({ record: now }) => now && needKnown(now, why, this.#clock.now()));
     if (need.needed === 'unknown') {
       await noteNeed(need.why);
+      // With an order, the need would be known.
+      if (isByOrder(record.latest?.request ?? own.request))
+        await record.change(({ record: now }) =>
+          now && isByOrder(now.request) ? withdrawn(now, this.#clock.now()) : undefined,
+        );
       this.#report(`cannot determine whether a reboot is needed: ${need.why}`);
       return;
     }

@@ -79,16 +79,16 @@ export class RebootSteps {
       // This fails if the host, group or fleet was paused or the breaker opened since the verdict, and if the store is
       // unreachable.
       const stops = store.keys.stops(own.group, own.id, own.request?.target);
-      const next = await this.#step(
-        own,
-        (now) => rebooting(now, grant, store.clock.now()),
-        stops.map((key) => compare.missing(key)),
-      );
+      const order = isByOrder(own.request) ? [compare.exists(store.keys.now(own.id))] : [];
+      const next = await this.#step(own, (now) => rebooting(now, grant, store.clock.now()), [
+        ...stops.map((key) => compare.missing(key)),
+        ...order,
+      ]);
       if (next !== undefined) return false;
     }
     const now = await record.read();
     if (now.grant?.id !== grant || now.state !== 'draining') return false;
-    const stopped = 'paused, breaker open, window closed, or the decision too old';
+    const stopped = 'paused, order cancelled, breaker open, window closed, or the decision too old';
     const { whyNot = `after draining, the reboot was no longer permitted: ${stopped}` } = objection;
     await this.#waitAgain(now, grant, whyNot, objection.suspects);
     return false;
@@ -158,7 +158,7 @@ export class RebootSteps {
   /** Returns what speaks against the reboot, as far as the agent knows it without the coordinator. */
   async #ownObjection(own: HostRecord): Promise<string | undefined> {
     const { store, until } = this.#context;
-    if (own.request !== undefined && isByOrder(own.request)) {
+    if (isByOrder(own.request)) {
       const order = await store.client.get(store.keys.now(own.id), { signal: until });
       if (order === undefined) return 'the order to reboot was cancelled';
     }

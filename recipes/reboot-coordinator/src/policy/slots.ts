@@ -203,8 +203,8 @@ export function orderedReason(order: Order): string {
   return orderedBy + orderText(order);
 }
 
-export function isByOrder({ reason }: RebootRequest): boolean {
-  return reason.startsWith(orderedBy);
+export function isByOrder(request: RebootRequest | undefined): boolean {
+  return request?.reason.startsWith(orderedBy) === true;
 }
 
 /** The reason for an unknown need while the sources still run. */
@@ -256,12 +256,10 @@ export function withdrawn(record: HostRecord, at: number): Step | undefined {
   return loop === undefined ? undefined : { record: rest };
 }
 
-/** Returns whether the host holds a slot, but has no reboot ahead of it. */
+/** Returns whether the host holds a slot, but has no reboot command ahead of it. */
 export function isPastReboot({ grant, state, overdueIn }: HostRecord): boolean {
-  return (
-    grant !== undefined &&
-    (state === 'verifying' || state === 'failed' || overdueIn === 'verifying')
-  );
+  const step = overdueIn ?? state;
+  return grant !== undefined && step !== 'granted' && step !== 'draining';
 }
 
 /** @throws PolicyError when the host is not waiting. */
