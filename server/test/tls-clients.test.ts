@@ -361,6 +361,16 @@ test('a certificate that is not valid now does not replace a valid one', async (
     ),
     ['has expired', 'is not valid before'],
   );
+  // The other files still apply.
+  const other = new TestAuthority(t);
+  writeFileSync(scene.authority.caFile, other.ca);
+  const { cert, key } = other.issue('client');
+  const client = new Client({
+    endpoints: `127.0.0.1:${scene.port}`,
+    tls: { ca: scene.authority.ca, cert, key },
+  });
+  t.after(() => client.close());
+  assert.equal(await client.get('a'), undefined);
 });
 
 test('an empty file of trusted authorities is refused, and does not stand for the default ones', async (t) => {

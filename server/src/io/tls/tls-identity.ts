@@ -122,7 +122,8 @@ export class TlsIdentity {
     if (stamp === this.#loaded.stamp || stamp === this.#refusedStamp) return;
     try {
       const loaded = await load(this.#options);
-      if (this.#keepsValid(loaded)) return;
+      if (!isValidNow(loaded.leaf) && isValidNow(this.#loaded.leaf))
+        return await this.#keepCertificate(loaded);
       this.#loaded = loaded;
       this.#refusedStamp = '';
       this.#generation++;
@@ -140,16 +141,16 @@ export class TlsIdentity {
     }
   }
 
-  /** Returns true if the present certificate is valid and the new one is not. Time can change that, so each check asks again. */
-  #keepsValid({ firstToExpire: { own }, stamp }: Loaded): boolean {
-    if (isValidNow(own) || !isValidNow(this.#loaded.firstToExpire.own)) return false;
-    if (this.#untimelyStamp !== stamp)
-      this.#warnOf(
-        `the old certificate stays in use, because the new one in ${this.#options.certFile}`,
-        own,
-      );
+  /** Takes only the new CAs and revocation lists. The new certificate may become valid, so each check reads it again. */
+  async #keepCertificate({ leaf, stamp }: Loaded): Promise<void> {
+    if (this.#untimelyStamp === stamp) return;
     this.#untimelyStamp = stamp;
-    return true;
+    this.#warnOf(
+      `the old certificate stays in use, because the new one in ${this.#options.certFile}`,
+      leaf,
+    );
+    this.#loaded = { ...(await load(this.#options, this.#loaded.pair)), stamp: '' };
+    this.#generation++;
   }
 
   #warnOfExpiry(): void {
@@ -191,6 +192,8 @@ interface FirstToExpire {
 
 interface Loaded {
   readonly context: SecureContextOptions;
+  readonly pair: { readonly cert: string; readonly key: string };
+  readonly leaf: X509Certificate;
   readonly stamp: string;
   readonly firstToExpire: FirstToExpire;
   readonly lists: readonly RevocationList[];
@@ -198,14 +201,15 @@ interface Loaded {
   readonly revoked: ReadonlySet<string>;
 }
 
-async function load(options: TlsIdentityOptions): Promise<Loaded> {
+/** @param pair a certificate and its key, in place of those in the files. */
+async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise<Loaded> {
   // Compute the stamp before reading: if a file is replaced in the meantime, the stamp differs and the files are read
   // again.
   const stamp = await stampOf(options);
   const { certFile, keyFile, caFile, crlFile, minVersion, maxVersion, ciphers } = options;
   const [cert, key, ca, lists] = await Promise.all([
-    readTextOf('certificate', certFile),
-    readTextOf('private key', keyFile),
+    pair?.cert ?? readTextOf('certificate', certFile),
+    pair?.key ?? readTextOf('private key', keyFile),
     caFile === undefined ? undefined : readTextOf('trusted authority', caFile),
     crlFile === undefined ? [] : readLists(crlFile),
   ]);
@@ -231,7 +235,15 @@ async function load(options: TlsIdentityOptions): Promise<Loaded> {
     (all) => [...all].sort((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo))[0],
   );
   const revoked = new Set(lists.flatMap(({ serials }) => serials));
-  return { context, stamp, firstToExpire: { own, ca: firstCa }, lists, revoked };
+  return {
+    context,
+    pair: { cert, key },
+    leaf,
+    stamp,
+    firstToExpire: { own, ca: firstCa },
+    lists,
+    revoked,
+  };
 }
 
 /** The trust settings of OpenSSL for a certificate (X509_CERT_AUX): trusted for any extended key usage. */
