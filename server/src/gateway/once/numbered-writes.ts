@@ -116,8 +116,11 @@ export class NumberedWrites {
     const { clientId, ackedBelow } = once;
     // At most one operation beside the write, because etcd counts them.
     const claim = await this.#claim(clientId);
-    const deletes = claim.length === 0 && this.#clients.takeDeletion(clientId, ackedBelow);
-    const besides = deletes ? [deleteAcknowledged(once)] : claim;
+    const deletes = this.#clients.takeDeletion(clientId, ackedBelow);
+    const deletion = deletes ? [deleteAcknowledged(once)] : [];
+    if (deletes && claim.length > 0)
+      await this.#txn({ compares: [], success: deletion, failure: [] });
+    const besides = claim.length > 0 ? claim : deletion;
     const request = {
       compares: isNew(once),
       success: [...operations, ...besides],
