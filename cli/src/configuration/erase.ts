@@ -48,7 +48,9 @@ lockstep erase app/password --yes`,
         options.prefix === true ? '' : ', and --prefix selects all keys that begin with it';
       // The compaction can cost other keys their history.
       if (events.length === 0)
-        throw new Error(`nothing was erased: the store knows no value of ${what}${hint}`);
+        throw new Error(
+          `nothing was erased: the store knows no value of ${what}${hint}\n  the files may still have a value that the history has forgotten; to clear them, put a new key, and erase that`,
+        );
       const { header, index } = await history
         .erase(selector, { timeoutMs: workMsMax })
         .catch(explain);

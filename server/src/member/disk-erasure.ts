@@ -55,7 +55,7 @@ export class DiskErasure {
 
   /** All members do this work at the same time, so full disks would stop all of them. */
   #hasRoom(index: number): boolean {
-    if (this.#begunIndex === index) return true;
+    if (this.#begunIndex === index || this.#files.newestIndex >= index) return true;
     const lacking = this.#events.stateBytes() - this.#wal.spareBytes;
     if (lacking <= 0) this.#begunIndex = index;
     else if (this.#postponedIndex !== index) {
