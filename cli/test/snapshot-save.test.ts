@@ -5,7 +5,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  readlinkSync,
   rmSync,
   symlinkSync,
   utimesSync,
@@ -46,7 +45,7 @@ test('snapshot save supports TLS and authentication', async (t) => {
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
 });
 
-test('snapshot save --force replaces only a regular file, and keeps a link to it', async (t) => {
+test('snapshot save --force replaces no pipe, and no file behind a link', async (t) => {
   const { apis } = await openApis(t);
   const [file = '', link = '', pipe = ''] = ['file', 'link', 'pipe'].map((name) =>
     join(directory(t), name),
@@ -58,7 +57,7 @@ test('snapshot save --force replaces only a regular file, and keeps a link to it
   writeFileSync(file, 'old');
   symlinkSync(file, link);
   assert.equal((await save(link)).exitCode, 0);
-  assert.deepEqual([readlinkSync(link), readFileSync(file, 'utf8') === 'old'], [file, false]);
+  assert.equal(readFileSync(file, 'utf8'), 'old');
 });
 
 test('snapshot save removes the temporary files of earlier killed saves, but not recent ones', async (t) => {

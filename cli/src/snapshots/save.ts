@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { constants, lstatSync, realpathSync, statSync } from 'node:fs';
+import { constants, statSync } from 'node:fs';
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance, UnavailableError } from '@lockstep/client';
@@ -56,14 +56,12 @@ async function saveOnce(
 ): Promise<SavedSnapshot> {
   const { force = false, serializable = false, signal } = options;
   const present = statSync(file, { throwIfNoEntry: false });
-  // The new file takes the place of the old one.
-  if (present?.isFile() === false)
+  // The new file takes the place of the name. /dev/stdout may lead to a regular file.
+  if (present?.isFile() === false || dirname(resolve(file)) === '/dev')
     throw new Error(`${file} is not a regular file: name a file, and copy that afterwards`);
   if (!force && present !== undefined) throw alreadyExists(file);
   const { BackupDecoder } = await import('@lockstep/server/backup');
-  const target =
-    present !== undefined && lstatSync(file).isSymbolicLink() ? realpathSync(file) : file;
-  const temporary = `${target}.${randomBytes(8).toString('hex')}.part`;
+  const temporary = `${file}.${randomBytes(8).toString('hex')}.part`;
   const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
   const handle = await open(temporary, flags, 0o600).catch((error: unknown) => {
     throw writeFailure(file, error);
@@ -90,7 +88,7 @@ async function saveOnce(
     });
     await handle.sync();
     await handle.close();
-    await moveInto(temporary, target, force);
+    await moveInto(temporary, file, force);
     return { ...saved, hash: decoder.hash };
   } catch (error) {
     // Either the member or this client reports the timeout, whichever is first.
