@@ -2,7 +2,7 @@ import { type Client, KeyHistory, type KeyValue, WatchEvent } from '@lockstep/cl
 import { describedFolder } from '@lockstep/client/internal';
 import { type ByteString, schemaKeyStart, textFromBytes } from '@lockstep/client/protocol';
 import { isInternal } from '../keys/key-index.ts';
-import { type KeyRange, selectorOf } from '../keys/key-range.ts';
+import { after, type KeyRange, selectorOf } from '../keys/key-range.ts';
 import { folderOf, parentOf } from '../page/address.ts';
 import { bytesOf } from '../page/wording.ts';
 
@@ -18,11 +18,12 @@ export async function scopeOfChange(
 ): Promise<{ readonly from: string; readonly exact: boolean; readonly hasSchema: boolean }> {
   const keys = new Set([key]);
   let hasSchema = false;
-  const note = (kv: KeyValue): void => {
+  const note = (kv: KeyValue, { from, to }: KeyRange): void => {
     const written = bytesOf(kv.wireKey);
     if (written.startsWith(schemaKeyStart)) hasSchema = true;
-    // The change of a shape may give any key of its folder another type.
-    else if (!isInternal(kv) || describedFolder(written) !== undefined) keys.add(written);
+    // The change of a shape may give any key of its folder another type. Some users may read the shape, but not its folder.
+    else if (describedFolder(written) === undefined ? !isInternal(kv) : to !== after(from))
+      keys.add(written);
   };
   for (const range of readable) {
     const kv = { key: '', value: '', createRevision: 0, modRevision, version: 0 };
@@ -31,7 +32,8 @@ export async function scopeOfChange(
     while (before?.revision === modRevision) {
       const options = { before, keysOnly: true, limit: 1_000 } as const;
       const { events, more } = await new KeyHistory(client).changes(selectorOf(range), options);
-      for (const { revision, kv: written } of events) if (revision === modRevision) note(written);
+      for (const { revision, kv: written } of events)
+        if (revision === modRevision) note(written, range);
       before = more ? events.at(-1) : undefined;
     }
   }

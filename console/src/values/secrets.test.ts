@@ -34,6 +34,8 @@ test('only the secret parts of other values are hidden', () => {
       '- name: DB_PASSWORD\n  value: •\n- name: A\n  value: b',
     ],
     ['secrets:\n  a: x\n  b: y\nport: 1', 'secrets:•\nport: 1'],
+    ['secrets:\n  a: x\n\n  b: y\n\nport: 1', 'secrets:•\n\nport: 1'],
+    ['password: | # note\n  x\nport: 1', 'password: |•\nport: 1'],
     ['secrets:  # note\n  a: x\n# more\n  b: y\nport: 1', 'secrets:  # note•\nport: 1'],
     ['app:\n  tokens:\n  - x\n  - y\n  port: 1', 'app:\n  tokens:•\n  port: 1'],
     ['db: {user: a, password: two words, port: 1}', 'db: {user: a, password: •, port: 1}'],

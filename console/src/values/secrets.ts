@@ -35,11 +35,14 @@ const patterns = [
   new RegExp(String.raw`(name: ["']?[\w.-]{0,80}${word}["']?\r?\n {0,40}value: )\S.*`, 'gi'),
   // A section or a list of YAML.
   new RegExp(
-    String.raw`^(( {0,40})[\w.-]{0,80}${word}:(?: {1,40}#.*)?)(?:\r?\n(?:\2[ -]| {0,40}#).*)+`,
+    String.raw`^(( {0,40})[\w.-]{0,80}${word}:(?: {1,40}#.*)?)(?:(?:\r?\n){1,9}(?:\2[ -]| {0,40}#).*)+`,
     'gim',
   ),
   // A block or a line of YAML, a line of .env, or a part of a connection string.
-  new RegExp(String.raw`^(( {0,40})[\w.-]{0,80}${word}: [|>][-+]?)(?:\r?\n\2 .*)+`, 'gim'),
+  new RegExp(
+    String.raw`^(( {0,40})[\w.-]{0,80}${word}: [|>][-+]?)(?: {1,40}#.*)?(?:(?:\r?\n){1,9}\2 .*)+`,
+    'gim',
+  ),
   new RegExp(
     String.raw`^([ \t-]{0,40}(?:export )?[\w.-]{0,80}${word} ?(?:= ?|: ))(?![|>][-+]?•)\S.*`,
     'gim',
