@@ -411,7 +411,7 @@ test('the key with the types holds no value', async (t) => {
 
 test('a YAML export has the quotes and tags that Ruby, Go and Python need', async (t) => {
   const { run, pipe } = await start(t);
-  const texts = [':8080', '80,443', 'yEs', '0X1F', '-_1'];
+  const texts = [':8080', '80,443', 'yEs', '0X1F', '-_1', '1e_3', '0_x1F'];
   const list = `[${texts.map((text) => `"${text}"`)},1e-05,1.5e+10,"10.0.0.1"]`;
   await pipe('json', `{"list":${list}}`, 'a', '--yes');
   const rows = [...texts.map((text) => `"${text}"`), '!!float 1e-05', '1.5e+10', '10.0.0.1'];

@@ -334,8 +334,8 @@ test('an event arrives although JSON makes both of its values six times as large
   const watch = client.watch({ key: 'big', prevKv: true });
   await watch.ready();
   await put();
-  const timer = setTimeout(() => watch.close(), 20_000);
-  t.after(() => clearTimeout(timer));
+  // The response follows the event on the same connection.
+  await client.get('other');
   const { value: event } = await watch[Symbol.asyncIterator]().next();
   assert.deepEqual([event?.kv.value.length, event?.prevKv?.value.length], [1_500_000, 1_500_000]);
 });

@@ -26,8 +26,9 @@ export async function replaceFile(
     try {
       await file.writeFile(content);
       if (before !== undefined) {
-        await keepAccessList(file, path, before);
         await keepOwner(file, before);
+        // The copy sets the old mode, which must not permit more than the new one even for a moment.
+        if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await keepAccessList(file, path, before);
       }
       if (mode !== undefined) await file.chmod(mode & 0o7777);
       await file.sync();

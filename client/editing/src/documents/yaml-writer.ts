@@ -50,12 +50,17 @@ const misread = [
   /^:|^[-+]?\d[\d,_]*(?:\.[\d_]*)?(?:e[-+]?\d+)?$|^(?:yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan))$/i,
   // Go reads the prefixes of numbers in capitals too.
   /^[-+]?0[xob][-+\da-f_,]+$/i,
-  // Go drops all underscores first.
-  /^[-+]_+[\d.][\w.+-]*$/,
 ];
 
+/** Go drops all underscores before it reads a number. */
+function isNumberInGo(text: string): boolean {
+  const number = /^[-+]?(?:0[xob][\da-f]+|(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?)$/i;
+  return /^[-+\d].*_/.test(text) && number.test(text.replaceAll('_', ''));
+}
+
 function textNode(text: string): Scalar {
-  const needsQuotes = text.search(unsafe) >= 0 || misread.some((pattern) => pattern.test(text));
+  const needsQuotes =
+    text.search(unsafe) >= 0 || isNumberInGo(text) || misread.some((pattern) => pattern.test(text));
   return needsQuotes ? written(yamlString(text)) : new Scalar(text);
 }
 
