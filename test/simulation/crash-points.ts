@@ -105,6 +105,10 @@ export class CrashingDisk implements Disk {
     return this.#disk.location;
   }
 
+  freeBytes(): number {
+    return this.#disk.freeBytes?.() ?? Infinity;
+  }
+
   list(): string[] {
     return this.#disk.list();
   }

@@ -329,6 +329,16 @@ test('a slow disk is reported once, not for every write', () => {
   assert.ok(Number(ms) >= 500, `${ms}`);
 });
 
+test('an erasure without room on the disk is reported once', () => {
+  const stage = settledStage();
+  const { follower } = stage;
+  follower.disk.capacityBytes = follower.disk.usedBytes();
+  stage.propose({ type: 'erase', key: 'k' as ByteString, rangeEnd: '' as ByteString });
+  stage.pass(5_000);
+  const { bytes } = stage.only('erasure_postponed', follower);
+  assert.ok(Number(bytes) > 0, `${bytes}`);
+});
+
 test('a new cluster version is reported after all members were upgraded', () => {
   const stage = settledStage(5, older);
   for (const host of stage.cluster.hosts) {
