@@ -256,10 +256,10 @@ export function withdrawn(record: HostRecord, at: number): Step | undefined {
   return loop === undefined ? undefined : { record: rest };
 }
 
-/** Returns whether the host holds a slot, but has no reboot command ahead of it. */
+/** Returns whether the host holds a slot, but has no boot ahead of it. */
 export function isPastReboot({ grant, state, overdueIn }: HostRecord): boolean {
   const step = overdueIn ?? state;
-  return grant !== undefined && step !== 'granted' && step !== 'draining';
+  return grant !== undefined && (step === 'verifying' || step === 'failed');
 }
 
 /** @throws PolicyError when the host is not waiting. */
