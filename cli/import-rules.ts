@@ -4,7 +4,7 @@ import type { ModuleRule } from '../test/lint/module-rule.ts';
 export const modules: readonly ModuleRule[] = [
   {
     name: 'cli',
-    files: ['cli/src', 'cli/bin', 'recipes/reboot-coordinator/command'],
+    files: ['cli/src', 'cli/bin'],
     modules: [
       'base',
       'process group',

@@ -4,7 +4,7 @@ import type { ModuleRule } from '../test/lint/module-rule.ts';
 export const modules: readonly ModuleRule[] = [
   {
     name: 'console',
-    files: ['console/src', 'recipes/reboot-coordinator/console'],
+    files: ['console/src'],
     modules: [
       'client',
       'protocol',

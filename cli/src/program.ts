@@ -1,7 +1,6 @@
 /** Defines the global options, and lists the verbs. */
 
 import { type Argument, Command, Option } from 'commander';
-import { reboot } from '../../recipes/reboot-coordinator/command/reboot.ts';
 import { auth } from './auth/auth.ts';
 import { role } from './auth/role.ts';
 import { user } from './auth/user.ts';
@@ -14,6 +13,7 @@ import { helpVerbs } from './help/help.ts';
 import { keyVerbs } from './keys/keys.ts';
 import { lease } from './leases/lease.ts';
 import { lockVerbs } from './locks/locks.ts';
+import { reboot } from './reboots/reboot.ts';
 import { serveVerbs } from './serve/serve.ts';
 import { childEnvironment } from './shell/child-environment.ts';
 import {

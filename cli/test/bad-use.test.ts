@@ -1,16 +1,13 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Command } from 'commander';
-import {
-  type BadUse,
-  rebootBadUse,
-} from '../../recipes/reboot-coordinator/test/support/bad-use-of-reboot.ts';
 import { lockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
 import { buildProgram } from '../src/program.ts';
 import { pathOf } from '../src/shell/commands.ts';
 import { processIo } from '../src/shell/io.ts';
 import { membersBadUse } from './support/bad-use-of-members.ts';
+import { type BadUse, rebootBadUse } from './support/bad-use-of-reboot.ts';
 import { rightsBadUse } from './support/bad-use-of-rights.ts';
 
 /** For each command: invalid arguments, and the first line of the error or a pattern for the whole error. */

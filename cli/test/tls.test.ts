@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
-import { commonNameOf } from '../../server/src/io/tls/certificate-names.ts';
+import type { TLSSocket } from 'node:tls';
 import { openApis } from '../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../test/support/certificates.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
@@ -55,8 +55,8 @@ test('a running command uses its renewed certificate for the next connection', a
   const { apis } = await openApis(t, {
     tls: { source: identity },
     commonNameOf: (socket) => {
-      const name = commonNameOf(socket);
-      connected.emit(`${name}`);
+      const name = String((socket as TLSSocket).getPeerCertificate().subject.CN);
+      connected.emit(name);
       return name;
     },
   });

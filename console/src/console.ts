@@ -1,7 +1,6 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
 import { pause, systemClock } from '@lockstep/client/internal';
 import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
-import type { FleetBoard } from '../../recipes/reboot-coordinator/console/fleet-board.ts';
 import { ActionLog, actionKey } from './actions/action-log.ts';
 import { KeyWriter } from './editor/key-writer.ts';
 import { NewKey } from './editor/new-key.ts';
@@ -23,6 +22,7 @@ import { OnDemand } from './page/on-demand.ts';
 import { isBelowPath, noteCluster, pageBase } from './page/site.ts';
 import { Toast } from './page/toast.ts';
 import { failureText, textPreview } from './page/wording.ts';
+import type { FleetBoard } from './reboots/fleet-board.ts';
 import { maskedText } from './values/secrets.ts';
 
 /** Longer than in a program, for phones and busy browsers. */
@@ -32,9 +32,7 @@ const pollMs = 2_000;
 const tickMs = 1_000;
 const fleetRoot = 'reboot/' as ByteString;
 
-export const fleetBoard = new OnDemand(
-  () => import('../../recipes/reboot-coordinator/console/fleet-board.ts'),
-);
+export const fleetBoard = new OnDemand(() => import('./reboots/fleet-board.ts'));
 
 /** @param auth undefined before a login. */
 export function connect(endpoints: readonly string[], auth?: Credentials): Client {

@@ -21,7 +21,8 @@ export function checkFile(
   const faults = imports.flatMap(({ specifier, typeOnly, line }) => {
     const target = targetOf(file, specifier);
     if (target === undefined && computedImports.has(file)) return [];
-    const fault = faultOf({ file, module, target, typeOnly, exists });
+    const fault =
+      foreignPathFault(file, specifier) ?? faultOf({ module, target, typeOnly, exists });
     return fault === undefined ? [] : [`${file}:${line}: ${fault}`];
   });
   return { faults, imports: imports.length };
@@ -45,10 +46,8 @@ function contains(pattern: string, file: string): boolean {
   return file === pattern || file.startsWith(`${pattern}/`);
 }
 
-/** Returns the folder of the package that builds the file. The command and the console build those folders of a recipe. */
+/** Returns the folder of the package that contains the file. */
 export function packageOf(file: string): string {
-  const [, part] = /^recipes\/[\w-]+\/(command|console)\//.exec(file) ?? [];
-  if (part !== undefined) return part === 'command' ? 'cli' : part;
   return workspaces.find((folder) => file.startsWith(`${folder}/`)) ?? file.split('/')[0] ?? '';
 }
 
@@ -63,8 +62,15 @@ function targetOf(file: string, specifier: string | undefined): string | undefin
   return specifier && (entryPoints.get(specifier) ?? specifier);
 }
 
+/** Returns the fault of a relative path that leads into another package. */
+export function foreignPathFault(file: string, specifier: string | undefined): string | undefined {
+  if (!specifier?.startsWith('.')) return undefined;
+  const other = packageOf(posix.join(posix.dirname(file), specifier));
+  if (other === packageOf(file)) return undefined;
+  return `reaches into the package ${other} by the relative path ${specifier}; import an entry point by its name`;
+}
+
 interface Import {
-  readonly file: string;
   readonly module: ModuleRule;
   readonly target: string | undefined;
   readonly typeOnly: boolean;
@@ -88,11 +94,8 @@ function faultOf(one: Import): string | undefined {
 }
 
 function faultWith(one: Import, target: string, other: ModuleRule): string | undefined {
-  const { file, module, typeOnly } = one;
+  const { module, typeOnly } = one;
   if (!one.exists(target)) return `imports ${target}, which does not exist`;
-  if (packageOf(target) !== packageOf(file) && ![...entryPoints.values()].includes(target)) {
-    return `imports ${target}, which is not an entry point of its package`;
-  }
   const allowed = [
     module.name,
     ...(module.modules ?? []),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { checkFile, moduleOf } from './import-check.ts';
+import { checkFile, foreignPathFault, moduleOf } from './import-check.ts';
 import { computedImports, modules } from './import-rules.ts';
 import { importsOf } from './imports.ts';
 import type { ModuleRule } from './module-rule.ts';
-import { shippedSources } from './sources.ts';
+import { files, read, shippedSources } from './sources.ts';
 
 const sources = shippedSources();
 const exists = (path: string) => sources.has(path);
@@ -30,6 +30,40 @@ function pathTo(module: ModuleRule, from: string): string {
 test('every import follows the import rules', () => {
   assert.deepEqual(
     [...reports.values()].flatMap(({ faults }) => faults),
+    [],
+  );
+});
+
+test('no package reaches into another by a relative path, not even to its entry point', () => {
+  assert.deepEqual(faultsOf('cli/src/planted.ts', "import '@lockstep/locks';"), []);
+  assert.deepEqual(faultsOf('cli/src/planted.ts', "import '../../recipes/locks/src/index.ts';"), [
+    'cli/src/planted.ts:1: reaches into the package recipes/locks by the relative path ../../recipes/locks/src/index.ts; import an entry point by its name',
+  ]);
+});
+
+test('a style sheet imports only those of its own package', () => {
+  const imports = files
+    .filter((file) => file.endsWith('.css'))
+    .flatMap((file) =>
+      [...read(file).matchAll(/@import "(.*)"/g)].map(([, path]) => ({ file, path })),
+    );
+  assert.ok(imports.length >= 10, `${imports.length} imports`);
+  assert.deepEqual(
+    imports.filter(({ file, path }) => foreignPathFault(file, path) !== undefined),
+    [],
+  );
+});
+
+test('the tests of a package reach out of it only for the helpers of other tests', () => {
+  const tests = files.filter((file) => /^(?!test\/).*(\.test|\/test\/.*)\.ts$/.test(file));
+  const foreign = tests.flatMap((file) =>
+    importsOf(read(file))
+      .filter(({ specifier }) => foreignPathFault(file, specifier) !== undefined)
+      .map(({ specifier }) => `${file}: ${specifier}`),
+  );
+  assert.ok(foreign.length >= 100, `${foreign.length} imports`);
+  assert.deepEqual(
+    foreign.filter((line) => !/: .*\/test\//.test(line)),
     [],
   );
 });
@@ -189,6 +223,7 @@ describe('the import rules forbid', () => {
     ['server/src/service', "import './nowhere.ts'"],
     ['server/src/service', "import '@lockstep/client/src/connection/link.ts'"],
     ['server/src/new-room', "import './a.ts'"],
+    ['recipes/reboot-coordinator/src', "import '../../../cli/src/shell/index.ts'"],
     ['recipes/locks/src', "import '@lockstep/server'"],
     ['recipes/rendezvous/src', "import '@lockstep/server'"],
     ['recipes/rendezvous/src', "import '@lockstep/locks'"],

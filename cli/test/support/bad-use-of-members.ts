@@ -1,4 +1,4 @@
-import type { BadUse } from '../../../recipes/reboot-coordinator/test/support/bad-use-of-reboot.ts';
+import type { BadUse } from './bad-use-of-reboot.ts';
 
 /** Command lines with missing, extra or malformed arguments, by command, for `member`, `snapshot` and `migrate`. */
 export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {

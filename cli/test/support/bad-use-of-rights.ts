@@ -1,4 +1,4 @@
-import type { BadUse } from '../../../recipes/reboot-coordinator/test/support/bad-use-of-reboot.ts';
+import type { BadUse } from './bad-use-of-reboot.ts';
 
 /**
  * Command lines with missing, extra, malformed or contradictory arguments, by command, for `auth`, `user` and `role`.

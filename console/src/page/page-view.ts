@@ -21,9 +21,7 @@ import { clusterTag, tool } from './parts.ts';
 import { clusterLabel } from './site.ts';
 import { countText, keyText } from './wording.ts';
 
-export const fleetView = new OnDemand(
-  () => import('../../../recipes/reboot-coordinator/console/fleet-view.ts'),
-);
+export const fleetView = new OnDemand(() => import('../reboots/fleet-view.ts'));
 
 const titles: Readonly<Record<View, string>> = {
   overview: 'Overview',

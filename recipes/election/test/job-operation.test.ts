@@ -15,9 +15,9 @@ import {
   type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { wireOf } from '../../../client/src/connection/wire.ts';
 import { versionOf } from '../../../test/released/version.ts';
 import { startCluster } from '../../../test/support/contenders.ts';
+import { reportReplacedStore } from '../../../test/support/replaced-store.ts';
 import { clientOf } from '../../../test/support/versions.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 
@@ -356,7 +356,7 @@ test('after a restore, the runs since the backup are reported, and do not start 
   const backup = await client.get('job.last-run');
   await cluster.advance(2 * minuteMs);
   await client.put('job.last-run', backup?.value ?? '');
-  for (const run of [...wireOf(client).whenReplaced]) run();
+  reportReplacedStore(client);
   await cluster.advance(minuteMs);
   assert.deepEqual(
     [service.runs, service.missed],

@@ -1,7 +1,7 @@
 /** Compares the times of random cron expressions with a ledger that reads a wall clock every quarter of an hour. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../../server/src/core/base/random.ts';
+import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { CronSchedule } from '../src/cron-schedule.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../../server/src/core/base/random.ts';
 import { versionOf } from '../../../test/released/version.ts';
+import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
 import { badDays } from './support/application/bad-days.ts';

@@ -12,12 +12,7 @@ const run = promisify(execFile);
 
 test("a build of the command keeps the previous build's files, which running commands may still load", async () => {
   const project = temporaryDirectory();
-  for (const path of [
-    'package.json',
-    'packaging',
-    'cli/src',
-    'recipes/reboot-coordinator/command',
-  ]) {
+  for (const path of ['package.json', 'packaging', 'cli/src']) {
     cpSync(join(root, path), join(project, path), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'));

@@ -9,9 +9,9 @@ import {
   type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { Random } from '../../../../server/src/core/base/random.ts';
 import type { Ends } from '../../../../test/support/contest.ts';
 import type { NodeProcess } from '../../../../test/support/node-process.ts';
+import { Random } from '../../../../test/support/random.ts';
 import { type Replica, Replicas } from '../../../../test/support/replicas.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
 import { JobMonitor, type JobRules } from './job-monitor.ts';

@@ -1,0 +1,129 @@
+import { hostname } from 'node:os';
+import { checkedGroup, checkedId } from '@lockstep/reboot-coordinator';
+import {
+  applicationMachineId,
+  LinuxHost,
+  type LinuxHostOptions,
+  parseCheck,
+  parseSource,
+  readMachineId,
+} from '@lockstep/reboot-coordinator/node';
+import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
+import { durationMs, UsageError } from '../../shell/index.ts';
+import { labelsOf } from '../labels.ts';
+import { orUsageError } from '../usage-errors.ts';
+import type { AgentOptions } from './agent-options.ts';
+
+export interface AgentSettings {
+  readonly id: string;
+  readonly group: string;
+  readonly zone?: string | undefined;
+  readonly name: string;
+  readonly labels?: Labels | undefined;
+  readonly member?: string | undefined;
+  readonly pollMs: number;
+  readonly leaveWithinMs: number;
+  readonly verifyWithinMs: number;
+  /** In seconds, unlike the other times. */
+  readonly ttl: number;
+  readonly host: LinuxHostOptions;
+}
+
+const timerMsMax = 24 * 24 * 3_600_000;
+const ttlMin = 5;
+
+/** @throws UsageError; InvalidError if the id or the group is invalid; HostError if the machine id is invalid. */
+export async function agentSettings(options: AgentOptions): Promise<AgentSettings> {
+  const { source, check, ready, zone, name } = options;
+  const member = typeof options.member === 'string' ? options.member : undefined;
+  checkedGroup(options.group);
+  const times = {
+    pollMs: timeOf(options.poll, '--poll'),
+    leaveWithinMs: timeOf(options.leaveWithin, '--leave-within'),
+    verifyWithinMs: timeOf(options.verifyWithin, '--verify-within'),
+  };
+  const hookTimeoutMs = timeOf(options.hookTimeout, '--hook-timeout');
+  const sources = source?.map((one) => orUsageError(() => parseSource(one), '--source'));
+  for (const one of check ?? []) orUsageError(() => parseCheck(one), '--check');
+  for (const one of ready ?? []) orUsageError(() => parseCheck(one), '--ready');
+  for (const [flag, text] of Object.entries({
+    '--zone': zone,
+    '--name': name,
+    '--member': member,
+  })) {
+    if (text?.trim() === '') throw new UsageError(`${flag} is empty: omit it, or give a value`);
+  }
+  const host = {
+    hookTimeoutMs,
+    sources,
+    checks: check,
+    readyChecks: ready,
+    runsStoreCommands: options.storeCommands,
+    ...commandsOf(options),
+    userGraceMs:
+      options.userGrace === undefined ? undefined : timeOf(options.userGrace, '--user-grace'),
+    root: options.root,
+    bootIdFile: options.bootIdFile,
+    hardwareIdFile: options.hardwareIdFile,
+  };
+  checkHost(host);
+  const { label } = options;
+  const labels = labelsOf(label);
+  const id = checkedId(options.id ?? applicationMachineId(await readMachineId(options.root)));
+  return {
+    ...times,
+    id,
+    group: options.group,
+    name: name ?? hostname(),
+    labels,
+    zone,
+    member,
+    ttl: ttlOf(options.ttl),
+    host,
+  };
+}
+
+const commandFlags = {
+  drain: 'drainCommand',
+  undrain: 'undrainCommand',
+  rebootCommand: 'rebootCommand',
+  versionCommand: 'versionCommand',
+  targetCommand: 'targetCommand',
+  lastIf: 'lastCommand',
+} as const;
+
+function commandsOf(options: AgentOptions): LinuxHostOptions {
+  const commands: Record<string, string> = {};
+  for (const [flag, name] of Object.entries(commandFlags)) {
+    const line = options[flag as keyof typeof commandFlags];
+    if (line !== undefined) commands[name] = line;
+    if (line?.trim() === '') {
+      const shown = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+      throw new UsageError(`--${shown} is empty: omit it, or give a shell command`);
+    }
+  }
+  return commands;
+}
+
+/** Reports empty commands before the agent starts. */
+function checkHost(options: LinuxHostOptions): void {
+  try {
+    new LinuxHost(options);
+  } catch (error) {
+    throw error instanceof PolicyError ? new UsageError(error.message) : error;
+  }
+}
+
+function timeOf(given: string, flag: string): number {
+  const ms = durationMs(given, flag);
+  if (ms <= timerMsMax) return ms;
+  throw new UsageError(`${flag} is "${given}"; it must be at most 576h (24 days)`);
+}
+
+function ttlOf(given: string): number {
+  const ttl = durationMs(given, '--ttl') / 1_000;
+  if (Number.isInteger(ttl) && ttl >= ttlMin) return ttl;
+  throw new UsageError(
+    `--ttl is "${given}"; it must be a whole number of seconds, ${ttlMin} or more`,
+  );
+}

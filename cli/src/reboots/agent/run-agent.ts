@@ -1,0 +1,191 @@
+import { type Client, DeniedError } from '@lockstep/client';
+import { Agent, coordinate } from '@lockstep/reboot-coordinator';
+import { utcTime } from '@lockstep/reboot-coordinator/description';
+import {
+  conditionCheck,
+  findLocalMember,
+  LinuxHost,
+  type LinuxHostOptions,
+  previewAgent,
+  StateDirectory,
+  storeKeyCheck,
+} from '@lockstep/reboot-coordinator/node';
+import { answerAlive } from '../../shell/alive.ts';
+import {
+  type Answer,
+  type Context,
+  exitCodes,
+  formatted,
+  printableText,
+  show,
+  untilStopped,
+  warn,
+  withClient,
+} from '../../shell/index.ts';
+import { onReload } from '../../shell/on-reload.ts';
+import { SystemdNotifications } from '../../systemd/notifications.ts';
+import { closeWithoutStore } from '../close-without-store.ts';
+import { withoutRepeats } from '../without-repeats.ts';
+import type { AgentOptions } from './agent-options.ts';
+import { type AgentSettings, agentSettings } from './agent-settings.ts';
+import { optionWarnings, storeWarnings } from './agent-warnings.ts';
+
+export async function runAgent(context: Context, options: AgentOptions): Promise<Answer | number> {
+  const settings = await agentSettings(options);
+  for (const warning of optionWarnings(options)) warn(context.io, warning);
+  if (options.dryRun === true) return dryRun(context, settings, options);
+  context.io.dropUnwritable();
+  const directory = await StateDirectory.open(options.stateDir);
+  // The client reads its certificate for each connection, so there is nothing to reload.
+  const forget = onReload(context.io, () => {});
+  answerAlive();
+  const systemd = new SystemdNotifications(context.io);
+  try {
+    return await untilStopped(context, async (client, signal) => {
+      const log = (line: string): void => printEvent(context, line);
+      const host = new LinuxHost({
+        ...hostOptions(context, settings, { client, log }),
+        stateDirectory: directory.path,
+      });
+      const disabled = await host.disabledService(signal);
+      const warnings = [
+        ...(await host.rivals(signal)),
+        ...(disabled === undefined ? [] : [disabled]),
+      ];
+      for (const warning of warnings) warn(context.io, warning);
+      const { credential } = directory;
+      const stop = (): void => {
+        systemd.stopping();
+        void closeWithoutStore(client);
+      };
+      signal.addEventListener('abort', stop, { once: true });
+      systemd.ready();
+      await run(context, { client, host, settings, credential, options }, signal);
+      return exitCodes.ok;
+    });
+  } finally {
+    forget();
+    await directory.close();
+  }
+}
+
+async function dryRun(
+  context: Context,
+  settings: AgentSettings,
+  options: AgentOptions,
+): Promise<Answer> {
+  const { io } = context;
+  return withClient(context, async (client) => {
+    const log = (line: string): void => warn(io, line);
+    const host = hostOptions(context, settings, { client, log });
+    const values: Record<string, unknown> = {};
+    const { signal } = new AbortController();
+    const member = settings.member ?? (await memberFinder(context, client, options)?.(signal));
+    const preview = { ...settings, member, host, stateDirectory: options.stateDir };
+    for await (const finding of previewAgent(client, preview)) {
+      const { name, value, lines } = finding;
+      values[name === 'dry run' ? 'dryRun' : name] = value;
+      const text = lines.map(
+        (line, at) => `${(at === 0 ? name : '').padEnd(9)}${printableText(line)}`,
+      );
+      await show(context, { jsonLines: [], text });
+    }
+    return { json: values, text: '' };
+  });
+}
+
+/** Returns the option `findMember` of the agent. */
+function memberFinder(
+  { io }: Context,
+  client: Client,
+  { member }: AgentOptions,
+): ((signal: AbortSignal) => Promise<string | undefined>) | undefined {
+  if (member !== undefined) return undefined;
+  let lastWarning: string | undefined;
+  return async (signal) => {
+    const { name, warning } = await findLocalMember(client, signal);
+    if (warning !== undefined && warning !== lastWarning) warn(io, printableText(warning));
+    lastWarning = warning;
+    return name;
+  };
+}
+
+function hostOptions(
+  { io }: Context,
+  { id, host }: AgentSettings,
+  { client, log }: { readonly client: Client; readonly log: (line: string) => void },
+): LinuxHostOptions {
+  return {
+    ...host,
+    keyCheck: storeKeyCheck(client, id),
+    env: { ...io.env },
+    log: (line) => log(printableText(line)),
+  };
+}
+
+interface Parts {
+  readonly client: Client;
+  readonly host: LinuxHost;
+  readonly settings: AgentSettings;
+  readonly credential: string;
+  readonly options: AgentOptions;
+}
+
+async function run(context: Context, parts: Parts, signal: AbortSignal): Promise<void> {
+  const { client, host, settings, credential, options } = parts;
+  const onEvent = (event: string): void => printEvent(context, event);
+  const { id, group, zone, name, labels, member, ttl, pollMs, leaveWithinMs, verifyWithinMs } =
+    settings;
+  const agent = new Agent(client, {
+    host,
+    id,
+    group,
+    name,
+    credential,
+    ttl,
+    pollMs,
+    leaveWithinMs,
+    verifyWithinMs,
+    zone,
+    member,
+    findMember: memberFinder(context, client, options),
+    labels,
+    decommissionOnStop: options.decommissionOnStop ?? false,
+    onEvent,
+  });
+  onEvent(`runs for ${name} (id ${id}) of the group ${group}, boot ${await host.bootId()}`);
+  const over = new AbortController();
+  const until = AbortSignal.any([signal, over.signal]);
+  // If the agent or the coordinator fails, stop both, so that the service manager restarts them.
+  const tasks = [
+    agent.run(until).finally(() => over.abort()),
+    storeWarnings(client, options, until).then((all) => {
+      for (const warning of all) warn(context.io, warning);
+    }),
+  ];
+  if (options.coordinate) {
+    const report = withoutRepeats(onEvent);
+    const onTrouble = (message: string, error: unknown): void =>
+      report(error instanceof DeniedError ? cannotCoordinate : `coordinator: ${message}`);
+    const checkConditions = conditionCheck(client, { ...context.io.env }, settings.host);
+    const coordinating = coordinate(client, {
+      signal: until,
+      identity: name,
+      checkConditions,
+      onTrouble,
+    });
+    tasks.push(coordinating.finally(() => over.abort()));
+  }
+  const results = await Promise.allSettled(tasks);
+  const failure = results.find((result) => result.status === 'rejected');
+  if (failure !== undefined) throw failure.reason;
+}
+
+const cannotCoordinate =
+  'this agent cannot grant slots, because its user has too few rights: start it with --no-coordinate, and run "lockstep reboot serve"';
+
+function printEvent(context: Context, event: string): void {
+  const at = Date.now();
+  const line = `${utcTime(at)}  ${printableText(event)}\n`;
+  context.io.stdout.write(formatted(context, { json: { at, event }, text: line }));
+}

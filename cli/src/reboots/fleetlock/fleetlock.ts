@@ -1,0 +1,90 @@
+import {
+  group,
+  type OptionsOf,
+  readGivenFile,
+  UsageError,
+  verb,
+  waitTime,
+} from '../../shell/index.ts';
+import type { FleetLockTarget } from './fleetlock-call.ts';
+
+const holderOptions = {
+  '--url <url>': { help: 'URL of the server, without /v1/...', required: true },
+  '--group <name>': { help: 'group of the slot', required: true },
+  '--id <text>': { help: 'id of the holder, the same for lock and unlock', required: true },
+  '--token-file <file>': 'file with the token of the group',
+} as const;
+
+export const fleetlock = group({
+  name: 'fleetlock',
+  summary: 'hold a slot during a job',
+  description: 'Holds a slot of any FleetLock server during a job, as a host does during a reboot.',
+  verbs: [
+    verb({
+      usage: 'lock',
+      summary: 'wait for a slot of a group',
+      description:
+        'Waits for a slot, and holds it until "fleetlock unlock", even if the job exits before.',
+      options: {
+        ...holderOptions,
+        '--wait <duration>': 'maximum time to wait (no limit)',
+      },
+      help: `
+Exit codes: 0 a slot is held, 1 refused (unknown group or wrong token), 2 no answer for the time of
+--timeout, 121 no slot was free within --wait. If a job is killed while it waits, it may still get a
+slot: run "fleetlock unlock" in any case. To trust a private CA, set NODE_EXTRA_CA_CERTS.`,
+      examples:
+        'lockstep reboot fleetlock lock --url http://127.0.0.1:3333 --group jobs --id job-1 --wait 10m',
+      async run(context, { wait, ...holder }) {
+        const limit = waitTime(wait);
+        const { callUntilDone } = await import('./fleetlock-call.ts');
+        return callUntilDone(context, 'pre-reboot', await targetOf(holder), limit);
+      },
+    }),
+    verb({
+      usage: 'unlock',
+      summary: 'release the slot of a group',
+      description: 'Releases the slot. Also succeeds if no slot is held.',
+      options: holderOptions,
+      examples:
+        'lockstep reboot fleetlock unlock --url http://127.0.0.1:3333 --group jobs --id job-1',
+      async run(context, holder) {
+        const { callUntilDone } = await import('./fleetlock-call.ts');
+        return callUntilDone(context, 'steady-state', await targetOf(holder), waitTime(undefined));
+      },
+    }),
+  ],
+});
+
+async function targetOf(options: OptionsOf<typeof holderOptions>): Promise<FleetLockTarget> {
+  const { group, id, tokenFile } = options;
+  if (!/^[a-zA-Z0-9.-]+$/.test(group)) {
+    throw new UsageError(
+      `--group is ${JSON.stringify(group)}; it must consist of letters, digits, "." and "-"`,
+    );
+  }
+  if (id.trim() === '')
+    throw new UsageError('--id is empty; give an id for the holder of the slot');
+  return { url: urlOf(options.url), group, id, token: await tokenOf(tokenFile) };
+}
+
+function urlOf(text: string): URL {
+  try {
+    const url = new URL(text);
+    if (url.protocol === 'http:' || url.protocol === 'https:') return url;
+  } catch {
+    // Reported below.
+  }
+  throw new UsageError(
+    `--url is ${JSON.stringify(text)}; it must be a URL such as http://127.0.0.1:3333`,
+  );
+}
+
+async function tokenOf(file: string | undefined): Promise<string | undefined> {
+  if (file === undefined) return undefined;
+  const token = `${await readGivenFile(file, '--token-file')}`.trim();
+  if (/^[\x21-\x7e]+$/.test(token)) return token;
+  throw new UsageError(
+    `--token-file ${file} must contain a single word of printable ASCII characters`,
+  );
+}

@@ -1,0 +1,122 @@
+import { type Client, LockstepError, pause } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal';
+import { Operator } from '@lockstep/reboot-coordinator';
+import { logLine } from '@lockstep/reboot-coordinator/description';
+import {
+  RebootServer,
+  type RebootServerOptions,
+  type RebootServerTls,
+} from '@lockstep/reboot-coordinator/node';
+import { answerAlive } from '../../shell/alive.ts';
+import {
+  type Context,
+  exitCodes,
+  formatted,
+  ourIdentity,
+  print,
+  printableText,
+  warn,
+  withClient,
+} from '../../shell/index.ts';
+import { onReload } from '../../shell/on-reload.ts';
+import { SystemdNotifications } from '../../systemd/notifications.ts';
+import { closeWithoutStore } from '../close-without-store.ts';
+import { withoutRepeats } from '../without-repeats.ts';
+
+const historyRetryMs = 2_000;
+/** The interval at which renewed certificates are read, also without SIGHUP. */
+const reloadMs = 60 * 60_000;
+
+/** @param readTls reads the certificates; it is called again to renew them. */
+export async function runServer(
+  context: Context,
+  settings: Omit<RebootServerOptions, 'identity' | 'tls' | 'onTrouble'>,
+  readTls: () => Promise<RebootServerTls | undefined>,
+): Promise<number> {
+  const { io } = context;
+  const tls = await readTls();
+  const { basePath, coordinates } = settings;
+  const stopping = new AbortController();
+  const release = io.onStop(() => {
+    if (stopping.signal.aborted) process.exit(130);
+    stopping.abort();
+    warn(io, 'shutting down; press Ctrl-C again to exit immediately');
+  });
+  answerAlive();
+  const systemd = new SystemdNotifications(io);
+  let reload = async (): Promise<void> => {};
+  const forget = onReload(io, () => void reload());
+  const reloads = setInterval(() => reload(), reloadMs);
+  let hasTrouble = false;
+  const serve = async (client: Client): Promise<number> => {
+    const server = await RebootServer.start(client, {
+      ...settings,
+      identity: ourIdentity(),
+      tls,
+      onTrouble: withoutRepeats((message) => {
+        hasTrouble = true;
+        warn(io, printableText(message));
+      }),
+    });
+    reload = async () => {
+      try {
+        const renewed = await readTls();
+        if (renewed !== undefined) server.renewTls(renewed);
+      } catch (error) {
+        const reason = messageOf(error);
+        warn(io, `the old certificate stays in use, because the new files are invalid: ${reason}`);
+      }
+    };
+    const base = `${tls === undefined ? 'http' : 'https'}://${server.address}`;
+    const role = coordinates ? 'grants slots while it is elected to, and serves' : 'serves';
+    await print(io, `Lockstep ${role} FleetLock at ${base}${basePath ?? ''}\n`);
+    systemd.ready();
+    const log = followHistory(context, client, stopping.signal);
+    const late = setTimeout(() => {
+      if (server.contactAgeMs !== undefined || hasTrouble) return;
+      const where = context.endpoints.join(', ');
+      warn(io, `no member answers at ${where} yet; FleetLock requests get status 503 until then`);
+    }, context.timeoutMs);
+    try {
+      await Promise.race([aborted(stopping.signal), server.failed, log]);
+      return exitCodes.ok;
+    } finally {
+      clearTimeout(late);
+      systemd.stopping();
+      const closing = closeWithoutStore(client);
+      await server.stop();
+      if (client.isConnected) await closing;
+    }
+  };
+  try {
+    return await withClient(context, serve, { learnEndpoints: true, exactlyOnce: true });
+  } finally {
+    release();
+    forget();
+    clearInterval(reloads);
+  }
+}
+
+/** Prints new rows of the history to standard error. Continues after errors, which the server reports. */
+async function followHistory(context: Context, client: Client, signal: AbortSignal): Promise<void> {
+  const operator = new Operator(client, { by: 'serve' });
+  while (!signal.aborted) {
+    try {
+      for await (const entry of operator.followHistory({ limit: 0, signal })) {
+        const text = (): string[] => [printableText(logLine(entry))];
+        context.io.stderr.write(formatted(context, { json: entry, text }));
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!(error instanceof LockstepError) || error.code === 'closed') throw error;
+      await pause(client.clock, historyRetryMs, signal);
+    }
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

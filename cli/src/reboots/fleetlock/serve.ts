@@ -1,0 +1,83 @@
+import type { RebootServerTls } from '@lockstep/reboot-coordinator/node';
+import {
+  durationMs,
+  type OptionsOf,
+  readGivenFile,
+  repeated,
+  UsageError,
+  verb,
+} from '../../shell/index.ts';
+
+const serveOptions = {
+  '--listen <host:port>': { help: 'listen address', default: '127.0.0.1:3333' },
+  '--hold <duration>': { help: 'maximum time that a request waits for a slot', default: '10s' },
+  '--base-path <path>': 'path prefix of /v1/pre-reboot and /v1/steady-state (/)',
+  '--notify <url>': {
+    help: 'webhook to which events are sent; can be repeated',
+    collect: repeated,
+    default: [],
+  },
+  '--no-coordinate': 'do not grant slots from this server',
+  '--cert-file <file>': 'serve HTTPS with this certificate',
+  '--key-file <file>': 'private key of --cert-file',
+  '--client-ca <file>': 'require client certificates that are signed by this CA',
+  '--client-cert-groups': 'require the group of a request as CN or OU of the client certificate',
+};
+
+/** Clients time out if a request takes longer. */
+const holdMsMax = 25 * 60_000;
+
+export const serve = verb({
+  usage: 'serve',
+  summary: 'grant slots, and serve FleetLock, metrics and health',
+  description:
+    'Serves the FleetLock protocol for Fedora CoreOS and other hosts, /metrics and /healthz, ' +
+    'and grants slots while elected as coordinator. Prints events to standard error. Runs ' +
+    'until Ctrl-C.',
+  options: serveOptions,
+  help: `
+Several servers can run at the same time: all serve FleetLock, and one of them grants slots. Declare
+groups with "lockstep reboot groups set". A waiting request is answered as soon as a slot is free. A
+client that disconnects keeps its position in the queue, but gets no slot. While the store is
+unreachable, requests get status 503, and no host reboots.`,
+  examples: `
+lockstep reboot serve
+# listen on all interfaces, and send events to a webhook
+lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/1`,
+  async run(context, options) {
+    context.io.dropUnwritable();
+    const { hold, listen, basePath, notify, coordinate: coordinates } = options;
+    const holdMs = durationMs(hold, '--hold');
+    if (holdMs < 1_000 || holdMs > holdMsMax) {
+      throw new UsageError(`--hold is "${hold}"; it must be 1s to 25m`);
+    }
+    const { runServer } = await import('./run-server.ts');
+    return runServer(context, { listen, holdMs, basePath, notify, coordinates }, () =>
+      tlsOf(options),
+    );
+  },
+});
+
+async function tlsOf(
+  options: OptionsOf<typeof serveOptions>,
+): Promise<RebootServerTls | undefined> {
+  const { certFile: cert, keyFile: key, clientCa, clientCertGroups = false } = options;
+  if (cert === undefined && key === undefined) {
+    if (clientCa !== undefined)
+      throw new UsageError('--client-ca requires --cert-file and --key-file');
+    if (clientCertGroups) throw new UsageError('--client-cert-groups requires --client-ca');
+    return undefined;
+  }
+  if (cert === undefined || key === undefined) {
+    throw new UsageError('--cert-file and --key-file must be used together');
+  }
+  if (clientCertGroups && clientCa === undefined) {
+    throw new UsageError('--client-cert-groups requires --client-ca');
+  }
+  return {
+    cert: await readGivenFile(cert, '--cert-file'),
+    key: await readGivenFile(key, '--key-file'),
+    clientCa: clientCa === undefined ? undefined : await readGivenFile(clientCa, '--client-ca'),
+    clientCertGroups,
+  };
+}

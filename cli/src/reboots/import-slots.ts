@@ -1,0 +1,93 @@
+import type { ImportOutcome } from '@lockstep/reboot-coordinator';
+import type { ImportedHolder } from '@lockstep/reboot-coordinator/node';
+import {
+  type GroupElsewhere,
+  type OtherCoordinator,
+  readSlotsElsewhere,
+} from '@lockstep/reboot-coordinator/policy';
+import {
+  type Answer,
+  type Context,
+  printableText,
+  readGivenFile,
+  UsageError,
+} from '../shell/index.ts';
+import { withOperator } from './operator.ts';
+import { orUsageError } from './usage-errors.ts';
+
+interface Plan {
+  readonly group: GroupElsewhere;
+  readonly holders: readonly ImportedHolder[];
+}
+
+/** @param groupMap entries of the form `THERE=HERE`. */
+export async function importSlots(
+  context: Context,
+  from: OtherCoordinator,
+  file: string,
+  {
+    group,
+    groupMap,
+    apply,
+  }: { group: string | undefined; groupMap: readonly string[]; apply: boolean },
+): Promise<Answer> {
+  const text = `${await readGivenFile(file)}`;
+  const names = namesOf(groupMap);
+  const given = group === undefined ? { names } : { names, group };
+  const groups = orUsageError(() => readSlotsElsewhere(from, text, given));
+  const { importedHolder } = await import('@lockstep/reboot-coordinator/node');
+  const results = await withOperator(context, async (operator) => {
+    const results: { readonly plan: Plan; readonly outcome: ImportOutcome }[] = [];
+    for (const group of groups) {
+      const holders = group.holders.map((id) => importedHolder(from, id));
+      const ids = holders.map(({ id }) => ({ id }));
+      const what = { group: group.group, max: group.max, holders: ids, from };
+      const outcome = await (apply ? operator.importHolders(what) : operator.previewImport(what));
+      results.push({ plan: { group, holders }, outcome });
+    }
+    return results;
+  });
+  const values = results.map(({ plan, outcome }) => ({
+    group: plan.group.group,
+    source: plan.group.source,
+    max: plan.group.max,
+    holders: plan.holders,
+    ...outcome,
+  }));
+  const lines = results.flatMap(({ plan, outcome }) => linesOf(plan, outcome));
+  const end = apply ? 'done' : 'nothing was written: --apply does it';
+  return { json: { from, applied: apply, groups: values }, text: [...lines, end] };
+}
+
+function namesOf(given: readonly string[]): ReadonlyMap<string, string> {
+  return new Map(
+    given.map((one) => {
+      const [, there = '', here] = /^(.*)=([^=]+)$/.exec(one) ?? [];
+      if (here !== undefined) return [there, here] as const;
+      throw new UsageError(
+        `--group-map is "${one}"; it must be THERE=HERE, for example old.web=web, or =web for the group without a name`,
+      );
+    }),
+  );
+}
+
+function linesOf({ group, holders }: Plan, outcome: ImportOutcome): string[] {
+  const { max, source } = group;
+  const { isDeclared, isPaused, imported } = outcome;
+  const from = source === group.group ? '' : ` (there "${printableText(source)}")`;
+  const limit = isDeclared
+    ? `declared with limit ${Math.max(1, max)}`
+    : 'declared already, and kept';
+  const frozen = isPaused ? `, and paused, since its limit there is ${max}` : '';
+  return [
+    `${printableText(group.group)}${from}: ${limit}${frozen}`,
+    ...(holders.length === 0 ? ['  nobody holds a slot'] : []),
+    ...holders.map(({ id, was }) => {
+      const as = was === undefined ? '' : ` (machine id ${printableText(was)})`;
+      const what = imported.includes(id)
+        ? 'holds a slot, rebooting'
+        : 'has a record already, which is kept';
+      return `  ${printableText(id)}${as}: ${what}`;
+    }),
+  ];
+}

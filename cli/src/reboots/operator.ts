@@ -1,0 +1,16 @@
+import type { Client } from '@lockstep/client';
+import type { Operator } from '@lockstep/reboot-coordinator';
+import { type Context, ourName, withClient } from '../shell/index.ts';
+
+export function withOperator<Result>(
+  context: Context,
+  use: (operator: Operator, client: Client) => Promise<Result>,
+): Promise<Result> {
+  return withClient(context, async (client) => use(await operatorOf(client), client));
+}
+
+/** Returns an operator whose orders have the name of this user in the history. */
+export async function operatorOf(client: Client): Promise<Operator> {
+  const { Operator } = await import('@lockstep/reboot-coordinator');
+  return new Operator(client, { by: ourName() });
+}

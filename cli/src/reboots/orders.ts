@@ -1,0 +1,320 @@
+import type { Operator, Order, Scope } from '@lockstep/reboot-coordinator';
+import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
+import {
+  type Answer,
+  type Context,
+  counted,
+  isAffirmed,
+  type OptionsOf,
+  printableText,
+  repeated,
+  UsageError,
+  verb,
+  warn,
+} from '../shell/index.ts';
+import { withOperator } from './operator.ts';
+import { lengthOf, once } from './option-values.ts';
+
+const targetOptions = {
+  '--host <host>': { help: 'a host, given by id or name', collect: once },
+  '--label <label>': {
+    help: 'all present hosts with this label; can be repeated',
+    collect: repeated,
+  },
+  '--group <name>': { help: 'a group', collect: once },
+  '--os-version <version>': { help: 'reboots into this version, in all groups', collect: once },
+  '--all': 'the whole fleet',
+  '--reason <text>': 'reason, shown by "status" and "history"',
+};
+
+/** Makes the examples work without a fleet. */
+const hostForATry = `
+# add a host for this example
+echo '{"total_slots":1,"holders":["web-1"]}' > web-1.json
+lockstep reboot import airlock web-1.json --group web --apply`;
+
+export const orderVerbs = [
+  verb({
+    usage: 'pause',
+    summary: 'stop reboots of a host, a group, a version or the fleet',
+    description:
+      'Stops grants of slots to a host, a group, all hosts that would reboot into an OS ' +
+      'version, or the whole fleet, until "resume". Hosts that hold a slot and have not gone ' +
+      'down yet release it. Reboots that have begun continue.',
+    options: {
+      '--for <duration>': 'end the pause after this time: 8h, 14d',
+      ...targetOptions,
+    },
+    examples: `
+lockstep reboot pause --group web --reason 'the sale is on' --for 14d
+lockstep reboot pause --os-version 6.1.0-32-amd64 --reason 'breaks the RAID driver'
+lockstep reboot pause --all`,
+    parse: (options) => ({ ...options, time: lengthOf(options.for) }),
+    run(context, { for: length, time, ...target }) {
+      const paused = length === undefined ? 'is paused' : `is paused for ${length}`;
+      const onLonger = (earlier: Order): void =>
+        warn(
+          context.io,
+          `the longer pause by ${printableText(orderText(earlier))} stays; to shorten it, resume first`,
+        );
+      return toTarget(context, target, {
+        order: 'pause',
+        send: (operator, scope, reason) => operator.pause(scope, reason, { ...time, onLonger }),
+        done: `${paused}; hosts that have not gone down yet release their slots`,
+      });
+    },
+  }),
+  verb({
+    usage: 'resume',
+    summary: 'end a pause, a breaker or the quarantine of a host',
+    description:
+      'Ends a pause. For a group or the fleet, also closes breakers and resets their failure ' +
+      'counts. For an OS version, earlier failures no longer block it. For a host, also ends a ' +
+      'quarantine after repeated reboots, and cancels an order to reboot "now". A paused host keeps the order of its group.',
+    options: targetOptions,
+    examples: `
+lockstep reboot resume --group web
+lockstep reboot resume --all --reason 'the image is fixed'`,
+    run: (context, target) =>
+      toTarget(context, target, {
+        order: 'resume',
+        send: (operator, scope, reason) => operator.resume(scope, reason),
+        done: 'continues',
+      }),
+  }),
+  verb({
+    usage: 'now [host]',
+    summary: 'reboot a host before all others, or each host of a group once',
+    description:
+      'Reboots a host before all others of its group, even if no reboot is needed. Limits, ' +
+      'windows, pauses and checks still apply. Only a host whose checks are red when you give ' +
+      'the order goes although other hosts are down, too: make sure that it serves nothing.',
+    options: {
+      '--group <name>': {
+        help: 'instead of a host: reboot each host of this group once, as for an update',
+        collect: once,
+      },
+      '--reason <text>': 'reason, for the history',
+      '--ignore-windows':
+        'also reboot outside of the windows and during blackouts; requires --reason',
+      '--for <duration>':
+        'end the order after this time if the host got no slot (1h with --ignore-windows, otherwise never)',
+    },
+    examples: `${hostForATry}
+lockstep reboot now web-1 --reason 'a new kernel'
+lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
+    parse({ host, group, reason = '', for: length, ignoreWindows = false }) {
+      const order = { reason, length, ignoresWindows: ignoreWindows };
+      if (host === undefined) {
+        if (group === undefined) throw new UsageError('missing host; give a host or --group');
+        return { group, order };
+      }
+      if (group !== undefined) throw new UsageError('a host and --group cannot be used together');
+      if (ignoreWindows && reason.trim() === '') {
+        throw new UsageError('--ignore-windows requires --reason, which the history records');
+      }
+      return { host, order, time: lengthOf(length) };
+    },
+    run: (context, { host, group, order, time }) =>
+      host === undefined ? groupNow(context, group, order) : hostNow(context, host, order, time),
+  }),
+  verb({
+    usage: 'release <host>',
+    summary: 'release the slot of a host that cannot release it',
+    description:
+      'Releases the slot of a host, so that other hosts can reboot. Use it only if the host ' +
+      'cannot release the slot itself. If the host comes back, it cannot use the old slot.',
+    options: { '--reason <text>': 'reason, for the history (required)' },
+    examples: `${hostForATry}
+lockstep reboot release web-1 --reason 'its board is broken'`,
+    parse({ host, reason = '' }) {
+      if (reason.trim() !== '') return { host, reason };
+      throw new UsageError('missing --reason; the history records why a slot was released');
+    },
+    run(context, { host, reason }) {
+      const done = 'holds no slot any more';
+      return toHost(context, host, { order: 'release', reason, done }, (operator, id) =>
+        operator.release(id, reason),
+      );
+    },
+  }),
+  verb({
+    usage: 'confirm <host>',
+    summary: 'accept a refused machine as the host',
+    description:
+      'Accepts the machine whose agent was refused: the host itself, with another mainboard or ' +
+      'without its state directory, or its replacement. "status" describes the machine. The ' +
+      'host keeps its slot, its place in the queue and its pause. The earlier machine then ' +
+      'counts as the clone.',
+    options: {
+      '--reason <text>': 'reason, for the history',
+      '--boot-id <id>': 'boot id of the machine, if several were refused',
+    },
+    examples: `
+# what "status" says about web-1: another machine asks to be this host
+lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
+    run: (context, { host, reason = '', bootId }) =>
+      withOperator(context, async (operator) => {
+        const id = await operator.idOf(host);
+        const machine = await operator.confirm(id, reason, { bootId });
+        const line = `${host} is now the machine in the boot ${machine.bootId} (${machine.why}); its agent is accepted when it tries again`;
+        return {
+          json: { order: 'confirm', host: id, bootId: machine.bootId, why: machine.why, reason },
+          text: [printableText(line)],
+        };
+      }),
+  }),
+  verb({
+    usage: 'decommission <host>',
+    summary: 'remove a host permanently, and release its slot',
+    description:
+      'Removes the record and the slot of a host. Its failures still count for breakers. If ' +
+      'its agent is running, it exits; when started again, as by systemd, it registers as a new ' +
+      'host, so stop and disable the agent first. A pause ' +
+      'of the host lasts until "lockstep reboot resume --host".',
+    options: { '--reason <text>': 'reason, for the history' },
+    examples: `${hostForATry}
+lockstep reboot decommission web-1 --reason 'scaled down'`,
+    run(context, { host, reason = '' }) {
+      const done = 'is gone: its record and its slot are removed';
+      return toHost(context, host, { order: 'decommission', reason, done }, (operator, id) =>
+        operator.decommission(id, reason),
+      );
+    },
+  }),
+];
+
+interface TargetOrder {
+  readonly order: string;
+  readonly send: (operator: Operator, scope: Scope, reason: string) => Promise<void>;
+  readonly done: string;
+}
+
+async function toTarget(
+  context: Context,
+  options: OptionsOf<typeof targetOptions>,
+  { order, send, done }: TargetOrder,
+): Promise<Answer> {
+  const { all = false, group, host, osVersion: version, label, reason = '' } = options;
+  const { hostsWith, labelsOf } = await import('./labels.ts');
+  const { showLabels } = await import('@lockstep/reboot-coordinator/policy');
+  const labels = labelsOf(label);
+  const targets = [all ? true : undefined, group, host, version, labels];
+  const given = targets.filter((one) => one !== undefined);
+  if (given.length !== 1) {
+    const fault = given.length === 0 ? 'missing target' : 'more than one target';
+    throw new UsageError(`${fault}; give one of --host, --label, --group, --os-version and --all`);
+  }
+  if (labels !== undefined) {
+    const hosts = await withOperator(context, async (operator) => {
+      const status = await operator.status();
+      const found = hostsWith(status.hosts, labels).map(({ id }) => id);
+      for (const id of found) await send(operator, { host: id }, reason);
+      return found;
+    });
+    const title = hosts.length === 1 ? '1 host' : `each of ${hosts.length} hosts`;
+    return {
+      json: { order, hosts, reason },
+      text: `${title} with ${showLabels(labels)} ${done}\n`,
+    };
+  }
+  const scope = await withOperator(context, async (operator) => {
+    let scope: Scope = 'fleet';
+    if (group !== undefined) scope = { group };
+    if (version !== undefined) scope = { version };
+    if (host !== undefined) scope = { host: await operator.idOf(host) };
+    await send(operator, scope, reason);
+    return scope;
+  });
+  const title = scope === 'fleet' ? 'the fleet' : printableText(group ?? host ?? version ?? '');
+  const value = { order, ...(scope === 'fleet' ? { all: true } : scope), reason };
+  return { json: value, text: `${title} ${done}\n` };
+}
+
+interface NowOrder {
+  readonly reason: string;
+  /** `--for` as typed. */
+  readonly length: string | undefined;
+  readonly ignoresWindows: boolean;
+}
+
+async function groupNow(
+  context: Context,
+  group: string,
+  { reason, length, ignoresWindows }: NowOrder,
+): Promise<Answer> {
+  const name = printableText(group);
+  if (ignoresWindows) {
+    throw new UsageError(
+      `--ignore-windows is for a single host; for a group, add: lockstep reboot groups open ${name} --reason WHY`,
+    );
+  }
+  const time = lengthOf(length);
+  const hosts = await withOperator(context, async (operator) => {
+    const ordered = await operator.nowInGroup(group, reason, time);
+    const isOrdered = new Set(ordered);
+    const status = await operator.status().catch(() => undefined);
+    for (const host of status?.hosts ?? []) {
+      if (host.group !== group || host.via !== 'agent' || isOrdered.has(host.id)) continue;
+      warn(
+        context.io,
+        printableText(`${host.name ?? host.id} got no order, because it held a slot`),
+      );
+    }
+    return ordered;
+  });
+  const line = `${counted(hosts.length, 'host')} of ${name} will reboot once; limits, windows, pauses and checks still apply`;
+  return { json: { order: 'now', group, hosts, reason }, text: [line] };
+}
+
+async function hostNow(
+  context: Context,
+  host: string,
+  { reason, length, ignoresWindows }: NowOrder,
+  time: ReturnType<typeof lengthOf>,
+): Promise<Answer> {
+  const { policyDefaults } = await import('@lockstep/reboot-coordinator/policy');
+  const rules = ignoresWindows ? 'limits, pauses' : 'limits, windows, pauses';
+  const end = ignoresWindows
+    ? (length ?? durationOption(policyDefaults.ignoresWindowsForMs))
+    : length;
+  const until = end === undefined ? '' : `; without a slot, the order ends after ${end}`;
+  const done = `is the next host of its group to reboot; ${rules} and checks still apply${until}`;
+  return toHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
+    const status = await operator.status().catch(() => undefined);
+    const { paused, unfit, grant } = status?.hosts.find((one) => one.id === id) ?? {};
+    if (unfit !== undefined && grant === undefined) await agreeToRed(context, host, unfit);
+    await operator.now(id, reason, { ignoresWindows, ...time });
+    if (paused === undefined) return;
+    const cure = `lockstep reboot resume --host ${id}, and then give this order again`;
+    warn(context.io, printableText(`${host} is paused by ${orderText(paused)}; first ${cure}`));
+  });
+}
+
+/** @throws Error if the user says no. */
+async function agreeToRed({ io }: Context, host: string, why: string): Promise<void> {
+  const risk = 'it goes although other hosts are down, too, and even if it still serves';
+  warn(io, printableText(`a check of ${host} is red, so ${risk}: ${why}`));
+  if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Continue?')))
+    throw new Error('nothing was ordered');
+}
+
+interface HostOrder {
+  readonly order: string;
+  readonly reason: string;
+  readonly done: string;
+}
+
+async function toHost(
+  context: Context,
+  host: string,
+  { order, reason, done }: HostOrder,
+  send: (operator: Operator, id: string) => Promise<void>,
+): Promise<Answer> {
+  const id = await withOperator(context, async (operator) => {
+    const id = await operator.idOf(host);
+    await send(operator, id);
+    return id;
+  });
+  return { json: { order, host: id, reason }, text: `${printableText(host)} ${done}\n` };
+}

@@ -1,0 +1,108 @@
+import { DeniedError } from '@lockstep/client';
+import type { FleetPolicy, GroupPolicy, PolicyPreview } from '@lockstep/reboot-coordinator';
+import { parseWindow, Schedule, summerTimeWarning } from '@lockstep/reboot-coordinator/policy';
+import { type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
+import { withOperator } from '../operator.ts';
+import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
+import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './policy-effects.ts';
+import type { SettingOptions } from './setting-options.ts';
+import { fleetChange, groupChange } from './setting-values.ts';
+
+interface Consent {
+  readonly yes: boolean | undefined;
+  readonly dryRun: boolean | undefined;
+}
+
+export async function changeGroup(
+  context: Context,
+  name: string,
+  settings: SettingOptions,
+  { yes, dryRun }: Consent,
+): Promise<Answer | number> {
+  const change = await groupChange(settings);
+  return withOperator(context, async (operator) => {
+    const preview = await previewed(context, operator.previewGroup(name, change));
+    const textOf = (policy: GroupPolicy): string => groupText(name, policy);
+    if (dryRun) return previewAnswer(preview, textOf, name);
+    const how = preview && (await agreed(context.io, preview, { yes, group: name }));
+    if (preview !== undefined && how === undefined) return exitCodes.refused;
+    const policy = await operator.setGroup(name, change, how);
+    const { io } = context;
+    await show(context, { json: groupValue(name, policy), text: textOf(policy) });
+    if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
+    if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
+    warnOfZones(context, policy);
+    warnIfNeverOpen(context, `the group ${name}`, [await operator.fleetPolicy(), policy]);
+    return exitCodes.ok;
+  });
+}
+
+/** Returns undefined if the user may change policies, but not read the hosts. */
+async function previewed<Policy extends object>(
+  { io }: Context,
+  preview: Promise<PolicyPreview<Policy>>,
+): Promise<PolicyPreview<Policy> | undefined> {
+  return preview.catch((error: unknown) => {
+    if (!(error instanceof DeniedError)) throw error;
+    warn(io, 'this user may not read the hosts, so the change is not compared with the fleet');
+    return undefined;
+  });
+}
+
+function previewAnswer<Policy extends object>(
+  preview: PolicyPreview<Policy> | undefined,
+  textOf: (policy: Policy) => string,
+  group?: string,
+): Answer {
+  if (preview === undefined) throw new Error('--dry-run needs the right to read the hosts');
+  const { policy, raises, next } = preview;
+  const lines = previewLines(preview, group).map((line) => `${line}\n`);
+  return { json: { policy, raises, next }, text: textOf(policy) + lines.join('') };
+}
+
+export async function changeFleet(
+  context: Context,
+  settings: SettingOptions,
+  { yes, dryRun }: Consent,
+): Promise<Answer | number> {
+  const change = await fleetChange(settings);
+  return withOperator(context, async (operator) => {
+    const preview = await previewed(context, operator.previewFleet(change));
+    if (dryRun) return previewAnswer(preview, fleetText);
+    const how = preview && (await agreed(context.io, preview, { yes }));
+    if (preview !== undefined && how === undefined) return exitCodes.refused;
+    const policy = await operator.setFleet(change, how);
+    const { io } = context;
+    await show(context, fleetAnswer(policy));
+    if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy);
+    warnOfZones(context, policy);
+    warnIfNeverOpen(context, 'the fleet', [policy]);
+    return exitCodes.ok;
+  });
+}
+
+function warnOfZones(
+  { io }: Context,
+  { timeZone, windows = [], blackouts = [] }: FleetPolicy,
+): void {
+  const own = [...windows, ...blackouts].map((text) => parseWindow(text).timeZone);
+  for (const zone of new Set([timeZone, ...own])) {
+    const warning = zone === undefined ? undefined : summerTimeWarning(zone);
+    if (warning !== undefined) warn(io, warning);
+  }
+}
+
+/** Windows may all be covered by blackouts, or be in the past. */
+function warnIfNeverOpen(
+  { io }: Context,
+  what: string,
+  calendars: readonly (FleetPolicy | GroupPolicy)[],
+): void {
+  const schedule = Schedule.composed(calendars.map((one) => Schedule.of(one)));
+  if (schedule.neverOpens(Date.now())) {
+    warn(
+      io,
+      `no host of ${what} will ever reboot: blackouts cover all windows, or the windows are in the past`,
+    );
+  }
+}

@@ -1,0 +1,62 @@
+import type { FleetPolicy, GroupPolicy } from '@lockstep/reboot-coordinator';
+import {
+  fleetSettings,
+  groupSettings,
+  type Setting,
+  settingLines,
+  unknownGroupText,
+} from '@lockstep/reboot-coordinator/description';
+import { type Answer, printableText } from '../../shell/index.ts';
+
+export function groupsAnswer(
+  groups: ReadonlyMap<string, GroupPolicy>,
+  name: string | undefined,
+): Answer {
+  const shown = [...groups].filter(([one]) => name === undefined || one === name);
+  if (name !== undefined && shown.length === 0) {
+    throw new Error(unknownGroupText(name, [...groups.keys()]));
+  }
+  const values = shown.map(([name, policy]) => groupValue(name, policy));
+  return {
+    jsonLines: name === undefined ? [values] : values,
+    text: () =>
+      shown.length === 0
+        ? 'no group is declared: lockstep reboot groups set web --limit 1\n'
+        : shown.map(([name, policy]) => groupText(name, policy)).join('\n'),
+    table: () => ({
+      head: ['group', ...groupSettings({ limit: { count: 1 } }).map(([name]) => name)],
+      rows: shown.map(([name, policy]) => [
+        printableText(name),
+        ...groupSettings(policy).map(([, value]) => printableText(value)),
+      ]),
+    }),
+  };
+}
+
+export function fleetAnswer(policy: FleetPolicy): Answer {
+  return {
+    json: policy,
+    text: () => fleetText(policy),
+    table: () => ({
+      head: ['setting', 'value'],
+      rows: fleetSettings(policy).map((row) => row.map(printableText)),
+    }),
+  };
+}
+
+/** Scripts compare this with the settings that they have given. */
+export function groupValue(name: string, { unconfirmedCount: _, ...policy }: GroupPolicy): object {
+  return { name, ...policy };
+}
+
+export function groupText(name: string, policy: GroupPolicy): string {
+  return settingsText(name, groupSettings(policy));
+}
+
+export function fleetText(policy: FleetPolicy): string {
+  return settingsText('the fleet', fleetSettings(policy));
+}
+
+function settingsText(title: string, settings: readonly Setting[]): string {
+  return `${settingLines(title, settings).map(printableText).join('\n')}\n`;
+}

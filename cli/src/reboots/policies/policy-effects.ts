@@ -1,0 +1,126 @@
+/** Holds changes of policies against the fleet as it is, before they are written. */
+
+import { nearest } from '@lockstep/client/protocol';
+import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
+import { durationOption, hostName, reasonText } from '@lockstep/reboot-coordinator/description';
+import {
+  type FleetPolicy,
+  type GroupPolicy,
+  type Limit,
+  showLimit,
+} from '@lockstep/reboot-coordinator/policy';
+import { type Io, isAffirmed, printableText, warn } from '../../shell/index.ts';
+
+const holdBackMs = 5 * 60_000;
+const atOnce: PolicyOptions = { holdBackMs: 0 };
+
+/**
+ * Asks on a terminal whether to write a change that lets more hosts go down, or may have a misspelt group. Elsewhere, warns.
+ * @returns how to write the change; undefined if it must not be written.
+ */
+export async function agreed(
+  io: Io,
+  preview: PolicyPreview<FleetPolicy>,
+  { yes = false, group }: { readonly yes?: boolean | undefined; readonly group?: string },
+): Promise<PolicyOptions | undefined> {
+  if (yes) return atOnce;
+  const effects = effectLines(preview, group);
+  if (effects.length === 0) return { holdBackMs };
+  for (const line of effects) warn(io, line);
+  if (io.stdin.isTTY === true) {
+    if (await isAffirmed(io, 'Continue?')) return atOnce;
+    warn(io, 'nothing was written');
+    return undefined;
+  }
+  if (preview.raises.some(({ isByMany }) => isByMany) && !exceedsGroup(preview, group)) {
+    const time = durationOption(holdBackMs);
+    warn(io, `for the next ${time}, only one host more than before goes down; with --yes, all`);
+  }
+  return { holdBackMs };
+}
+
+/** Returns whether the limit is a count above the number of the group's hosts, which all have an agent. */
+function exceedsGroup(
+  { policy, status }: PolicyPreview<FleetPolicy>,
+  group: string | undefined,
+): boolean {
+  const hosts = status.hosts.filter((host) => host.group === group);
+  const count = policy.limit !== undefined && 'count' in policy.limit ? policy.limit.count : 0;
+  return hosts.length > 0 && hosts.length < count && hosts.every(({ via }) => via === 'agent');
+}
+
+export function warnIfUnconfirmed(
+  io: Io,
+  { unconfirmedCount: count }: GroupPolicy,
+  { preview, group }: { readonly preview: PolicyPreview<FleetPolicy>; readonly group: string },
+): void {
+  if (count === undefined || !exceedsGroup(preview, group)) return;
+  const cure = `lockstep reboot groups set ${printableText(group)} --yes`;
+  warn(
+    io,
+    `the limit counts as 1 while the group has fewer than ${count} hosts; to confirm it: ${cure}`,
+  );
+}
+
+/** Prints the command that restores the limits, while a change that was written without a question is held back. */
+export function warnHowToTakeBack(io: Io, policy: FleetPolicy, group?: string): void {
+  const { past } = policy;
+  if (past === undefined) return;
+  const options: string[] = [];
+  if (!isSame(past.limit, policy.limit)) {
+    // Without a limit, the group was not declared.
+    if (past.limit === undefined && group !== undefined) return;
+    options.push(limitOption('limit', past.limit));
+  }
+  if (!isSame(past.zoneLimit, policy.zoneLimit)) {
+    options.push(limitOption('zone-limit', past.zoneLimit));
+  }
+  if ((past.writeOff ?? 0) !== (policy.writeOff ?? 0)) {
+    options.push(`--write-off ${past.writeOff ?? 0}`);
+  }
+  const subject = group === undefined ? 'fleet set' : `groups set ${printableText(group)}`;
+  warn(io, `to take it back: lockstep reboot ${subject} ${options.join(' ')}`);
+}
+
+function isSame(one: Limit | undefined, other: Limit | undefined): boolean {
+  return JSON.stringify(one) === JSON.stringify(other);
+}
+
+function limitOption(name: string, limit: Limit | undefined): string {
+  return limit === undefined ? `--no-${name}` : `--${name} ${showLimit(limit)}`;
+}
+
+function effectLines(
+  { raises, isNew, status }: PolicyPreview<object>,
+  group: string | undefined,
+): string[] {
+  const lines = raises.map(
+    ({ what, hosts, before, after }) =>
+      `${after} of ${hosts} hosts of ${what} may be down at once, before: ${before}`,
+  );
+  // rack-2 is no slip for rack-1.
+  const letters = (name: string): string => name.replace(/\d+/g, '');
+  const others = status.groups
+    .filter(({ name, hosts }) => hosts > 0 && letters(name) !== letters(group ?? ''))
+    .map(({ name }) => name);
+  const similar = isNew && group !== undefined ? nearest(group, others) : undefined;
+  if (similar !== undefined) {
+    lines.unshift(`the group is new and has no hosts; did you mean ${JSON.stringify(similar)}?`);
+  }
+  return lines.map(printableText);
+}
+
+/** Returns which waiting hosts would go, and when. */
+export function previewLines(preview: PolicyPreview<object>, group?: string): string[] {
+  const { status, next } = preview;
+  const waiting = status.hosts.filter(
+    (host) => host.state === 'waiting' && (group === undefined || host.group === group),
+  );
+  const lines = waiting.map((host) => {
+    if (next.includes(host.id)) return `${hostName(host)} would reboot at once`;
+    const why = (host.whyNot ?? []).map((one) => reasonText(one, status.at));
+    return `${hostName(host)} would wait: ${why.join('; ')}`;
+  });
+  if (waiting.length === 0) lines.push('no host waits for a reboot');
+  return [...effectLines(preview, group), ...lines.map(printableText), 'nothing was written'];
+}

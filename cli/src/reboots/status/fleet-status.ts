@@ -1,0 +1,251 @@
+import {
+  type FleetStatus,
+  type GroupStatus,
+  type HostStatus,
+  type Operator,
+  withCoordinator,
+} from '@lockstep/reboot-coordinator';
+import {
+  causeText,
+  downText,
+  hostLines,
+  hostName,
+  isDown,
+  openingText,
+  patchLines,
+  patchReport,
+  reasonText,
+  refusalTexts,
+  roundedDuration,
+  StatusChanges,
+  stateText,
+  unknownGroupText,
+  unknownNeedText,
+  utcTime,
+  versionText,
+} from '@lockstep/reboot-coordinator/description';
+import { type Labels, showLimit } from '@lockstep/reboot-coordinator/policy';
+import { Screen } from '../../output/screen.ts';
+import {
+  type Answer,
+  type Context,
+  coloursOf,
+  exitCodes,
+  printableText,
+  show,
+  type Table,
+  untilStopped,
+} from '../../shell/index.ts';
+import { hostsWith } from '../labels.ts';
+import { operatorOf, withOperator } from '../operator.ts';
+import { statusLines } from './status-lines.ts';
+
+interface Shown {
+  readonly labels: Labels | undefined;
+  readonly group: string | undefined;
+  readonly host: string | undefined;
+}
+
+/** The maximum number of hosts to show for each group, unless --group selects a single one. */
+const shownMax = 10;
+
+export async function readStatus(context: Context, given: Shown): Promise<Answer> {
+  const [status, host] = await withOperator(context, async (operator, client) => {
+    const id = given.host === undefined ? undefined : await operator.idOf(given.host);
+    const status = await operator.status();
+    // Scripts read the JSON.
+    return [
+      context.output === 'json' ? status : await withCoordinator(client, status),
+      id,
+    ] as const;
+  });
+  const shown = { ...given, host };
+  return {
+    json: () => jsonOf(status, shown),
+    text: () => `${linesOf(context, status, shown).join('\n')}\n`,
+    table: () => statusTables(filtered(status, shown)),
+  };
+}
+
+export async function readPatchReport(
+  context: Context,
+  group: string | undefined,
+): Promise<Answer> {
+  const status = await withOperator(context, async (operator, client) =>
+    withCoordinator(client, await operator.status()),
+  );
+  const report = patchReport(filtered(status, { group, labels: undefined, host: undefined }));
+  const lines = patchLines(report, group === undefined ? shownMax : Number.POSITIVE_INFINITY);
+  return {
+    json: report,
+    text: lines.map(printableText),
+    exitCode: report.isPatched ? exitCodes.ok : exitCodes.different,
+  };
+}
+
+export function followStatus(context: Context, given: Shown): Promise<number> {
+  return untilStopped(context, async (client, signal) => {
+    const operator = await operatorOf(client);
+    const host = given.host === undefined ? undefined : await operator.idOf(given.host, { signal });
+    await watchStatus(context, operator, { ...given, host }, signal);
+    return exitCodes.ok;
+  });
+}
+
+/** Redraws the status on a terminal. On other outputs, prints only changes. */
+async function watchStatus(
+  context: Context,
+  operator: Operator,
+  shown: Shown,
+  signal: AbortSignal,
+): Promise<void> {
+  const { io, output } = context;
+  const isLive = output === 'simple' && io.stdout.isTTY === true;
+  const screen = isLive ? new Screen(io) : undefined;
+  const changes = new StatusChanges();
+  const changedLines = (status: FleetStatus): string[] =>
+    changes
+      .linesOf(filtered(status, shown))
+      .map((line) => `${utcTime(status.at)}  ${printableText(line)}`);
+  let last = '';
+  const changedJson = (status: FleetStatus): object[] => {
+    const { at, ...value } = jsonOf(status, shown);
+    const before = last;
+    last = JSON.stringify(value);
+    return last === before ? [] : [{ at, ...value }];
+  };
+  try {
+    for await (const status of operator.observe({ signal })) {
+      if (screen !== undefined) screen.draw(linesOf(context, status, shown));
+      else
+        await show(context, {
+          jsonLines: () => changedJson(status),
+          text: () => changedLines(status),
+        });
+    }
+  } finally {
+    screen?.close();
+  }
+}
+
+function linesOf({ io }: Context, status: FleetStatus, shown: Shown): string[] {
+  if (shown.host !== undefined) {
+    const host = hostIn(status, shown.host);
+    const group = status.groups.find(({ name }) => name === host.group);
+    return hostLines(host, status.at, group?.timeZone).map(printableText);
+  }
+  const colours = coloursOf(io);
+  const isShort = shown.group === undefined && shown.labels === undefined;
+  const max = isShort ? shownMax : Number.POSITIVE_INFINITY;
+  return statusLines(filtered(status, shown), { colours, shownMax: max });
+}
+
+interface OneHost {
+  readonly at: number;
+  readonly host: HostStatus;
+  readonly group: GroupStatus | undefined;
+}
+type JsonStatus = FleetStatus | OneHost;
+
+function jsonOf(status: FleetStatus, shown: Shown): JsonStatus {
+  if (shown.host === undefined) return filtered(status, shown);
+  const host = hostIn(status, shown.host);
+  const group = status.groups.find(({ name }) => name === host.group);
+  return { at: status.at, host, group };
+}
+
+/** Returns the status of the selected group or host only, with what blocks the whole fleet. */
+function filtered(all: FleetStatus, { group, host, labels }: Shown): FleetStatus {
+  const status = labels === undefined ? all : withLabels(all, labels);
+  if (host !== undefined) {
+    const one = hostIn(status, host);
+    const groups = status.groups.filter(({ name }) => name === one.group);
+    return { ...status, groups, hosts: [one] };
+  }
+  if (group === undefined) return status;
+  const groups = status.groups.filter(({ name }) => name === group);
+  if (groups.length === 0) {
+    const names = status.groups.map(({ name }) => name);
+    throw new Error(unknownGroupText(group, names));
+  }
+  return { ...status, groups, hosts: status.hosts.filter((one) => one.group === group) };
+}
+
+function withLabels(status: FleetStatus, labels: Labels): FleetStatus {
+  const hosts = hostsWith(status.hosts, labels);
+  const groups = status.groups.filter(({ name }) => hosts.some(({ group }) => group === name));
+  return { ...status, groups, hosts };
+}
+
+function hostIn(status: FleetStatus, id: string): HostStatus {
+  const found = status.hosts.find((one) => one.id === id);
+  if (found === undefined) throw new Error(`the host ${id} no longer exists`);
+  return found;
+}
+
+const groupHead = ['group', 'taken', 'slots', 'limit', 'hosts', 'waiting', 'windows', 'blocked by'];
+const holderHead = ['group', 'holder', 'step', 'for', 'slot', 'version', 'reason'];
+const waitHead = ['group', 'place', 'waiting', 'for', 'reason', 'why not'];
+const downHead = ['group', 'down', 'why'];
+const unknownHead = ['group', 'unknown', 'why'];
+const refusedHead = ['group', 'refused', 'why'];
+
+/** Returns a table of the groups, and tables of holders, waiting hosts, hosts that are down or cannot tell, and refused machines, if any. */
+function statusTables(status: FleetStatus): Table[] {
+  const { at, groups, hosts, blocks } = status;
+  const holders = hosts.filter(({ grant }) => grant !== undefined);
+  const waiting = hosts.filter(({ state }) => state === 'waiting');
+  const down = hosts.filter((host) => isDown(host) && host.grant === undefined);
+  const fleet = blocks.map((block) => reasonText(block, at));
+  const tables: readonly (readonly [readonly string[], readonly (readonly string[])[]])[] = [
+    [groupHead, groups.map((group) => groupCells(group, fleet, at))],
+    [holderHead, holders.map((host) => holderCells(host, at))],
+    [waitHead, waiting.map((host) => waitCells(host, at))],
+    [downHead, down.map((host) => [host.group, hostName(host), downText(host, at)])],
+    [unknownHead, hosts.flatMap(unknownRows)],
+    [refusedHead, hosts.flatMap((host) => refusedRows(host, at))],
+  ];
+  return tables
+    .filter(([head, rows]) => rows.length > 0 || head === groupHead)
+    .map(([head, rows]) => ({ head, rows: rows.map((row) => row.map(printableText)) }));
+}
+
+function groupCells(group: GroupStatus, fleet: readonly string[], at: number): string[] {
+  const { name, policy, taken, slots, hosts, waiting, blocks } = group;
+  const why = [...blocks.map((block) => reasonText(block, at)), ...fleet];
+  if (group.heldBack !== undefined) why.push(group.heldBack);
+  return [
+    name,
+    ...[taken, slots].map(String),
+    policy === undefined ? '' : showLimit(policy.limit),
+    ...[hosts, waiting].map(String),
+    openingText(group, at),
+    why.join('; '),
+  ];
+}
+
+function holderCells(host: HostStatus, at: number): string[] {
+  const { group, since, grant } = host;
+  return [
+    ...[group, hostName(host), stateText(host), roundedDuration(at - since), grant?.id ?? ''],
+    ...[versionText(host), causeText(host)],
+  ];
+}
+
+function unknownRows(host: HostStatus): string[][] {
+  const text = unknownNeedText(host);
+  return text === undefined ? [] : [[host.group, hostName(host), text]];
+}
+
+function refusedRows(host: HostStatus, at: number): string[][] {
+  return refusalTexts(host, at).map((text) => [host.group, hostName(host), text]);
+}
+
+function waitCells(host: HostStatus, at: number): string[] {
+  const { group, position = 0, since, request, whyNot = [] } = host;
+  return [
+    ...[group, position === 0 ? '' : String(position), hostName(host), roundedDuration(at - since)],
+    request?.reason ?? '',
+    whyNot.map((block) => reasonText(block, at)).join('; '),
+  ];
+}

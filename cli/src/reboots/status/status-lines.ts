@@ -1,0 +1,222 @@
+import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
+import {
+  causeText,
+  cureText,
+  delayText,
+  downText,
+  hostName,
+  hostsByGroup,
+  isDown,
+  marksOf,
+  openingText,
+  ownReasons,
+  reasonText,
+  refusalTexts,
+  roundedDuration,
+  stateText,
+  unknownNeedText,
+  versionText,
+} from '@lockstep/reboot-coordinator/description';
+import { showLimit } from '@lockstep/reboot-coordinator/policy';
+import { type Colours, counted, printableText } from '../../shell/index.ts';
+
+export interface StatusView {
+  readonly colours: Colours;
+  /** The maximum number of waiting hosts, and of hosts that are down, to show for each group. */
+  readonly shownMax: number;
+}
+
+export function statusLines(status: FleetStatus, view: StatusView): string[] {
+  const byGroup = hostsByGroup(status);
+  return [
+    ...fleetLines(status, view),
+    ...status.groups.flatMap((group) => [
+      '',
+      ...groupLines(status, group, byGroup.get(group.name) ?? [], view),
+    ]),
+  ];
+}
+
+function fleetLines(
+  { policy, hosts, groups, blocks, versionBlocks = [], warnings = [], at }: FleetStatus,
+  { colours }: StatusView,
+): string[] {
+  const holding = hosts.filter(({ grant }) => grant !== undefined).length;
+  const waiting = hosts.filter(({ state }) => state === 'waiting').length;
+  const down = hosts.filter(isDown).length;
+  const unknown = hosts.filter(({ unknownNeed }) => unknownNeed !== undefined).length;
+  const parts = [
+    counted(hosts.length, 'host'),
+    counted(groups.length, 'group'),
+    `${holding} hold${holding === 1 ? 's' : ''} a slot`,
+    `${waiting} wait${waiting === 1 ? 's' : ''}`,
+    ...(down === 0 ? [] : [colours.red(`${down} down`)]),
+    ...(unknown === 0 ? [] : [colours.yellow(`${unknown} cannot tell`)]),
+    ...(policy.limit === undefined ? [] : [`limit ${showLimit(policy.limit)}`]),
+    ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} a zone`]),
+  ];
+  const lines = [`${colours.bold('the fleet')}: ${parts.join(', ')}`];
+  if (groups.length === 0) {
+    lines.push('  no group is declared: lockstep reboot groups set web --limit 1');
+  }
+  const notes = [...versionBlocks.map(({ message }) => message), ...warnings];
+  return [
+    ...lines,
+    ...blockLines(blocks, at, colours),
+    ...notes.map((note) => colours.yellow(printableText(`  ${note}`))),
+  ];
+}
+
+function groupLines(
+  status: FleetStatus,
+  group: GroupStatus,
+  hosts: readonly HostStatus[],
+  view: StatusView,
+): string[] {
+  const { colours, shownMax } = view;
+  const { at } = status;
+  const parts = [
+    `${group.taken} of ${group.slots} slots taken`,
+    counted(group.hosts, 'host'),
+    // The line of the closed window follows.
+    group.opening?.isOpen === false ? 'closed' : openingText(group, at),
+    ...(group.isBreakerOpen ? [colours.red('breaker open')] : []),
+    ...(group.standstill === undefined ? [] : [colours.red('stands still')]),
+    ...(group.paused === undefined ? [] : [colours.yellow('paused')]),
+  ];
+  const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
+  if (group.heldBack !== undefined)
+    lines.push(colours.yellow(printableText(`  ${group.heldBack}`)));
+  lines.push(...blockLines(group.blocks, at, colours));
+  const holders = hosts.filter(({ grant }) => grant !== undefined);
+  lines.push(...aligned(holders.map((host) => holderCells(host, at))));
+  const waiting = hosts.filter(({ state }) => state === 'waiting');
+  if (waiting.length > 0 && group.blocks.some(({ kind }) => kind === 'window_closed')) {
+    const name = printableText(group.name);
+    lines.push(`  for an urgent update: lockstep reboot groups open ${name} --reason WHY`);
+  }
+  const shown = waiting.slice(0, shownMax);
+  lines.push(
+    ...aligned(
+      shown.map((host) => {
+        const own = ownReasons(status, host);
+        const reasons = own.map((block) => reasonText(block, at));
+        if (host.unfit !== undefined) reasons.unshift(`a check is red: ${host.unfit}`);
+        // An ordered host does not wait for a window.
+        if ((host.whyNot ?? []).length > own.length) reasons.push('see above');
+        const place = host.position === undefined ? '-' : `${host.position}.`;
+        const since = roundedDuration(at - host.since);
+        return [place, hostName(host), `waits for ${since}:`, reasons.join('; ')];
+      }),
+    ),
+  );
+  if (waiting.length > shown.length) {
+    lines.push(`  and ${waiting.length - shown.length} more wait: ${more(group)}`);
+  }
+  // Holders and waiting hosts may be down, too.
+  const isShownAbove = ({ grant, state }: HostStatus) => grant !== undefined || state === 'waiting';
+  const down = hosts.filter((host) => isDown(host) && !isShownAbove(host));
+  const shownDown = down.slice(0, shownMax);
+  lines.push(
+    ...aligned(
+      shownDown.map((host) => ['down', hostName(host), `${downText(host, at)}; ${cureText(host)}`]),
+      colours.red,
+    ),
+  );
+  if (down.length > shownDown.length) {
+    lines.push(`  and ${down.length - shownDown.length} more are down: ${more(group)}`);
+  }
+  lines.push(...refusedLines(status, group, hosts, view));
+  return [
+    ...lines,
+    ...idleLines(
+      group,
+      hosts.filter((host) => !isShownAbove(host) && !isDown(host)),
+      view,
+    ),
+  ];
+}
+
+/** Returns a line for each machine that was refused. */
+function refusedLines(
+  { at }: FleetStatus,
+  group: GroupStatus,
+  hosts: readonly HostStatus[],
+  { colours, shownMax }: StatusView,
+): string[] {
+  const refused = hosts.filter(({ refusedAt }) => refusedAt !== undefined);
+  const rows = refused
+    .slice(0, shownMax)
+    .flatMap((host) => refusalTexts(host, at).map((text) => ['refused', hostName(host), text]));
+  const rest = refused.length - shownMax;
+  return [
+    ...aligned(rows, colours.yellow),
+    ...(rest > 0 ? [`  and agents of ${rest} more hosts are refused: ${more(group)}`] : []),
+  ];
+}
+
+/** Returns a line for each host that needs no reboot, or their number if there are more than `shownMax`. */
+function idleLines(
+  group: GroupStatus,
+  hosts: readonly HostStatus[],
+  { shownMax }: StatusView,
+): string[] {
+  // These hosts do not reboot when they need to.
+  const held = hosts.filter(
+    ({ paused, isQuarantined, unknownNeed }) =>
+      isQuarantined || (paused ?? unknownNeed) !== undefined,
+  );
+  const isShort = hosts.length <= shownMax;
+  const shown = isShort ? hosts : held.slice(0, shownMax);
+  const rows = shown.map((host) => {
+    const marks = marksOf(host).join(', ');
+    const notes = marks === '' ? [] : [`${marks}: lockstep reboot resume --host ${host.id}`];
+    const unknown = unknownNeedText(host);
+    if (unknown !== undefined) notes.push(unknown);
+    // It is in service, but with another version than expected.
+    if (host.state === 'failed' && host.failure !== undefined) notes.unshift(host.failure.reason);
+    return [host.state, hostName(host), versionText(host), notes.join('; ')];
+  });
+  const rest = hosts.length - shown.length;
+  const what = held.length > shown.length ? 'have not asked for a reboot' : 'need no reboot';
+  return [
+    ...aligned(rows),
+    ...(rest === 0 ? [] : [`  ${rest} ${held.length === 0 ? '' : 'more '}${what}: ${more(group)}`]),
+  ];
+}
+
+function blockLines(blocks: FleetStatus['blocks'], at: number, { yellow }: Colours): string[] {
+  return blocks.map((block) =>
+    yellow(printableText(`  nothing is granted: ${reasonText(block, at)}`)),
+  );
+}
+
+function more({ name }: GroupStatus): string {
+  return `lockstep reboot status --group ${printableText(name)}`;
+}
+
+function holderCells(host: HostStatus, at: number): string[] {
+  const since = `for ${roundedDuration(at - host.since)}`;
+  const help = isDown(host) ? cureText(host) : delayText(host);
+  const notes = [causeText(host), help ?? ''].filter((text) => text !== '');
+  return [stateText(host), hostName(host), since, versionText(host), notes.join('; ')];
+}
+
+/** Indents rows, and pads all columns except the last. */
+function aligned(
+  rows: readonly (readonly string[])[],
+  colourFirst: (text: string) => string = (text) => text,
+): string[] {
+  const cells = rows.map((row) => row.map(printableText));
+  const widths: number[] = [];
+  for (const row of cells) {
+    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length);
+  }
+  return cells.map((row) => {
+    const padded = row.map((cell, at) =>
+      at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0),
+    );
+    const [first = '', ...rest] = padded;
+    return `  ${[colourFirst(first), ...rest].join('  ')}`.trimEnd();
+  });
+}

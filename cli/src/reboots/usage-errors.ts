@@ -1,0 +1,12 @@
+import { PolicyError } from '@lockstep/reboot-coordinator/policy';
+import { UsageError } from '../shell/index.ts';
+
+/** Converts a PolicyError to a UsageError. */
+export function orUsageError<Result>(run: () => Result, flag?: string): Result {
+  try {
+    return run();
+  } catch (error) {
+    if (!(error instanceof PolicyError)) throw error;
+    throw new UsageError(flag === undefined ? error.message : `${flag}: ${error.message}`);
+  }
+}

@@ -1,0 +1,212 @@
+import type { Client } from '@lockstep/client';
+import type { HostSign } from '@lockstep/reboot-coordinator/description';
+import { FleetFeed } from '@lockstep/reboot-coordinator/feed';
+import {
+  type Fleet,
+  FleetKeys,
+  type HistoryEntry,
+  statusOf,
+  voterFault,
+} from '@lockstep/reboot-coordinator/policy';
+import type { ClusterBoard } from '../members/cluster-board.ts';
+import type { Concern } from '../overview/concern.ts';
+import { failureText } from '../page/wording.ts';
+import { operatorCode } from './fleet-actions.ts';
+import { fleetConcerns } from './fleet-concerns.ts';
+import { type FleetPicture, pictureOf } from './fleet-picture.ts';
+import { type Reboot, rolloutsIn } from './timeline.ts';
+
+/** Minimum interval between two updates of the fleet view. */
+const updateMsMin = 100;
+/** The same while the page shows only the count of what needs attention. */
+const countMsMin = 5_000;
+const historyMax = 1_000;
+/** Minimum pause after an update, as a multiple of its duration. Keeps the page responsive for large fleets. */
+const pauseFactor = 4;
+
+/** Number of cells to add per frame. Drawing thousands of cells at once would block the page. */
+const cellsPerFrame = 400;
+
+/** What the page shows of the fleet. */
+type Shown = 'hosts' | 'concerns' | 'count';
+
+/** The state of the fleet view. It watches the records of the reboot coordinator, and their history once the view is open. */
+export class FleetBoard {
+  readonly #client: Client;
+  readonly #cluster: ClusterBoard;
+  readonly #changed: () => void;
+  readonly #keys = new FleetKeys();
+  #fleet: Fleet | undefined;
+  #picture: FleetPicture | undefined;
+  #fault: string | undefined;
+  #chosen: string | undefined;
+  #active: string | undefined;
+  #only: HostSign | undefined;
+  #concerns: readonly Concern[] = [];
+  #shown: Shown = 'count';
+  #drawnAt = Number.NEGATIVE_INFINITY;
+  #followsHistory = false;
+  #history: readonly HistoryEntry[] = [];
+  #historyFault: string | undefined;
+  #rollouts: ReadonlyMap<string, readonly Reboot[]> | undefined;
+  readonly #closing = new AbortController();
+  #cellsMax = cellsPerFrame;
+  #isGrowing = false;
+  #isDue = false;
+  #nextUpdateAt = 0;
+
+  constructor(client: Client, cluster: ClusterBoard, changed: () => void) {
+    this.#client = client;
+    this.#cluster = cluster;
+    this.#changed = changed;
+    this.#run(this.#closing.signal).catch(() => {});
+  }
+
+  get concerns(): readonly Concern[] {
+    return this.#concerns;
+  }
+
+  /** The last entries, oldest first. */
+  get history(): readonly HistoryEntry[] {
+    return this.#history;
+  }
+
+  get historyFault(): string | undefined {
+    return this.#historyFault;
+  }
+
+  rolloutOf(group: string): readonly Reboot[] {
+    this.#rollouts ??= rolloutsIn(this.#history);
+    return this.#rollouts.get(group) ?? [];
+  }
+
+  /** Undefined until all records and the member's time have been read. */
+  get picture(): FleetPicture | undefined {
+    return this.#picture;
+  }
+
+  /** The error of the last attempt to read the records. */
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** The id of the host that the address names by its id or its name. */
+  get chosen(): string | undefined {
+    const given = this.#chosen;
+    if (given === undefined || this.#picture?.hosts.has(given) !== false) return given;
+    return this.#picture.status.hosts.find(({ name }) => name === given)?.id ?? given;
+  }
+
+  get active(): string | undefined {
+    return this.#active;
+  }
+
+  /** The filter for hosts; undefined shows all hosts. */
+  get only(): HostSign | undefined {
+    return this.#only;
+  }
+
+  /** @param id the chosen host, if the hosts are shown. */
+  show(shown: Shown, id: string | undefined): void {
+    if (shown !== this.#shown) this.#cellsMax = cellsPerFrame;
+    this.#shown = shown;
+    this.#chosen = shown === 'hosts' ? id : undefined;
+    this.#active = this.#chosen ?? this.#active;
+    if (shown === 'hosts' && !this.#followsHistory) this.#followHistory().catch(() => {});
+    this.refresh();
+    this.#changed();
+  }
+
+  showOnly(sign: HostSign | undefined): void {
+    this.#only = sign;
+    this.#changed();
+  }
+
+  keyOf(id: string): string {
+    return this.#keys.host(id);
+  }
+
+  get cellsMax(): number {
+    return this.#cellsMax;
+  }
+
+  drawMore(): void {
+    if (this.#isGrowing) return;
+    this.#isGrowing = true;
+    requestAnimationFrame(() => {
+      this.#isGrowing = false;
+      this.#cellsMax += cellsPerFrame;
+      this.#changed();
+    });
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  refresh(): void {
+    if (this.#isDue || this.#fleet === undefined) return;
+    if (this.#shown === 'count' && performance.now() < this.#drawnAt + countMsMin) return;
+    this.#isDue = true;
+    setTimeout(() => this.#draw(), Math.max(0, this.#nextUpdateAt - performance.now()));
+  }
+
+  #draw(): void {
+    this.#isDue = false;
+    const { now } = this.#cluster.clock;
+    if (this.#fleet === undefined || now === undefined) return;
+    const begun = performance.now();
+    const memberFault = memberFaultOf(this.#cluster);
+    const what = { now, memberFault };
+    this.#picture = pictureOf(statusOf(this.#fleet, what));
+    this.#concerns = fleetConcerns(this.#picture, this.#fleet.blockedVersions);
+    const ended = performance.now();
+    this.#drawnAt = ended;
+    this.#nextUpdateAt = ended + Math.max(updateMsMin, (ended - begun) * pauseFactor);
+    this.#changed();
+  }
+
+  /** After an error, the history is read again when the user next opens the view or a host. */
+  async #followHistory(): Promise<void> {
+    this.#followsHistory = true;
+    try {
+      const { Operator } = await operatorCode.load();
+      const options = { limit: historyMax, signal: this.#closing.signal };
+      this.#history = [];
+      this.#historyFault = undefined;
+      for await (const entry of new Operator(this.#client, { by: '' }).followHistory(options)) {
+        this.#history = [...this.#history.slice(1 - historyMax), entry];
+        this.#rollouts = undefined;
+        if (this.#shown === 'hosts') this.#changed();
+      }
+    } catch (error) {
+      this.#historyFault = failureText(error, 'read the history of the fleet');
+      this.#changed();
+    }
+    this.#followsHistory = false;
+  }
+
+  /** After an error, the old view remains until all records were read again. */
+  #run(signal: AbortSignal): Promise<void> {
+    const feed = new FleetFeed(this.#client, this.#keys);
+    const changed = (): void => {
+      this.#fleet = feed.fleet;
+      this.#fault = undefined;
+      this.refresh();
+    };
+    return feed.follow(changed, signal, (error) => {
+      this.#fault = failureText(error, 'read the records of the fleet');
+      this.#changed();
+    });
+  }
+}
+
+/**
+ * Returns why a host that runs a store member must wait, based on the status of the connected member only. The
+ * coordinator checks all members.
+ */
+function memberFaultOf({ status, members }: ClusterBoard): string | undefined {
+  if (status?.leaderId === null) return 'the members have no leader';
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  return voters === 0 ? undefined : voterFault(voters);
+}

@@ -1,0 +1,261 @@
+import {
+  type HostSign,
+  hostName,
+  hostSigns,
+  marksOf,
+  orderText,
+  signsOf,
+  signText,
+} from '@lockstep/reboot-coordinator/description';
+import type { Block, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
+import { repeat } from 'lit-html/directives/repeat.js';
+import { actionButtons } from '../actions/action-view.ts';
+import type { Console } from '../console.ts';
+import { fragmentOf, viewAddress } from '../page/address.ts';
+import { countOf, countText, failureText, momentText, secondsText } from '../page/wording.ts';
+import { groupActions, operatorCode } from './fleet-actions.ts';
+import type { FleetBoard } from './fleet-board.ts';
+import type { FleetPicture, GroupPicture } from './fleet-picture.ts';
+import { moveInGrid } from './grid-keys.ts';
+import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
+import { progress, timeline } from './rollout-view.ts';
+import { ended } from './timeline.ts';
+
+// Orders must also work when the member that has served the page is gone.
+operatorCode.load().catch(() => {});
+
+/** Maximum number of fleet-wide reasons to show; others are only counted. */
+const blocksShown = 5;
+const hostsInOverview = 20;
+
+/** Shows the hosts in a grid, by group, and the details of the selected host. */
+export function fleetPanel(console: Console, fleet: FleetBoard): TemplateResult {
+  const { picture, fault, chosen } = fleet;
+  return html`
+    <section class="panel fleet" aria-label="Fleet">
+      <div class="bar"><h2>Fleet <span class="quiet">${picture?.hosts.size ? countOf(picture.hosts.size, 'host') : nothing}</span></h2>${picture && legend(fleet, picture)}</div>
+      ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
+      ${
+        picture !== undefined
+          ? isEmpty(picture)
+            ? beginning()
+            : board(console, fleet, picture)
+          : fault === undefined
+            ? html`<p class="quiet" role="status">Reading…</p>`
+            : nothing
+      }
+    </section>
+    ${
+      picture === undefined || isEmpty(picture)
+        ? nothing
+        : html`
+          <section class="panel side host ${chosen === undefined ? 'none' : ''}" aria-label="Host">
+            ${chosen === undefined ? overview(picture) : hostDetail(console, fleet, picture, chosen)}
+          </section>`
+    }`;
+}
+
+function isEmpty({ groups, status }: FleetPicture): boolean {
+  return groups.length === 0 && status.blocks.length === 0;
+}
+
+function beginning(): TemplateResult {
+  return html`
+    <div class="empty">
+      <p>No hosts are registered for coordinated reboots.</p>
+      <p>Declare a group, then start the agent on each of its hosts:</p>
+      <pre>lockstep reboot groups set web --limit 1
+lockstep reboot agent --group web</pre>
+    </div>`;
+}
+
+/** Lists the hosts that reboot or wait, while no host is chosen. */
+function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
+  const busy = hosts.filter(({ state }) => state !== 'idle' && state !== 'done');
+  const place = ({ state, position = 0 }: HostStatus) =>
+    state === 'failed' || state === 'overdue' ? -1 : state === 'waiting' ? 1 + position : 0;
+  const inOrder = busy.toSorted((a, b) => place(a) - place(b));
+  const line = (host: HostStatus) => html`
+    <li class="standing ${host.state}">
+      ${signIcon(host.state)}
+      <a class="name cut" href=${fragmentOf(viewAddress('fleet', host.id))} tabindex="-1">${hostName(host)}</a>
+      <span class="quiet">${signText(host.state)} for ${secondsText((at - host.since) / 1000)}</span>
+    </li>`;
+  return html`
+    <div class="bar"><h2>${busy.length === 0 ? 'No host reboots or waits' : 'Now and next'}</h2></div>
+    <ol class="next">${inOrder.slice(0, hostsInOverview).map(line)}</ol>
+    ${busy.length > hostsInOverview ? html`<p class="quiet">${countText(busy.length - hostsInOverview)} more</p>` : nothing}
+    <p class="quiet">Choose a host to see its state, and why it waits.</p>`;
+}
+
+function board(console: Console, fleet: FleetBoard, picture: FleetPicture): TemplateResult {
+  const { blocks, versionBlocks = [] } = picture.status;
+  const only = fleet.only;
+  const isShown = (host: HostStatus) => only === undefined || signsOf(host).includes(only);
+  let room = fleet.cellsMax;
+  const groups = picture.groups.map((group) => {
+    const { hosts } = group;
+    const shown = only === undefined ? hosts : hosts.filter(isShown);
+    const drawn = shown.slice(0, Math.max(0, room));
+    room -= shown.length;
+    return { group, hosts: drawn };
+  });
+  if (room < 0) fleet.drawMore();
+  const active = fleet.active === undefined ? undefined : picture.hosts.get(fleet.active);
+  // Only one cell is in the tab order; the arrow keys move from there.
+  const tabbed =
+    active !== undefined && isShown(active)
+      ? active.id
+      : groups.find(({ hosts }) => hosts.length > 0)?.hosts[0]?.id;
+  const choose = (event: Event) => {
+    const cell = event.target instanceof Element ? event.target.closest('[data-host]') : null;
+    if (!(cell instanceof HTMLElement)) return;
+    console.go(
+      viewAddress('fleet', cell.dataset.host),
+      fleet.chosen === undefined ? 'push' : 'replace',
+    );
+  };
+  return html`
+    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">Nothing is granted: ${withHostLinks(message, picture)}</p>`)}
+    ${blocks.length > blocksShown ? html`<p class="quiet">${countText(blocks.length - blocksShown)} more reasons</p>` : nothing}
+    ${versionBlocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">${failureText(message)}</p>`)}
+    ${fleet.historyFault && html`<p class="quiet">There is no timeline. ${fleet.historyFault}</p>`}
+    <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
+      ${repeat(
+        groups,
+        ({ group }) => group.status.name,
+        ({ group, hosts }) => groupSection(group, hosts, { console, fleet, picture, tabbed }),
+      )}
+    </div>`;
+}
+
+/** Shows the number of hosts per sign. Each button filters the hosts by its sign. */
+function legend(fleet: FleetBoard, { counts }: FleetPicture): TemplateResult {
+  const button = (sign: HostSign) => html`
+      <button class="sign-of ${sign}" aria-pressed=${fleet.only === sign}
+        @click=${() => fleet.showOnly(fleet.only === sign ? undefined : sign)}
+        >${signIcon(sign)}${signText(sign)}
+        <span class="number">${countText(counts.get(sign) ?? 0)}</span></button>`;
+  return html`
+    <div class="legend" role="group" aria-label="Show only">
+      ${hostSigns.filter((sign) => counts.has(sign) || fleet.only === sign).map(button)}
+    </div>`;
+}
+
+interface Shown {
+  readonly console: Console;
+  readonly fleet: FleetBoard;
+  readonly picture: FleetPicture;
+  readonly tabbed: string | undefined;
+}
+
+/** @param drawn the hosts that get a cell. */
+function groupSection(
+  { status, hosts, slots }: GroupPicture,
+  drawn: readonly HostStatus[],
+  shown: Shown,
+): TemplateResult {
+  const { console, fleet, picture } = shown;
+  const { name } = status;
+  const reboots = fleet
+    .rolloutOf(name)
+    .map((one) => (picture.hosts.get(one.host)?.grant ? one : ended(one)));
+  return html`
+    <section class="group" aria-label="Group ${name}">
+      <div class="group-head">
+        <h3>${name}</h3>
+        <span class="quiet">${slots}</span>
+        ${groupTags(status)}
+        <div class="actions">${actionButtons(console, groupActions(status))}</div>
+      </div>
+      ${progress(hosts)}
+      ${sentencesOf(status).map((text) => html`<p class="notice">${withHostLinks(console.shownText(failureText(text)), picture)}</p>`)}
+      <ul class="cells">${repeat(
+        drawn,
+        ({ id }) => id,
+        (host) => cell(host, shown),
+      )}</ul>
+      ${timeline(reboots, picture.status.at)}
+    </section>`;
+}
+
+function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
+  const texts = blocks.filter(isWorthASentence).map(({ message }) => message);
+  // A blocked version is named above the groups.
+  if (
+    standstill &&
+    !isWorthASentence(standstill.block) &&
+    standstill.block.kind !== 'version_blocked'
+  ) {
+    texts.push(`${standstill.name} cannot reboot: ${standstill.block.message}`);
+  }
+  return heldBack === undefined ? texts : [...texts, heldBack];
+}
+
+function isWorthASentence({ kind }: Block): boolean {
+  return kind === 'breaker_open' || kind === 'undeclared_group' || kind === 'clock';
+}
+
+function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResult {
+  const tag = (kind: string, text: string, title: string) =>
+    html`<span class="tag ${kind}" title=${title}>${text}</span>`;
+  const window = blocks.find(({ kind }) => kind === 'window_closed');
+  const undeclared = blocks.find(({ kind }) => kind === 'undeclared_group');
+  return html`
+    ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
+    ${isBreakerOpen ? tag('bad', 'breaker open', '') : nothing}
+    ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${momentText(paused.until)}`} by ${orderText(paused)}`, momentText(paused.at))}
+    ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${momentText(window.until)}`, window.message)}`;
+}
+
+/** Redraws only changed cells, because a fleet may have thousands. */
+function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): unknown {
+  const now = picture.status.at;
+  const { id, state, version, since, isAlive, paused, isQuarantined } = host;
+  const name = hostName(host);
+  const isTabbed = id === tabbed;
+  const isChosen = id === chosen;
+  const time = secondsText((now - since) / 1000);
+  const seen = [
+    state,
+    name,
+    version,
+    time,
+    isAlive,
+    paused,
+    isQuarantined,
+    isTabbed,
+    isChosen,
+    doubtOf(host),
+  ];
+  return guard(
+    seen,
+    () => html`
+      <li>
+        <button class="cell ${state} ${isAlive ? '' : 'not-there'}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
+          aria-current=${isChosen} ?data-reveal=${isChosen}>
+          ${signIcon(state)}
+          <span class="name cut">${name}</span>
+          <span class="doing cut">${signText(state)} <span class="since">${time}</span></span>
+          <span class="version cut">${version ?? '–'}</span>
+          ${markLines(host)}
+        </button>
+      </li>`,
+  );
+}
+
+/** Returns what is wrong with a host whose state does not say so. */
+function doubtOf({ grant, unfit, unknownNeed }: HostStatus): string | undefined {
+  if (grant !== undefined) return undefined;
+  return unfit ? 'a check is red' : unknownNeed && 'cannot tell';
+}
+
+function markLines(host: HostStatus): TemplateResult | typeof nothing {
+  const [found, doubt] = [marksOf(host), doubtOf(host)];
+  if (found.length === 0 && doubt === undefined) return nothing;
+  const line = (mark: HostSign, text = signText(mark)) => html`
+    <span class="mark ${mark}">${signIcon(mark)}${text}</span>`;
+  return html`<span class="marks">${found.map((mark) => line(mark))}${doubt && line('failed', doubt)}</span>`;
+}

@@ -1,0 +1,175 @@
+import { bytesFromText } from '@lockstep/client/protocol';
+import {
+  cureText,
+  delayText,
+  entryReason,
+  type HostSign,
+  hostName,
+  isDown,
+  marksOf,
+  orderText,
+  signText,
+  unknownNeedText,
+} from '@lockstep/reboot-coordinator/description';
+import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { actionButtons } from '../actions/action-view.ts';
+import type { Console } from '../console.ts';
+import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { outline } from '../page/icons.ts';
+import { tool } from '../page/parts.ts';
+import { countText, failureText, momentText, secondsText } from '../page/wording.ts';
+import { hostActions } from './fleet-actions.ts';
+import type { FleetBoard } from './fleet-board.ts';
+import { hostConcern } from './fleet-concerns.ts';
+import { type FleetPicture, symbols } from './fleet-picture.ts';
+
+const entriesShown = 12;
+const holdersShown = 10;
+
+export function signIcon(sign: HostSign): TemplateResult {
+  return html`<span class="sign">${outline(symbols[sign])}</span>`;
+}
+
+function hostLink(host: HostStatus): TemplateResult {
+  return html`<a href=${fragmentOf(viewAddress('fleet', host.id))}>${hostName(host)}</a>`;
+}
+
+/** Returns a reason with a link for each host that it names. Names in quotes are those of groups and zones. */
+export function withHostLinks(message: string, { hosts }: FleetPicture): unknown[] {
+  const words = message.split(/("[^"]*"|[\w-]+(?:\.[\w-]+)*)/);
+  // A host can be named like a word of the sentence, but hardly with a digit, a dash or a dot.
+  const isName = (word: string, at: number): boolean =>
+    at % 2 === 1 && (/[\d.-]/.test(word) || /[:,] $/.test(words[at - 1] ?? ''));
+  return words.map((word, at) => {
+    if (!isName(word, at) || /^\d+$/.test(word)) return word;
+    const host = hosts.get(word) ?? [...hosts.values()].find(({ name }) => name === word);
+    return host === undefined ? word : hostLink(host);
+  });
+}
+
+/** Shows what is wrong first, then the actions, then the facts and the history. */
+export function hostDetail(
+  console: Console,
+  fleet: FleetBoard,
+  picture: FleetPicture,
+  id: string,
+): TemplateResult {
+  const host = picture.hosts.get(id);
+  const close = tool('close', 'Close', () => console.go(viewAddress('fleet')), 'bare');
+  if (host === undefined) {
+    return html`
+      <div class="title"><h2>${id}</h2>${close}</div>
+      <p class="notice" role="status">This host is not registered any more.</p>`;
+  }
+  const { at } = picture.status;
+  const key = bytesFromText(fleet.keyOf(id));
+  const entries = fleet.history
+    .filter((entry) => entry.host === id)
+    .slice(-entriesShown)
+    .reverse();
+  return html`
+    <div class="title"><h2>${hostName(host)}</h2>${close}</div>
+    <p class="standing ${host.state}" title=${momentText(host.since)}>
+      ${signIcon(host.state)}<strong>${signText(host.state)}</strong> for ${secondsText((at - host.since) / 1000)}
+    </p>
+    ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
+    ${trouble(console, host, at)}
+    ${host.whyNot === undefined ? nothing : whyNot(console, host, host.whyNot, picture)}
+    <div class="actions">${actionButtons(console, hostActions(host))}</div>
+    <dl class="pairs">${facts(console, host)}</dl>
+    ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(console, entry))}</ol></section>`}
+    ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>Open its record</a></p>`}`;
+}
+
+function trouble(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
+  const concern = hostConcern(host, now);
+  const delay =
+    delayText(host) ?? (host.unfit && `a check is red: ${host.unfit}`) ?? unknownNeedText(host);
+  const text = concern?.detail ?? (delay && failureText(delay));
+  if (!text) return nothing;
+  // For a host whose agent is gone, the advice is the command for the first button.
+  const cure =
+    isDown(host) && host.isAlive && host.via === 'agent' ? failureText(cureText(host)) : undefined;
+  return html`
+    <div class="notice ${concern ? 'bad' : ''}">
+      <p><strong>${console.shownText(text)}</strong></p>
+      ${cure && html`<p>${cure}</p>`}
+    </div>`;
+}
+
+function whyNot(
+  console: Console,
+  host: HostStatus,
+  blocks: readonly Block[],
+  picture: FleetPicture,
+): TemplateResult {
+  const reason = ({ kind, message, until }: Block) => {
+    const sharesLimit = (other: HostStatus): boolean =>
+      kind === 'fleet_full' ||
+      (kind === 'full' && other.group === host.group) ||
+      (kind === 'zone_full' && other.zone === host.zone);
+    const holders = picture.status.hosts.filter(
+      (other) =>
+        other !== host &&
+        sharesLimit(other) &&
+        (other.grant !== undefined || isDown(other)) &&
+        !message.split(/[\s,]+/).includes(hostName(other)),
+    );
+    const links = holders
+      .slice(0, holdersShown)
+      .map((one, at) => html`${at === 0 ? '' : ', '}${hostLink(one)}`);
+    return html`
+      <li><span>${withHostLinks(console.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
+        ${until === undefined ? nothing : html`<span class="quiet">until ${momentText(until)}</span>`}</li>`;
+  };
+  return html`<div class="why-not"><h3>Why it has no slot yet</h3><ul>${blocks.map(reason)}</ul></div>`;
+}
+
+function historyItem(console: Console, entry: HistoryEntry): TemplateResult {
+  const { kind, at, by } = entry;
+  const reason = console.shownText(entryReason(entry));
+  return html`
+    <li class=${kind === 'failed' || kind === 'overdue' ? 'deleted' : ''}>
+      <p><span class="verb">${kind}</span>${reason === '' ? nothing : `: ${reason}`}</p>
+      <p class="sub">${momentText(at)} by ${by}</p>
+    </li>`;
+}
+
+function facts(console: Console, host: HostStatus): readonly (TemplateResult | typeof nothing)[] {
+  const { request, grant, failure, paused, loop, position } = host;
+  const fact = (name: string, value: string | undefined) =>
+    value === undefined || value === ''
+      ? nothing
+      : html`<dt>${name}</dt><dd>${console.shownText(value)}</dd>`;
+  const moment = (time: number | undefined) => (time === undefined ? undefined : momentText(time));
+  return [
+    fact('Reboot for', request?.reason),
+    fact('Cannot tell its need', host.unknownNeed?.why),
+    fact('Asked', moment(request?.at)),
+    fact('Position', position === undefined ? undefined : `${countText(position)} in its group`),
+    fact('Grant', grant?.id),
+    fact('Granted', moment(grant?.at)),
+    fact('Start by', moment(grant?.startBy)),
+    fact('Reboot by', moment(grant?.rebootBy)),
+    fact('Overdue in', host.overdueIn),
+    fact(
+      'Last failure',
+      host.state === 'failed'
+        ? undefined
+        : failure && `${failure.reason} (${momentText(failure.at)})`,
+    ),
+    fact('Red check', host.unfit),
+    fact('Gave back', request?.gaveBack),
+    fact('Paused by', paused && orderText(paused)),
+    fact('Reboots', loop && loop.boots > 0 ? `${loop.boots} for ${loop.cause}` : undefined),
+    fact('Version', host.version),
+    fact('Target', request?.target),
+    fact('Group', host.group),
+    fact('Zone', host.zone),
+    fact('Id', host.id),
+    fact('Boot id', host.bootId),
+    fact('Client', host.via === 'agent' ? 'agent' : 'FleetLock'),
+    fact('Member', host.member),
+  ];
+}

@@ -1,0 +1,75 @@
+/** The progress of a group, and the timeline of its reboots. */
+import type { HostStatus } from '@lockstep/reboot-coordinator/policy';
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { fragmentOf, viewAddress } from '../page/address.ts';
+import { clockText, countOf, countText, momentText, secondsText } from '../page/wording.ts';
+import type { Reboot, Step } from './timeline.ts';
+
+const rebootsShown = 10;
+
+/** The parts of the bar, each with the sign whose colour it has. */
+const parts = [
+  ['done', 'up to date'],
+  ['rebooting', 'in progress'],
+  ['failed', 'failed or overdue'],
+  ['waiting', 'waiting'],
+  ['absent', 'down or unknown'],
+] as const;
+
+function partOf({ state, isAlive, unfit, unknownNeed }: HostStatus): (typeof parts)[number][0] {
+  if (state === 'idle' || state === 'done')
+    return isAlive && !unfit && !unknownNeed ? 'done' : 'absent';
+  if (state === 'failed' || state === 'overdue') return 'failed';
+  return state === 'waiting' ? 'waiting' : 'rebooting';
+}
+
+export function progress(hosts: readonly HostStatus[]): TemplateResult | typeof nothing {
+  const counted = parts
+    .map(([sign, text]) => ({
+      sign,
+      text,
+      count: hosts.filter((host) => partOf(host) === sign).length,
+    }))
+    .filter(({ count, sign }) => count > 0 || sign === 'done');
+  const [done, ...others] = counted;
+  if (done === undefined || others.length === 0) return nothing;
+  return html`
+    <div class="rollout">
+      <div class="progress" role="progressbar" aria-label="Hosts that are up to date" aria-valuemax=${hosts.length} aria-valuenow=${done.count}>
+        ${counted.map(({ sign, count }) => (count === 0 ? nothing : html`<span class=${sign} .style=${`flex:${count}`}></span>`))}
+      </div>
+      <p><strong>${countText(done.count)} of ${countText(hosts.length)}</strong> ${done.text}${others.map(({ text, count }) => html`<span class="quiet"> · ${countText(count)} ${text}</span>`)}</p>
+    </div>`;
+}
+
+export function timeline(all: readonly Reboot[], now: number): TemplateResult | typeof nothing {
+  const reboots = all
+    .filter(({ end }, at) => end === undefined || at >= all.length - rebootsShown)
+    .slice(-3 * rebootsShown);
+  const from = reboots[0]?.from;
+  if (from === undefined) return nothing;
+  const to = Math.max(from + 1_000, ...reboots.map(({ end }) => end?.at ?? now));
+  const percent = (ms: number): string => `${((100 * ms) / (to - from)).toFixed(2)}%`;
+  const bar = ({ kind, from: start, to: end = now }: Step) =>
+    html`<span class=${kind} title="${kind} for ${secondsText((end - start) / 1000)}"
+      .style=${`left:${percent(start - from)};width:${percent(end - start)}`}></span>`;
+  const row = ({ host, name, from: start, steps, end }: Reboot) => html`
+    <li>
+      <a class="name cut" href=${fragmentOf(viewAddress('fleet', host))} tabindex="-1">${name}</a>
+      <span class="lane" aria-hidden="true">${steps.map(bar)}</span>
+      <span class="result ${!end ? steps.at(-1)?.kind : end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle'}">${end ? `${end.kind} after` : `${steps.at(-1)?.kind} for`}
+        <span class="quiet">${secondsText((end ? end.at - start : now - (steps.at(-1)?.from ?? start)) / 1000)}</span></span>
+    </li>`;
+  const timeText = (time: number): string =>
+    now - from > 86_400_000
+      ? momentText(time, now).slice(0, -3)
+      : clockText(new Date(time)).slice(0, to - from > 600_000 ? 5 : 8);
+  const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
+  return html`
+    <details class="timeline" open>
+      <summary>Timeline <span class="quiet">${reboots.length < all.length ? `${reboots.length} of ` : ''}${countOf(all.length, 'reboot')}</span></summary>
+      <ol>${reboots.map(row)}</ol>
+      <div class="axis times">${[0, 0.5, 1].map((part) => html`<span>${timeText(from + part * (to - from))}</span>`)}</div>
+      <p class="key" aria-hidden="true">${[...kinds].map((kind) => html`<span class=${kind}>${kind}</span>`)}</p>
+    </details>`;
+}
