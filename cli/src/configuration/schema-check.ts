@@ -128,8 +128,8 @@ async function checkSchema(
       );
   }
   if (between === undefined) return;
-  const cure = `delete the schema of ${printableText(name)} first, and set it again afterwards`;
+  const advice = `delete the schema of ${printableText(name)} first, and set it again afterwards`;
   throw new Error(
-    `the change takes several transactions, and after one of them ${between.message}\n  ${cure}`,
+    `the change takes several transactions, and after one of them ${between.message}\n  ${advice}`,
   );
 }

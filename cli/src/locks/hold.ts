@@ -1,6 +1,7 @@
 import type { Client } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
 import type { Lock } from '@lockstep/locks';
+import { detectLoss } from '@lockstep/locks/internal';
 import { signalCode } from '../shell/child-process.ts';
 import {
   type Context,
@@ -135,7 +136,7 @@ async function runUnder(
   const { lock } = held;
   const window = new GraceWindow(how.graceMs, () => lock.remainingMs());
   try {
-    lock.remainingMs();
+    detectLoss(lock);
     if (lock.lost.aborted) {
       warn(io, `${reasonOf(lock.lost)}; the command was not run`);
       return exitCodes.lockLost;
@@ -154,7 +155,7 @@ async function runUnder(
     };
     lock.lost.addEventListener('abort', stop, { once: true });
     const { exitCode, failure } = await running.ended;
-    lock.remainingMs(); // Detects an expired lease before the session's timer does.
+    detectLoss(lock);
     lock.lost.removeEventListener('abort', stop);
     if (stopped !== undefined) {
       await stopped;
@@ -173,7 +174,7 @@ async function release(
   { lock, leaseEnd }: Held,
   exitCode: number,
 ): Promise<number> {
-  lock.remainingMs(); // Detects an expired lease before the session's timer does.
+  detectLoss(lock);
   if (lock.lost.aborted) {
     warn(io, reasonOf(lock.lost));
     return exitCodes.lockLost;

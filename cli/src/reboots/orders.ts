@@ -286,8 +286,8 @@ async function hostNow(
     if (unfit !== undefined && grant === undefined) await agreeToRed(context, host, unfit);
     await operator.now(id, reason, { ignoresWindows, ...time });
     if (paused === undefined) return;
-    const cure = `lockstep reboot resume --host ${id}, and then give this order again`;
-    warn(context.io, printableText(`${host} is paused by ${orderText(paused)}; first ${cure}`));
+    const advice = `lockstep reboot resume --host ${id}, and then give this order again`;
+    warn(context.io, printableText(`${host} is paused by ${orderText(paused)}; first ${advice}`));
   });
 }
 

@@ -18,7 +18,7 @@ interface RangeRead {
 }
 
 /**
- * The reads of one run. The first read returns the current revision; all others read the unchangedKey revision. Missing keys
+ * The reads of one run. The first read returns the current revision; all others read the same revision. Missing keys
  * and empty ranges are recorded too.
  */
 export class Reads {

@@ -26,7 +26,7 @@ function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
     since,
     actions: [],
   });
-  const cure =
+  const advice =
     'Start it again on its host. If the host is lost, replace the member: see "lockstep member --help".';
   const nameOf = (id: string): string =>
     members.find(({ memberId }) => memberId === id)?.name ?? id;
@@ -40,7 +40,7 @@ function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
         ]
       : []),
     ...down.map(({ member, since }) =>
-      concern(`Member ${member.name || member.peerAddress} is down`, cure, since),
+      concern(`Member ${member.name || member.peerAddress} is down`, advice, since),
     ),
     ...(status?.alarms ?? []).map(({ memberId, alarm }) =>
       concern(`Member ${nameOf(memberId)} has the alarm ${alarm}`, alarmMeanings[alarm]),

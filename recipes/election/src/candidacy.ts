@@ -16,10 +16,11 @@ import {
   waitsBehind,
 } from '@lockstep/locks/internal';
 import { type CandidateRecord, encodeRecord } from './candidate.ts';
+import { isToLead, readCandidates } from './candidate-queue.ts';
 import type { ElectionKeys } from './keys.ts';
-import { isToLead, standingOf } from './standing.ts';
 
-export interface Proposal extends Omit<CandidateRecord, 'inOffice' | 'since' | 'came' | 'process'> {
+export interface Proposal
+  extends Omit<CandidateRecord, 'inOffice' | 'since' | 'firstToken' | 'process'> {
   readonly value: Bytes;
   /** Removes older candidates with the same identity first. */
   readonly replaceOwn: boolean;
@@ -35,7 +36,7 @@ interface Waiting extends TurnOptions {
  * candidate moves to the end of the queue. The leader therefore always has the oldest key, as etcd's clients expect.
  * @throws LockLostError if the key of the candidate was deleted; the signal's reason; any error of a write.
  */
-export async function takeOffice(
+export async function waitUntilElected(
   session: Session,
   keys: ElectionKeys,
   proposal: Proposal,
@@ -54,14 +55,19 @@ export async function takeOffice(
   }
   const waiting = { inOffice: false, since };
   let entry = await enqueue(session, rulesOf(keys, proposal, waiting), call);
-  const came = entry.token;
+  const firstToken = entry.token;
   for (;;) {
     entered(entry);
     await entry.waitForTurn({ signal, onQueued });
-    const standing = await standingOf(client, keys, call);
-    if (standing.candidates[0]?.id !== entry.id) throw entryGone(entry.key);
-    if (isToLead(standing)) break;
-    entry = await enqueue(session, rulesOf(keys, proposal, { ...waiting, came }), call, entry);
+    const queue = await readCandidates(client, keys, call);
+    if (queue.candidates[0]?.id !== entry.id) throw entryGone(entry.key);
+    if (isToLead(queue)) break;
+    entry = await enqueue(
+      session,
+      rulesOf(keys, proposal, { ...waiting, firstToken }),
+      call,
+      entry,
+    );
   }
   const record = recordOf(proposal, { inOffice: true, since: client.clock.wall() });
   const { succeeded } = await client
@@ -73,7 +79,7 @@ export async function takeOffice(
   return entry;
 }
 
-type Stage = Pick<CandidateRecord, 'inOffice' | 'since' | 'came'>;
+type Stage = Pick<CandidateRecord, 'inOffice' | 'since' | 'firstToken'>;
 
 function rulesOf(keys: ElectionKeys, proposal: Proposal, stage: Stage): QueueRules {
   const value = recordOf(proposal, stage);
@@ -107,7 +113,7 @@ async function removeStaleCandidates(
   identity: string,
   call: CallOptions,
 ): Promise<void> {
-  const { candidates } = await standingOf(client, keys, call);
+  const { candidates } = await readCandidates(client, keys, call);
   for (const { id, kv, record } of candidates) {
     if (record?.identity !== identity) continue;
     const exists: Compare = compare.createRevision(kv.keyBytes, '=', kv.createRevision);

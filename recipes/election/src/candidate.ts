@@ -15,7 +15,7 @@ export interface CandidateRecord {
    * The create revision of the candidate's first key, if the candidate has moved to the end of the queue since. Candidates
    * with the same priority are elected in the order of this revision.
    */
-  readonly came?: number | undefined;
+  readonly firstToken?: number | undefined;
 }
 
 export interface Candidate {
@@ -44,8 +44,9 @@ export interface ElectionCandidate {
   readonly since: Date | undefined;
 }
 
-export function encodeRecord(record: CandidateRecord): string {
-  return JSON.stringify(record);
+/** The stored name of `firstToken` is `came`. */
+export function encodeRecord({ firstToken, ...record }: CandidateRecord): string {
+  return JSON.stringify({ ...record, came: firstToken });
 }
 
 /** Other versions may have written records with more or fewer fields. */
@@ -59,7 +60,7 @@ export function recordIn(kv: KeyValue): CandidateRecord {
     priority: typeof priority === 'number' ? priority : 0,
     inOffice: inOffice === true,
     since: typeof since === 'number' ? since : 0,
-    came: typeof came === 'number' ? came : undefined,
+    firstToken: typeof came === 'number' ? came : undefined,
   };
 }
 

@@ -32,7 +32,7 @@ import {
   WaitDeadline,
   type WaitEnds,
 } from '@lockstep/locks/internal';
-import { takeOffice } from './candidacy.ts';
+import { waitUntilElected } from './candidacy.ts';
 import {
   type Candidate,
   type CandidateRecord,
@@ -41,6 +41,12 @@ import {
   recordIn,
   shown,
 } from './candidate.ts';
+import {
+  candidateIn,
+  type ElectionState,
+  electionStateOf,
+  readCandidates,
+} from './candidate-queue.ts';
 import { ElectionKeys } from './keys.ts';
 import { Latest } from './latest.ts';
 import { Leader } from './leader.ts';
@@ -51,8 +57,7 @@ import {
   runTerms,
   taskOf,
 } from './running.ts';
-import { candidateIn, type ElectionState, shownStanding, standingOf } from './standing.ts';
-import { ownSession, sharedSession } from './tenancy.ts';
+import { ownSession, sharedSession } from './session-use.ts';
 import { Term } from './term.ts';
 
 /** A campaign opens a session with the options of the lease. */
@@ -202,8 +207,8 @@ export class Election<Value = string> {
     const { ttl, marginMs, handoverDelayMs, keepAlive } = this.#options;
     const lease = { ttl, marginMs, handoverDelayMs, keepAlive };
     const open = this.#keys.kind === 'job' ? sharedSession : ownSession;
-    const tenancy = await open(this.#client, lease, { signal, timeoutMs });
-    const { session } = tenancy;
+    const sessionUse = await open(this.#client, lease, { signal, timeoutMs });
+    const { session } = sessionUse;
     const spent = clock.now() - began;
     const deadline = new WaitDeadline(session, {
       signal,
@@ -218,14 +223,14 @@ export class Election<Value = string> {
     try {
       const waiting = { signal: deadline.signal, onQueued, entered };
       const proposal = { value, identity, metadata, priority, replaceOwn };
-      const entry = await takeOffice(session, this.#keys, proposal, waiting);
+      const entry = await waitUntilElected(session, this.#keys, proposal, waiting);
       session.assertValid();
       deadline.signal.throwIfAborted();
       if (deadline.isTooLate) throw new ClosedError();
       const encode = (next: Value): Bytes => this.#encode(next);
-      return new Term({ tenancy, entry, keys: this.#keys, encode });
+      return new Term({ sessionUse, entry, keys: this.#keys, encode });
     } catch (error) {
-      tenancy.end(last).catch(() => {});
+      sessionUse.end(last).catch(() => {});
       throw error;
     } finally {
       deadline.stop();
@@ -287,7 +292,7 @@ export class Election<Value = string> {
     const first = oldest && candidateIn(this.#keys, oldest, () => undefined);
     // Usually the oldest key is a candidate.
     if (first !== undefined || !more) return first;
-    return (await standingOf(this.#client, this.#keys, call)).candidates[0];
+    return (await readCandidates(this.#client, this.#keys, call)).candidates[0];
   }
 
   /**
@@ -327,7 +332,7 @@ export class Election<Value = string> {
 
   /** Returns the leader and the waiting candidates, in the order of the queue. */
   async candidates(call: CallOptions = {}): Promise<readonly ElectionCandidate[]> {
-    const { candidates } = await standingOf(this.#client, this.#keys, call);
+    const { candidates } = await readCandidates(this.#client, this.#keys, call);
     return candidates.map((candidate, at) => shown(candidate, at === 0));
   }
 
@@ -362,11 +367,11 @@ export class Election<Value = string> {
  * candidates. @throws InvalidError, or any error of a read.
  */
 export async function inspectElection(client: Client, name: string): Promise<ElectionState> {
-  const election = await standingOf(client, new ElectionKeys(name));
-  return shownStanding(
+  const election = await readCandidates(client, new ElectionKeys(name));
+  return electionStateOf(
     election.candidates.length > 0
       ? election
-      : await standingOf(client, new ElectionKeys(name, 'job')),
+      : await readCandidates(client, new ElectionKeys(name, 'job')),
   );
 }
 

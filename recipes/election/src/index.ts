@@ -1,5 +1,6 @@
 /** Leader election over a client. */
 export type { ElectionCandidate } from './candidate.ts';
+export type { ElectionState } from './candidate-queue.ts';
 export {
   type CampaignOptions,
   Election,
@@ -21,5 +22,4 @@ export {
 export { type RunNowOptions, runJobNow } from './run-now.ts';
 export type { StartedRun } from './run-requests.ts';
 export type { LeaderCallbacks, LeaderTask, RunOptions } from './running.ts';
-export type { ElectionState } from './standing.ts';
 export type { Term } from './term.ts';

@@ -2,9 +2,9 @@ import { type CallOptions, type Client, compare, type KeyValue, op } from '@lock
 import { invalid, processName } from '@lockstep/client/internal';
 import { objectIn } from '@lockstep/locks/internal';
 import type { ElectionCandidate } from './candidate.ts';
+import { type CandidateQueue, electionStateOf, readCandidates } from './candidate-queue.ts';
 import { recordSuffix } from './job-record.ts';
 import { ElectionKeys } from './keys.ts';
-import { type Standing, shownStanding, standingOf } from './standing.ts';
 
 export interface JobPause {
   /** Who has paused the job: by default the host and the id of the process. */
@@ -30,7 +30,7 @@ export async function pauseJob(
   options: CallOptions & { readonly by?: string | undefined } = {},
 ): Promise<JobPause> {
   const { by = processName(), ...call } = options;
-  const standing = await existing(client, name, call);
+  const queue = await existing(client, name, call);
   const key = name + pauseSuffix;
   const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall() });
   const { results } = await client.txn(
@@ -42,7 +42,7 @@ export async function pauseJob(
     },
     call,
   );
-  return pauseIn(results[1]?.kv, standing);
+  return pauseIn(results[1]?.kv, queue);
 }
 
 /**
@@ -79,18 +79,18 @@ async function existing(
   client: Client,
   name: string,
   call: CallOptions,
-): ReturnType<typeof standingOf> {
-  const standing = await standingOf(client, new ElectionKeys(name, 'job'), call, [
+): ReturnType<typeof readCandidates> {
+  const queue = await readCandidates(client, new ElectionKeys(name, 'job'), call, [
     name + recordSuffix,
     name + pauseSuffix,
   ]);
-  if (standing.candidates.length > 0 || standing.also.some(Boolean)) return standing;
+  if (queue.candidates.length > 0 || queue.also.some(Boolean)) return queue;
   throw invalid(`there is no job ${JSON.stringify(name)}`);
 }
 
-export function pauseIn(kv: KeyValue | undefined, standing: Standing): JobPause {
+export function pauseIn(kv: KeyValue | undefined, queue: CandidateQueue): JobPause {
   const { pausedBy, pausedAt } = kv === undefined ? {} : objectIn(kv);
-  const { leader, waiting } = shownStanding(standing);
+  const { leader, waiting } = electionStateOf(queue);
   const candidates = leader === undefined ? waiting : [leader, ...waiting];
   return {
     by: typeof pausedBy === 'string' ? pausedBy : '',

@@ -1,10 +1,10 @@
 import type { CallOptions, Client } from '@lockstep/client';
 import type { ElectionCandidate } from './candidate.ts';
+import { electionStateOf, readCandidates } from './candidate-queue.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
 import { type JobRecord, jobRecordIn, lastRunOf, recordSuffix } from './job-record.ts';
 import { ElectionKeys } from './keys.ts';
-import { shownStanding, standingOf } from './standing.ts';
 
 /** The state of a job that was read at one time from the store. */
 export interface JobStatus {
@@ -68,10 +68,10 @@ export async function statusOf(
   call: CallOptions,
 ): Promise<JobStatus> {
   const { name } = keys;
-  const standing = await standingOf(client, keys, call, [name + recordSuffix, name + pauseSuffix]);
-  const [kv, pause] = standing.also;
+  const queue = await readCandidates(client, keys, call, [name + recordSuffix, name + pauseSuffix]);
+  const [kv, pause] = queue.also;
   const record = jobRecordIn(kv);
-  const { leader } = shownStanding(standing);
+  const { leader } = electionStateOf(queue);
   const nextAt = new Date(
     nextIn({ ...record, everyMs: record.everyMs ?? known.everyMs }) ?? Number.NaN,
   );
@@ -81,7 +81,7 @@ export async function statusOf(
     lastRun: runStatusOf(record, leader),
     leader,
     ...(record.lastMissedAt === undefined ? {} : { lastMissedAt: new Date(record.lastMissedAt) }),
-    ...(pause === undefined ? {} : { pause: pauseIn(pause, standing) }),
+    ...(pause === undefined ? {} : { pause: pauseIn(pause, queue) }),
   };
 }
 

@@ -9,7 +9,7 @@ import {
   pause,
 } from '@lockstep/client';
 import { follow, type KeySource, messageOf } from '@lockstep/client/internal';
-import { objectIn, onAbort } from '@lockstep/locks/internal';
+import { objectIn, whenAborted } from '@lockstep/locks/internal';
 import { pauseSuffix } from './job-pause.ts';
 import { recordSuffix } from './job-record.ts';
 
@@ -60,7 +60,7 @@ export class RunRequests {
   /** Resolves after `ms` milliseconds, when the signal aborts, or when there is news since the last wait. */
   async wait(ms: number, signal: AbortSignal): Promise<void> {
     const news = this.#news;
-    const stopListening = onAbort(signal, () => news.abort());
+    const stopListening = whenAborted(signal, () => news.abort());
     await pause(this.#client.clock, ms, news.signal);
     stopListening();
     if (news.signal.aborted) this.#news = new AbortController();

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client';
 import { backoffMs, messageOf, warn } from '@lockstep/client/internal';
 import { LockLostError } from '@lockstep/locks';
-import { onAbort, Run } from '@lockstep/locks/internal';
+import { detectLoss, Run, whenAborted } from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
 
 /**
@@ -114,7 +114,7 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
       }
     })();
     const stopped = new Promise((resolve) => {
-      onAbort(stop, resolve);
+      whenAborted(stop, resolve);
     });
     try {
       await Promise.race([starting, stopped]);
@@ -174,7 +174,7 @@ async function serveTerm<Value>(
 ): Promise<Served> {
   const stop = new AbortController();
   const ends = [term.lost, signal, term.session.client.closing].filter((end) => end !== undefined);
-  const stopListening = ends.map((end) => onAbort(end, (reason) => stop.abort(reason)));
+  const stopListening = ends.map((end) => whenAborted(end, (reason) => stop.abort(reason)));
   let outcome: Served['outcome'] = {};
   try {
     if (!stop.signal.aborted) await task(stop.signal);
@@ -183,7 +183,7 @@ async function serveTerm<Value>(
   } finally {
     for (const stopOne of stopListening) stopOne();
   }
-  term.remainingMs(); // Detects an expired lease before the session's timer does.
+  detectLoss(term);
   const wasLost = term.endedBy === 'loss';
   const { reason } = term.lost;
   const onlyStopped = 'error' in outcome && isStopReason(outcome.error, stop.signal);

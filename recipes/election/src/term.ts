@@ -1,13 +1,13 @@
 import { type Bytes, compare, op } from '@lockstep/client';
 import { Lock, LockLostError } from '@lockstep/locks';
 import type { QueueEntry } from '@lockstep/locks/internal';
+import { type CandidateQueue, readCandidates } from './candidate-queue.ts';
 import { TransferError } from './errors.ts';
 import type { ElectionKeys } from './keys.ts';
-import { type Standing, standingOf } from './standing.ts';
-import type { Tenancy } from './tenancy.ts';
+import type { SessionUse } from './session-use.ts';
 
-export interface Office<Value> {
-  readonly tenancy: Tenancy;
+export interface TermParts<Value> {
+  readonly sessionUse: SessionUse;
   readonly entry: QueueEntry;
   readonly keys: ElectionKeys;
   encode(value: Value): Bytes;
@@ -18,18 +18,18 @@ export interface Office<Value> {
  * unless other jobs share it.
  */
 export class Term<Value = string> extends Lock {
-  readonly #office: Office<Value>;
+  readonly #parts: TermParts<Value>;
   #by: 'resign' | 'transfer' | undefined;
   #resigning: Promise<boolean> | undefined;
 
   /** @internal Use `election.campaign` or `election.run`. */
-  constructor(office: Office<Value>) {
-    const { tenancy, entry } = office;
-    super({ session: tenancy.session, places: [entry], guards: [entry.condition] });
-    this.#office = office;
+  constructor(parts: TermParts<Value>) {
+    const { sessionUse, entry } = parts;
+    super({ session: sessionUse.session, places: [entry], guards: [entry.condition] });
+    this.#parts = parts;
     const isOver = (): void => {
-      // Otherwise `resign` or `transferTo` ends the tenancy.
-      if (this.#by === undefined && !this.isGivenUp) tenancy.end(entry).catch(() => {});
+      // Otherwise `resign` or `transferTo` ends the use of the session.
+      if (this.#by === undefined && !this.isGivenUp) sessionUse.end(entry).catch(() => {});
     };
     if (this.lost.aborted) isOver();
     else this.lost.addEventListener('abort', isOver, { once: true });
@@ -45,7 +45,7 @@ export class Term<Value = string> extends Lock {
    * @throws LockLostError if the term has ended; DecodeError if the codec cannot encode the value.
    */
   async proclaim(value: Value): Promise<void> {
-    const { encode } = this.#office;
+    const { encode } = this.#parts;
     const { leaseId: lease } = this.session;
     await this.txn()
       .do(op.put(this.key, encode(value), { lease }))
@@ -66,7 +66,7 @@ export class Term<Value = string> extends Lock {
     try {
       return await super.release();
     } finally {
-      await this.#office.tenancy.end();
+      await this.#parts.sessionUse.end();
     }
   }
 
@@ -84,10 +84,10 @@ export class Term<Value = string> extends Lock {
    * @throws LockLostError if the term had already ended; any error of a write, after which the term has ended.
    */
   async transferTo(identity: string): Promise<void> {
-    const { tenancy, entry, keys } = this.#office;
+    const { sessionUse, entry, keys } = this.#parts;
     this.assertHeld();
-    const standing = await standingOf(this.session.client, keys);
-    const { id, kv } = successorIn(standing, entry.id, identity);
+    const queue = await readCandidates(this.session.client, keys);
+    const { id, kv } = successorIn(queue, entry.id, identity);
     this.assertHeld();
     // The successor may lead before the response arrives, so end this term first.
     this.#by = 'transfer';
@@ -107,16 +107,16 @@ export class Term<Value = string> extends Lock {
       if (error instanceof LockLostError) this.#by = undefined;
       throw error;
     } finally {
-      await tenancy.end(entry);
+      await sessionUse.end(entry);
     }
   }
 }
 
 function successorIn(
-  { candidates }: Standing,
+  { candidates }: CandidateQueue,
   leader: string,
   identity: string,
-): Standing['candidates'][number] {
+): CandidateQueue['candidates'][number] {
   const others = candidates.filter(({ id }) => id !== leader);
   const found = others.findIndex(({ record }) => record?.identity === identity && identity !== '');
   const chosen = others[found];

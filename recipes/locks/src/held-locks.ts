@@ -9,7 +9,7 @@ import {
 import { LockLostError } from './errors.ts';
 import { freedBy } from './free-lock.ts';
 import { runsOf } from './reentry.ts';
-import { onAbort } from './shared-listener.ts';
+import { whenAborted } from './shared-listener.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface HeldLock {
@@ -54,10 +54,10 @@ export class HeldLocks {
     const { client } = session;
     const ofClient = HeldLocks.#ofClients.get(client) ?? new Set();
     HeldLocks.#ofClients.set(client, ofClient.add(this));
-    const stopListening = onAbort(client.closing, () => {
+    const stopListening = whenAborted(client.closing, () => {
       for (const lock of this.#held.keys()) this.#keepOpen(lock);
     });
-    onAbort(session.lost, () => {
+    whenAborted(session.lost, () => {
       stopListening();
       ofClient.delete(this);
       this.#loseAll();

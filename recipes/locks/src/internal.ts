@@ -1,4 +1,5 @@
 /** The queue of the locks, for other recipes. It may change with any version. */
+export { detectLoss } from './detect-loss.ts';
 export { entryGone } from './errors.ts';
 export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
 export { measuredWait } from './measured-wait.ts';
@@ -25,7 +26,7 @@ export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run } from './reentry.ts';
 export { Refusals } from './refusals.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
-export { onAbort } from './shared-listener.ts';
+export { whenAborted } from './shared-listener.ts';
 export {
   noDeadline,
   WaitDeadline,

@@ -10,6 +10,7 @@ import {
   type TxnRequest,
 } from '@lockstep/client';
 import type { Claim } from './claim.ts';
+import { detectLoss } from './detect-loss.ts';
 import { LockLostError } from './errors.ts';
 import { type HeldLock, HeldLocks } from './held-locks.ts';
 import { abandon, leave, type QueueEntry } from './queue-entry.ts';
@@ -115,7 +116,7 @@ export class Lock implements AsyncDisposable {
 
   /** @throws LockLostError if the lock is lost. */
   assertHeld(): void {
-    this.#ownership.session.remainingMs(); // Reports a loss that the session's timer has not detected yet.
+    detectLoss(this.#ownership.session);
     if (this.#isLost) throw this.#reason;
   }
 
@@ -124,7 +125,7 @@ export class Lock implements AsyncDisposable {
     return this.#ownership.guards;
   }
 
-  /** The old name of {@link conditions}. */
+  /** @deprecated The old name of {@link conditions}. It is a list, and so always true; see {@link assertHeld}. */
   get isHeld(): readonly Compare[] {
     return this.conditions;
   }

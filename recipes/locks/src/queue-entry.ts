@@ -18,9 +18,9 @@ import { entryGone, LockLostError } from './errors.ts';
 import { newEntryId } from './name.ts';
 import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueRules } from './queue-rules.ts';
-import { atTheHead, firstView, lookAhead, type QueueView, toldView } from './queue-view.ts';
+import { atTheHead, firstView, lookAhead, type QueueView, viewFromTurn } from './queue-view.ts';
 import { Refusals } from './refusals.ts';
-import { onAbort } from './shared-listener.ts';
+import { whenAborted } from './shared-listener.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface TurnOptions {
@@ -110,7 +110,7 @@ export class QueueEntry {
       .enter(put, rules.turn.json, call)
       .then(
         (turn) => [
-          new QueueEntry({ session, rules, id, token: turn.revision, value }, toldView(turn)),
+          new QueueEntry({ session, rules, id, token: turn.revision, value }, viewFromTurn(turn)),
         ],
         (error: unknown) => failedToEnter(session, [put.key], error),
       );
@@ -375,7 +375,7 @@ function runLater(
   };
   let cancel = (): void => {};
   // A pending timer would keep the process alive.
-  const forget = onAbort(session.lost, () => cancel());
+  const forget = whenAborted(session.lost, () => cancel());
   if (ms === 0) attempt();
   else cancel = session.client.clock.after(ms, attempt);
 }

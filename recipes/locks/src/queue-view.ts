@@ -10,7 +10,7 @@ import { backoffMs, type Turn, Turns } from '@lockstep/client/internal';
 import { entryGone } from './errors.ts';
 import { firstFound, type Queues } from './queue.ts';
 import type { QueueRules, Relation } from './queue-rules.ts';
-import { onAbort } from './shared-listener.ts';
+import { whenAborted } from './shared-listener.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 interface Entry {
@@ -41,7 +41,7 @@ export async function lookAhead(entry: Entry, signal: AbortSignal): Promise<Queu
   for (let failures = 0; rules.turn !== undefined && turns.isOffered; failures++) {
     try {
       const call = { signal, timeoutMs: noDeadline };
-      const view = toldView(await turns.ask(key, token, rules.turn.rule, call));
+      const view = viewFromTurn(await turns.ask(key, token, rules.turn.rule, call));
       if (view === undefined) throw entryGone(key);
       return view;
     } catch (error) {
@@ -56,12 +56,12 @@ export async function lookAhead(entry: Entry, signal: AbortSignal): Promise<Queu
 }
 
 /** Returns undefined unless the member has found the entry. */
-export function toldView(turn: Turn): QueueView | undefined {
+export function viewFromTurn(turn: Turn): QueueView | undefined {
   if (turn.state === 'now') return atTheHead;
   if (turn.state !== 'later') return undefined;
   const untilChange: QueueView['untilChange'] = (_entry, signal) =>
     new Promise((resolve, reject) => {
-      const forget = onAbort(signal, reject);
+      const forget = whenAborted(signal, reject);
       turn.wake = () => {
         forget();
         resolve(turn.hasCome === true);

@@ -31,8 +31,6 @@ export {
   /** @deprecated Not meant for applications. */
   objectIn,
   /** @deprecated Not meant for applications. */
-  onAbort,
-  /** @deprecated Not meant for applications. */
   QueueEntry,
   /** @deprecated Not meant for applications. */
   QueueEntry as Place,
@@ -68,4 +66,6 @@ export {
   WaitDeadline as Patience,
   /** @deprecated Not meant for applications. */
   type WaitEnds,
+  /** @deprecated Not meant for applications. */
+  whenAborted as onAbort,
 } from './internal.ts';

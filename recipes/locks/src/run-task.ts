@@ -4,7 +4,7 @@ import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import type { Lock } from './lock.ts';
 import { Run } from './reentry.ts';
-import { onAbort } from './shared-listener.ts';
+import { whenAborted } from './shared-listener.ts';
 
 export interface RunLimit {
   /**
@@ -28,7 +28,7 @@ export async function runTask<Held extends Lock, Result>(
   const { session } = lock;
   const { client } = session;
   const stop = new AbortController();
-  const stopListening = onAbort(client.closing, (reason) => stop.abort(reason));
+  const stopListening = whenAborted(client.closing, (reason) => stop.abort(reason));
   lock.onLoss = (reason) => stop.abort(reason);
   const run = new Run(client, claims, lock.keys);
   const work = async (): Promise<Result> => {

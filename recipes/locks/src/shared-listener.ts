@@ -9,7 +9,7 @@ const listeners = new WeakMap<AbortSignal, TransientMap<Run, Run>>();
  * signal may have thousands of waiting locks, and removing a listener takes linear time.
  * @returns a function that removes `run`.
  */
-export function onAbort(signal: AbortSignal, run: Run): () => void {
+export function whenAborted(signal: AbortSignal, run: Run): () => void {
   if (signal.aborted) {
     run(signal.reason);
     return () => {};

@@ -2,7 +2,7 @@ import { type Client, DeadlineError, type Session } from '@lockstep/client';
 import { isFinishing } from '@lockstep/client/internal';
 import { isUnderLock } from './reentry.ts';
 import type { SessionSource } from './session-source.ts';
-import { onAbort } from './shared-listener.ts';
+import { whenAborted } from './shared-listener.ts';
 
 /** The `timeoutMs` of requests during a wait. Only the signal of the {@link WaitDeadline} aborts them, so outages do not. */
 export const noDeadline = Number.POSITIVE_INFINITY;
@@ -109,13 +109,13 @@ export class WaitDeadline {
   }
 
   #endOn(signal: AbortSignal | undefined): void {
-    if (signal !== undefined) this.#undo.push(onAbort(signal, (reason) => this.end(reason)));
+    if (signal !== undefined) this.#undo.push(whenAborted(signal, (reason) => this.end(reason)));
   }
 
   /** Rejects with the reason of {@link signal}. */
   untilEnded(): Promise<never> {
     return new Promise((_, reject) => {
-      this.#undo.push(onAbort(this.signal, reject));
+      this.#undo.push(whenAborted(this.signal, reject));
     });
   }
 }

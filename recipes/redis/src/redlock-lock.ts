@@ -1,6 +1,7 @@
 import type { Session, TxnBuilder } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { type Lock, LockLostError } from '@lockstep/locks';
+import { detectLoss } from '@lockstep/locks/internal';
 import { ExecutionError } from './errors.ts';
 
 const durationMsMax = 24 * 60 * 60 * 1_000;
@@ -87,7 +88,7 @@ export class RedlockLock implements AsyncDisposable {
 
   /** @throws LockLostError if the locks may have expired. Accurate even if the event loop was blocked. */
   assertHeld(): void {
-    this.remainingMs();
+    detectLoss(this);
     this.lost.throwIfAborted();
   }
 

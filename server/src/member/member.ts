@@ -77,7 +77,7 @@ export class Member {
   readonly #reports: EventReports;
   readonly time: ClusterTime;
   readonly erasure: DiskErasure;
-  readonly #turns: Turns;
+  readonly #turns: TurnScheduler;
   readonly #paused: PausedWork;
   readonly #clock: Clock;
   readonly wal: Wal;
@@ -110,7 +110,7 @@ export class Member {
   ) {
     this.options = options;
     this.#clock = ports.clock;
-    this.#turns = new Turns(this.#clock, () => this.#takeTurn());
+    this.#turns = new TurnScheduler(this.#clock, () => this.#takeTurn());
     this.#paused = new PausedWork(this.#clock);
     this.wal = recovered.wal;
     this.#writes = new DurableWrites(recovered.wal, () => this.wakeUp());
@@ -693,8 +693,8 @@ function tooFarBehind(raft: Raft, change: MembershipChange): string | undefined 
   return undefined;
 }
 
-/** Schedules the turns of a member. Turns never run nested. */
-class Turns {
+/** Schedules the turns of a member. TurnScheduler never run nested. */
+class TurnScheduler {
   readonly #clock: Clock;
   readonly #turn: () => void;
   #isDue = false;

@@ -29,7 +29,7 @@ const resolved = Promise.resolve();
  * wakes one of them. Whatever else happens, such as a lost leader or a revoked permission, makes the caller ask again, and
  * that call reports the error.
  */
-export class Turns {
+export class WaitingEntries {
   readonly #service: Service;
   readonly #staysWithoutLeader: boolean;
   /** By watch id. */

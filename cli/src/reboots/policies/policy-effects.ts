@@ -55,10 +55,10 @@ export function warnIfUnconfirmed(
   { preview, group }: { readonly preview: PolicyPreview<FleetPolicy>; readonly group: string },
 ): void {
   if (count === undefined || !exceedsGroup(preview, group)) return;
-  const cure = `lockstep reboot groups set ${printableText(group)} --yes`;
+  const advice = `lockstep reboot groups set ${printableText(group)} --yes`;
   warn(
     io,
-    `the limit counts as 1 while the group has fewer than ${count} hosts; to confirm it: ${cure}`,
+    `the limit counts as 1 while the group has fewer than ${count} hosts; to confirm it: ${advice}`,
   );
 }
 

@@ -30,15 +30,18 @@ export async function waitForRoom(
   for (let losses = 0; !signal.aborted; ) {
     let waitMs = lookMs;
     try {
-      const door = `${name}.door`;
-      const reads = [op.get(door), op.range({ prefix: `${name}/` }, { countOnly: true })] as const;
+      const admissionKey = `${name}.door`;
+      const reads = [
+        op.get(admissionKey),
+        op.range({ prefix: `${name}/` }, { countOnly: true }),
+      ] as const;
       const { results } = await client.txn({ success: reads, failure: reads }, { signal });
       const [{ kv }, { count }] = results;
       if (await hasRoom(client, name, { count, priority, signal })) {
         // Of all processes that see the same room, one takes it.
-        const isFirst = compare.modRevision(door, '=', kv?.modRevision ?? 0);
+        const isFirst = compare.modRevision(admissionKey, '=', kv?.modRevision ?? 0);
         const reply = await client.txn(
-          { compare: [isFirst], success: [op.put(door, '')] },
+          { compare: [isFirst], success: [op.put(admissionKey, '')] },
           { signal },
         );
         if (reply.succeeded) return;

@@ -165,7 +165,8 @@ export class Policies {
     const { fleet } = holdBackMs ? await this.#read(call) : {};
     return this.#write(this.#keyOf(group), about, call, (was) => {
       const { before, policy: changed } = make(was);
-      const policy = group === undefined ? changed : withDoubt(changed, before, holdBackMs);
+      const policy =
+        group === undefined ? changed : withUnconfirmedCount(changed, before, holdBackMs);
       if (!isAboutLimits && holdBackMs === undefined) return policy;
       const now = this.#store.clock.now();
       const next = { by: this.#by, until: now + (holdBackMs ?? 0) };
@@ -247,7 +248,7 @@ function fleetSubject(change: Change<FleetPolicy>): Subject<FleetPolicy> {
 }
 
 /** Notes a count that nobody has confirmed. To set the same limit again changes nothing. */
-function withDoubt<Policy extends FleetPolicy>(
+function withUnconfirmedCount<Policy extends FleetPolicy>(
   policy: Policy,
   before: FleetPolicy | undefined,
   holdBackMs: number | undefined,

@@ -46,8 +46,8 @@ export async function memberFaultOf(
           return { name, applied: status.appliedIndex, fault };
         } catch (error) {
           call.signal?.throwIfAborted();
-          const cure = `start it, or if it is gone, lockstep member remove ${name}`;
-          return { fault: `the member ${name} does not answer (${sentence(error)}): ${cure}` };
+          const advice = `start it, or if it is gone, lockstep member remove ${name}`;
+          return { fault: `the member ${name} does not answer (${messageOf(error)}): ${advice}` };
         }
       }),
     );
@@ -58,12 +58,8 @@ export async function memberFaultOf(
     return behind === undefined ? undefined : `the member ${behind.name} is behind the others`;
   } catch (error) {
     call.signal?.throwIfAborted();
-    return `the members do not answer (${sentence(error)})`;
+    return `the members do not answer (${messageOf(error)})`;
   }
-}
-
-function sentence(error: unknown): string {
-  return messageOf(error);
 }
 
 /** Returns whether a host that runs a store member is waiting. Otherwise the members need not be checked. */

@@ -14,19 +14,19 @@ import {
 import type { Place, Standing } from '../../core/standing.ts';
 import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
-import { Turns } from '../../service/turns.ts';
+import { WaitingEntries } from '../../service/turns.ts';
 import type { Stamped } from '../../store.ts';
 import { requestKey } from './keys.ts';
 
 /** Protocol [W-43] to [W-46]: the queue entries of one connection that wait for their turn. */
 export class ConnectionTurns {
   readonly #service: Service;
-  readonly #turns: Turns;
+  readonly #turns: WaitingEntries;
   readonly #notify: (notice: TurnNotice) => void;
 
   constructor(service: Service, notify: (notice: TurnNotice) => void) {
     this.#service = service;
-    this.#turns = new Turns(service);
+    this.#turns = new WaitingEntries(service);
     this.#notify = notify;
   }
 

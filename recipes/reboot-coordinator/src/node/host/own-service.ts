@@ -34,9 +34,9 @@ export async function disabledService(
   const starters = ['WantedBy', 'RequiredBy', 'TriggeredBy'].map((name) => properties.get(name));
   const isStarted = state !== 'enabled-runtime' && starters.some((units) => units);
   if (!lostStates.includes(state) || isStarted) return undefined;
-  const cure =
+  const advice =
     state === 'transient' ? 'install a service for the agent' : `run "systemctl enable ${unit}"`;
-  return `after a reboot, nobody will release the slot of this host, because systemd does not start ${unit} (${state}): ${cure}`;
+  return `after a reboot, nobody will release the slot of this host, because systemd does not start ${unit} (${state}): ${advice}`;
 }
 
 /** Returns the system service to which the process belongs. */

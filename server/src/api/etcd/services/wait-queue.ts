@@ -10,7 +10,7 @@ import type { Place } from '../../../core/standing.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import { Turns, type Woken } from '../../../service/turns.ts';
+import { WaitingEntries, type Woken } from '../../../service/turns.ts';
 import type {
   Compare,
   KeyRange,
@@ -100,7 +100,7 @@ export class WaitQueue {
   async wait(entry: QueueEntry, expired: string): Promise<Stamp> {
     // If an existing entry is already first, an earlier call holds the lock, and this call must not delete the entry.
     let isHeld = entry.found !== undefined;
-    const turns = new Turns(this.#service, { staysWithoutLeader: true });
+    const turns = new WaitingEntries(this.#service, { staysWithoutLeader: true });
     const { signal } = this.#call;
     let woken: Woken = () => {};
     const aborted = (): void => woken(undefined);

@@ -2,20 +2,20 @@ import { type CallOptions, type Client, type LeaseOptions, Session } from '@lock
 import { abandon, type QueueEntry, WaitDeadline } from '@lockstep/locks/internal';
 
 /** The use of a session by one campaign, and by the term that follows it. */
-export interface Tenancy {
+export interface SessionUse {
   readonly session: Session;
   /** Ends the use, and deletes the entry unless that is done. Never rejects. */
   end(entry?: QueueEntry): Promise<void>;
 }
 
-export type OpenTenancy = (
+export type BeginSessionUse = (
   client: Client,
   lease: LeaseOptions,
   call: CallOptions,
-) => Promise<Tenancy>;
+) => Promise<SessionUse>;
 
 /** The keys of the candidate end with its lease. */
-export const ownSession: OpenTenancy = async (client, lease, call) => {
+export const ownSession: BeginSessionUse = async (client, lease, call) => {
   const session = await Session.open(client, { ...lease, ...call });
   return { session, end: () => session.close() };
 };
@@ -29,7 +29,7 @@ interface Shared {
 const ofClients = new WeakMap<Client, Map<string, Shared>>();
 
 /** All candidates of a client with the same options have one session. The last of them closes it. */
-export const sharedSession: OpenTenancy = async (client, lease, { signal }) => {
+export const sharedSession: BeginSessionUse = async (client, lease, { signal }) => {
   const all = ofClients.get(client) ?? new Map<string, Shared>();
   ofClients.set(client, all);
   const id = JSON.stringify(lease);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { KeyValue } from '@lockstep/client';
 import fc from 'fast-check';
 import type { Candidate } from './candidate.ts';
-import { isToLead, type Standing } from './standing.ts';
+import { type CandidateQueue, isToLead } from './candidate-queue.ts';
 
 interface Sketch {
   readonly id: string;
@@ -11,7 +11,11 @@ interface Sketch {
   readonly isForeign: boolean;
 }
 
-function candidate({ id, priority, isForeign }: Sketch, token: number, came?: number): Candidate {
+function candidate(
+  { id, priority, isForeign }: Sketch,
+  token: number,
+  firstToken?: number,
+): Candidate {
   const kv = new KeyValue({
     key: `boss/${id}`,
     value: '',
@@ -19,7 +23,7 @@ function candidate({ id, priority, isForeign }: Sketch, token: number, came?: nu
     modRevision: token,
     version: 1,
   });
-  const record = { identity: id, metadata: {}, priority, inOffice: false, since: 0, came };
+  const record = { identity: id, metadata: {}, priority, inOffice: false, since: 0, firstToken };
   return { id, kv, record: isForeign ? undefined : record };
 }
 
@@ -27,7 +31,7 @@ function candidate({ id, priority, isForeign }: Sketch, token: number, came?: nu
  * Moves the first candidate to the end of the queue until it may lead.
  * @returns the leader and the number of moves.
  */
-function elect({ candidates, successor }: Standing): {
+function elect({ candidates, successor }: CandidateQueue): {
   readonly id: string;
   readonly moves: number;
 } {
@@ -39,7 +43,7 @@ function elect({ candidates, successor }: Standing): {
     if (isToLead({ candidates: line, successor })) return { id: first.id, moves };
     const { id, record } = first;
     const sketch = { id, priority: record?.priority ?? 0, isForeign: false };
-    line = [...others, candidate(sketch, token++, record?.came ?? first.kv.createRevision)];
+    line = [...others, candidate(sketch, token++, record?.firstToken ?? first.kv.createRevision)];
   }
   throw new Error('no candidate was elected');
 }

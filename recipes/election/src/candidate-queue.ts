@@ -9,7 +9,7 @@ import {
 } from './candidate.ts';
 import type { ElectionKeys } from './keys.ts';
 
-export interface Standing {
+export interface CandidateQueue {
   /** In the order of the queue. */
   readonly candidates: readonly Candidate[];
   /** The id of the candidate to which the last leader transferred leadership. The candidate may have left. */
@@ -17,12 +17,12 @@ export interface Standing {
 }
 
 /** @param also other keys to read at the same revision. */
-export async function standingOf(
+export async function readCandidates(
   client: Client,
   keys: ElectionKeys,
   call: CallOptions = {},
   also: readonly string[] = [],
-): Promise<Standing & { readonly also: readonly (KeyValue | undefined)[] }> {
+): Promise<CandidateQueue & { readonly also: readonly (KeyValue | undefined)[] }> {
   const request = { ...call, also: [keys.successor, ...also] };
   const {
     kvs,
@@ -47,7 +47,7 @@ export interface ElectionState {
   readonly waiting: readonly ElectionCandidate[];
 }
 
-export function shownStanding({ candidates }: Standing): ElectionState {
+export function electionStateOf({ candidates }: CandidateQueue): ElectionState {
   const all = candidates.map((candidate, at) => shown(candidate, at === 0));
   return {
     leader: all.find(({ inOffice }) => inOffice),
@@ -70,7 +70,7 @@ export function candidateIn(
  * candidates cannot move endlessly. Candidates behind a candidate of another program are ignored, because the latter leads as
  * soon as it is the first.
  */
-export function isToLead({ candidates, successor }: Standing): boolean {
+export function isToLead({ candidates, successor }: CandidateQueue): boolean {
   const [first, ...others] = candidates;
   // A candidate without a record already leads; see `isInOffice`.
   if (first?.record === undefined) return true;
@@ -85,9 +85,9 @@ function hasPrecedence(one: Candidate, other: Candidate, successor: string | und
   if (one.id === successor || other.id === successor) return one.id === successor;
   const priorities = [one, other].map(({ record }) => record?.priority ?? 0);
   const [its = 0, others = 0] = priorities;
-  return its === others ? cameOf(one) < cameOf(other) : its > others;
+  return its === others ? firstTokenOf(one) < firstTokenOf(other) : its > others;
 }
 
-function cameOf({ kv, record }: Candidate): number {
-  return record?.came ?? kv.createRevision;
+function firstTokenOf({ kv, record }: Candidate): number {
+  return record?.firstToken ?? kv.createRevision;
 }
