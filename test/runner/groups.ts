@@ -9,7 +9,7 @@ export interface Group {
   readonly ownProcesses?: true;
   /** Names of files that take more than a minute. They start first, so that the others run beside them. */
   readonly long?: readonly string[];
-  /** Names of files that measure times of real processes. They run last and one at a time. */
+  /** Names of files whose real processes must renew leases of a few seconds. They run last and one at a time. */
   readonly timed?: readonly string[];
   /** Names of files that take seconds of CPU time, most of them searches. `npm test` without arguments skips them. */
   readonly slow?: readonly string[];
@@ -35,7 +35,7 @@ export const groups: readonly Group[] = [
     folders: ['test/simulation'],
     slow: [
       ...['determinism', 'swarm', 'gateway-storm', 'old-disks', 'backups', 'two-builds'],
-      ...['planted', 'sim-tools'],
+      ...['planted', 'sim-tools', 'failover'],
     ],
   },
   {
@@ -46,7 +46,7 @@ export const groups: readonly Group[] = [
     ],
     slow: ['schedule-by-the-minute'],
   },
-  { name: 'lint', folders: ['test/lint'], slow: ['runner', 'typescript-blocks'] },
+  { name: 'lint', folders: ['test/lint'], slow: ['runner', 'typescript-blocks', 'changed'] },
   {
     name: 'scripts',
     folders: ['server/test/scripts', 'recipes/reboot-coordinator/test/scripts'],
@@ -58,6 +58,31 @@ export const groups: readonly Group[] = [
       ...['wal-crash', 'auth-rights-random', 'json-and-grpc', 'grpc-limits', 'test-cluster'],
       ...['lock-safety', 'cron-job', 'random', 'departures', 'outages', 'application', 'patched'],
       ...['hosts', 'orders', 'canary', 'long-waits', 'scheduled-times'],
+      ...[
+        'schema-thread',
+        'schema',
+        'policy',
+        'second-decision',
+        'coordinate',
+        'erasure',
+        'snapshot-files',
+      ],
+      ...[
+        'event-streams',
+        'http2-streams',
+        'wal-faults',
+        'membership-random',
+        'test-cluster-parts',
+      ],
+      ...[
+        'restored-directory',
+        'api-bad-input',
+        'job-operation',
+        'election-random',
+        'watch-random',
+        'keys-below-name',
+      ],
+      ...['fuzz-codecs', 'fuzz-peer', 'fuzz-http', 'fuzz-http2', 'fuzz-websocket', 'fuzz-wal'],
     ],
   },
   {
@@ -69,7 +94,7 @@ export const groups: readonly Group[] = [
     name: 'always',
     folders: ['test/system/always'],
     ownProcesses: true,
-    slow: ['damage', 'full-disk'],
+    slow: ['damage', 'full-disk', 'client-package'],
     notForChanges: true,
   },
   {
@@ -77,7 +102,7 @@ export const groups: readonly Group[] = [
     folders: ['test/system'],
     ownProcesses: true,
     long: ['manual', 'help-examples', 'scenes'],
-    timed: ['cli-lock', 'leadership', 'leases', 'locks', 'slow-callers'],
+    timed: ['cli-lock', 'leases', 'locks'],
     onRequest: true,
   },
   // Long tests with other programs and packages, and tests that examine other tests. `npm run release:check` runs them.
