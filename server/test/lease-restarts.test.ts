@@ -18,3 +18,16 @@ test('a lease continues from its last checkpoint after all members restart', asy
   await cluster.advance(60_000);
   assert.equal(await cluster.advanceUntil(client.leases.timeToLive(id)), undefined);
 });
+
+test('a new leader continues with the remaining time of a lease', async (t) => {
+  const cluster = await startCluster(t, 3);
+  const client = cluster.client();
+  const { id } = await client.leases.grant({ ttl: 20 });
+  await client.put('leased', '1', { lease: id });
+  await cluster.advance(10_000);
+  cluster.kill(cluster.leader?.name ?? '');
+  await cluster.advance(9_000);
+  assert.equal((await client.get('leased'))?.value, '1');
+  await cluster.advance(4_000);
+  assert.equal(await client.get('leased'), undefined);
+});

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -8,6 +7,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Client, Members } from '@lockstep/client';
 import { type RunningMember, startMember } from '@lockstep/server';
 import { inDays, type Kept, openIdentity, TestAuthority } from '../../test/support/certificates.ts';
+import { freePorts } from '../../test/support/ports.ts';
 import { MemberListRequestSchema, MemberListResponseSchema } from '../src/etcd/gen/rpc_pb.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../src/io/tcp-peer-network.ts';
 import type { TlsIdentityOptions } from '../src/io/tls/tls-identity.ts';
@@ -173,24 +173,6 @@ test('a replaced certificate is used without a restart, also for outgoing links'
   assert.equal(typeof (await a.dial(b)), 'string');
   assert.match(a.refused.join(), /its certificate has expired/);
 });
-
-/** Returns ports that were free a moment ago: another process may take them. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  const ports = await Promise.all(
-    servers.map(
-      (server) =>
-        new Promise<number>((resolve) => {
-          server.once('listening', () => {
-            const bound = server.address();
-            assert.ok(bound !== null && typeof bound === 'object');
-            server.close(() => resolve(bound.port));
-          });
-        }),
-    ),
-  );
-  return ports;
-}
 
 test('three members form a cluster over TLS, and a client learns their https addresses', async (t) => {
   const authority = new TestAuthority(t);

@@ -2,7 +2,8 @@
 import { Client, op } from '@lockstep/client';
 import type { Page } from 'playwright-core';
 import { openBrowser } from '../support/browser.ts';
-import { freePortRun, Program, temporaryDirectory } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { Program, temporaryDirectory } from '../support/processes.ts';
 
 const keyCount = 20_000;
 const loads = 5;

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
 import type { Server } from '../support/server.ts';
 import { type MemberPlan, fill as putAll, type System, serverOf } from './clusters.ts';
 import type { Endpoint } from './model.ts';

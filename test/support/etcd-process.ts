@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Network } from './network.ts';
-import { freePorts } from './processes.ts';
+import { freePorts } from './ports.ts';
 import { respondsOk, Server } from './server.ts';
 
 const execute = promisify(execFile);

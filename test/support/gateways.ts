@@ -1,6 +1,7 @@
 import { Deployment } from './deployment.ts';
 import { type EtcdOptions, type EtcdProcess, planEtcd } from './etcd-process.ts';
-import { freePorts, type ProgramOptions, type TestLike, temporaryDirectory } from './processes.ts';
+import { freePorts } from './ports.ts';
+import { type ProgramOptions, type TestLike, temporaryDirectory } from './processes.ts';
 import { type RealCluster, smallFiles, startCluster } from './real-cluster.ts';
 import { Server } from './server.ts';
 

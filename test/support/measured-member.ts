@@ -4,7 +4,8 @@ import { type RawConfig, resolveConfig } from '@lockstep/server/config';
 import { WebSocket } from 'ws';
 import { WireClient } from './apis.ts';
 import { type ReadFamily, readMetrics } from './metrics-text.ts';
-import { freePorts, http, temporaryDirectory } from './processes.ts';
+import { freePorts } from './ports.ts';
+import { http, temporaryDirectory } from './processes.ts';
 
 export type Page = ReadonlyMap<string, ReadFamily>;
 

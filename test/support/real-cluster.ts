@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import type { StatusResult } from '@lockstep/client/protocol';
 import { Deployment } from './deployment.ts';
 import { Network } from './network.ts';
-import { freePorts, statusOf, type TestLike, temporaryDirectory, until } from './processes.ts';
+import { freePorts } from './ports.ts';
+import { statusOf, type TestLike, temporaryDirectory, until } from './processes.ts';
 import { Server } from './server.ts';
 
 /** Small files, so that members start quickly and short tests use several files. */

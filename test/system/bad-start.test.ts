@@ -3,7 +3,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { TestAuthority } from '../support/certificates.ts';
-import { freePorts, lockstep, Program, temporaryDirectory } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { lockstep, Program, temporaryDirectory } from '../support/processes.ts';
 import {
   type MemberPlan,
   MemberProcess,

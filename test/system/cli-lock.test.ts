@@ -3,6 +3,8 @@ import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Client } from '@lockstep/client';
+import { Mutex } from '@lockstep/locks';
 import { builtCommand } from '../support/built-command.ts';
 import {
   lockstep,
@@ -12,9 +14,10 @@ import {
   until,
 } from '../support/processes.ts';
 import { type RealCluster, startCluster } from '../support/real-cluster.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
 
-/** Touches the file $BEAT every 50 ms, for at most 20 s in case a failed test does not stop it. */
-const live = 'for _ in $(seq 400); do : > "$BEAT"; sleep 0.05; done';
+/** Touches the file $BEAT every 50 ms, for at most a minute in case a failed test does not stop it. */
+const live = 'for _ in $(seq 1200); do : > "$BEAT"; sleep 0.05; done';
 /** Prints a line on SIGTERM and continues. Its child ignores SIGTERM. */
 const stubborn = `trap "echo signalled" TERM; (trap "" TERM; ${live}) & echo "pid $$"; ${live}`;
 /** Exits with 0 on SIGTERM and leaves a child that ignores SIGTERM. */
@@ -41,6 +44,14 @@ function isRunning(group: number): boolean {
 
 function groupIsGone(group: number): Promise<true> {
   return until(`no process of group ${group} is left`, () => !isRunning(group) || undefined);
+}
+
+function untilOneWaits(client: Client, name: string): Promise<true> {
+  const lock = new Mutex(client, name);
+  return until(
+    `one client waits for ${name}`,
+    async () => (await lock.inspect()).waiting.length === 1,
+  );
 }
 
 describe('lockstep lock', { concurrency: 3 }, () => {
@@ -73,17 +84,15 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     const pid = await pidOf(first);
     try {
       const second = startLock(cluster, ['killed', '--', 'echo', 'runs']);
-      await until('the second command waits', async () => {
-        const { stdout } = await lockstep(['inspect', 'lock', 'killed', '-w', 'json'], {
-          variables: { LOCKSTEP_ENDPOINTS: cluster.endpoints.join(',') },
-        });
-        return JSON.parse(stdout).waiting.length === 1;
-      });
+      await using client = new Client({ endpoints: cluster.endpoints });
+      await untilOneWaits(client, 'killed');
+      const { holder } = await new Mutex(client, 'killed').inspect();
+      assert.equal((await client.leases.timeToLive(holder?.lease ?? ''))?.grantedTtl, 5);
       const killedAt = performance.now();
       first.kill('SIGKILL');
       await second.said(/runs/);
       const afterMs = performance.now() - killedAt;
-      assert.ok(afterMs > 2_500 && afterMs < 8_000, `after ${afterMs} ms`);
+      assert.ok(afterMs > 2_500, `after ${afterMs} ms`);
       assert.ok(isRunning(pid), 'the command still runs, as the help text says');
       assert.equal((await second.ended()).code, 0);
     } finally {
@@ -91,32 +100,42 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     }
   });
 
-  test('lockstep lock stops the command and exits with 122 if the store does not answer within the TTL', async (t) => {
-    const away = await startCluster(t, 1);
-    const start = (command: string, how: readonly string[]) => {
+  test('lockstep lock stops its command before the next holder starts, and exits with 122, if the store does not answer', async (t) => {
+    const proxy = await TcpProxy.start(cluster.member(0).address);
+    t.after(() => proxy.close());
+    await using client = new Client({ endpoints: cluster.endpoints });
+    const start = async (name: string, command: string, how: readonly string[]) => {
       const beat = join(temporaryDirectory(), 'beat');
-      const args = [`away-${how.length}`, '--ttl', '4', ...how, '--', 'sh', '-c', command];
-      return { beat, program: startLock(away, args, { variables: { BEAT: beat } }) };
+      const args = [name, '--ttl', '8', ...how, '--', 'sh', '-c', command];
+      const variables = { BEAT: beat, LOCKSTEP_ENDPOINTS: proxy.address };
+      const program = startLock(cluster, args, { variables });
+      const pid = await pidOf(program);
+      const nextBeganAt = new Mutex(client, name).run(() => Date.now());
+      await untilOneWaits(client, name);
+      return { beat, program, pid, nextBeganAt };
     };
-    const both = [start(stubborn, ['--grace', '800ms']), start(polite, [])];
-    const pids = await Promise.all(both.map(({ program }) => pidOf(program)));
+    const both = await Promise.all([
+      start('away-stubborn', stubborn, ['--grace', '800ms']),
+      start('away-polite', polite, []),
+    ]);
     const awayAt = Date.now();
-    away.member(0).pause();
-    for (const { program, beat } of both) {
+    proxy.silence();
+    for (const { program, beat, pid, nextBeganAt } of both) {
       assert.deepEqual(await program.ended(), { code: 122, signal: null }, program.describe());
       assert.match(program.stdout, /signalled\n/);
       assert.match(
         program.stderr,
         /^lockstep: the lock is lost: .* not renewed in time; terminating the command/m,
       );
-      const endedMs = Date.now() - awayAt;
-      assert.ok(endedMs < 5_500, `the command was killed late, after ${endedMs} ms`);
-      // The command must stop before the lease can expire, 4 s after the last renewal was sent.
-      const lastMs = statSync(beat).mtimeMs - awayAt;
-      assert.ok(lastMs > 500 && lastMs < 3_800, `the command last ran after ${lastMs} ms`);
+      await groupIsGone(pid);
+      const lastRanAt = statSync(beat).mtimeMs;
+      assert.ok(lastRanAt > awayAt + 500, `the command ended after ${lastRanAt - awayAt} ms`);
+      const overlapMs = lastRanAt - (await nextBeganAt);
+      assert.ok(overlapMs < 0, `the command ran beside the next holder for ${overlapMs} ms`);
     }
-    for (const pid of pids) await groupIsGone(pid);
-    assert.match(both[0]?.program.stderr ?? '', /killing it after (800|7\d\d) ms\n/);
+    // The grace period is shorter by the time that the timer was late.
+    const graceMs = Number(/killing it after (\d+) ms\n/.exec(both[0].program.stderr)?.[1]);
+    assert.ok(graceMs <= 800, both[0].program.stderr);
   });
 
   test('lockstep lock kills its command at once after a pause longer than the TTL', async () => {

@@ -4,7 +4,7 @@ import { Client } from '@lockstep/client';
 import { codeBlocks } from '../lint/documents.ts';
 import { files, read } from '../lint/sources.ts';
 import { noBrowser } from '../support/browser.ts';
-import { freePortRun } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
 import { smallFiles, startCluster } from '../support/real-cluster.ts';
 import { button, ConsoleSuite, editor, shows } from './support/console-page.ts';
 import { noProxies, startNginx } from './support/reverse-proxies.ts';

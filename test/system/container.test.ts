@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { builtCommand } from '../support/built-command.ts';
 import { run } from '../support/installed-package.ts';
-import { freePortRun, lockstep, temporaryDirectory } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { lockstep, temporaryDirectory } from '../support/processes.ts';
 
 const image = readFileSync(new URL('../../packaging/Dockerfile', import.meta.url), 'utf8');
 const check: string[] = JSON.parse(/^HEALTHCHECK .* CMD (\[.*\])$/m.exec(image)?.[1] ?? '[]');

@@ -3,14 +3,8 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import {
-  freePortRun,
-  http,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { http, lockstep, Program, temporaryDirectory, until } from '../support/processes.ts';
 
 /** Members start faster with small log segments. They inherit this environment. */
 const variables = { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' };

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Logger, type StartOptions, startMember } from '@lockstep/server';
 import { useDnsServer } from '../support/dns-server.ts';
-import { freePorts, temporaryDirectory, until } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { temporaryDirectory, until } from '../support/processes.ts';
 
 const record = '_etcd-server._tcp.example.com';
 

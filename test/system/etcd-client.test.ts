@@ -6,7 +6,8 @@ import { type TestContext, test } from 'node:test';
 import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
 import { KV, Maintenance, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
-import { freePorts, memoryDirectory } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { memoryDirectory } from '../support/processes.ts';
 import { noProxies, startNginx } from './support/reverse-proxies.ts';
 
 async function startEtcd(t: TestContext): Promise<string> {

@@ -3,8 +3,8 @@ import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { TestAuthority } from '../support/certificates.ts';
+import { freePorts } from '../support/ports.ts';
 import {
-  freePorts,
   lockstep,
   Program,
   type ProgramOptions,

@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { builtCommand } from '../support/built-command.ts';
 import { TestAuthority } from '../support/certificates.ts';
-import { freePorts, lockstep, Program, temporaryDirectory } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { lockstep, Program, temporaryDirectory } from '../support/processes.ts';
 import {
   type MemberPlan,
   planMembers,

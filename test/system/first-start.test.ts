@@ -5,7 +5,8 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { run } from '../support/installed-package.ts';
-import { freePortRun, temporaryDirectory, until } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { temporaryDirectory, until } from '../support/processes.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 

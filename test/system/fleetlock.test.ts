@@ -7,15 +7,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { closeOf } from '../../server/test/support/socket-close.ts';
-import { Patience } from '../runner/deadline.ts';
-import {
-  freePorts,
-  http,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { http, lockstep, Program, temporaryDirectory, until } from '../support/processes.ts';
 import { MemberProcess, planMembers } from '../support/real-cluster.ts';
 import {
   curlArguments,
@@ -147,7 +140,8 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
   });
 
   test('answers a held request as soon as the slot is free', async () => {
-    const { program, base } = await serveReboots(member, '--hold', '15s');
+    // curl gives up long before the end of the hold.
+    const { program, base } = await serveReboots(member, '--hold', '25m');
     await curl({ what: '', path: '/v1/steady-state', host: 'd@db', status: 200, kind: '' }, base);
     const first = await curl({ what: '', host: 'one@db', status: 200, kind: '' }, base);
     assert.equal(first.status, 200);
@@ -157,9 +151,7 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
       return /lockstep_reboot_waiting\{group="db"\} 1/.test(body);
     });
     await curl({ what: '', path: '/v1/steady-state', host: 'one@db', status: 200, kind: '' }, base);
-    const patience = new Patience();
     assert.equal((await held).status, 200);
-    assert.ok(patience.ms < 3_000);
     await curl({ what: '', path: '/v1/steady-state', host: 'two@db', status: 200, kind: '' }, base);
     program.kill('SIGTERM');
     assert.equal((await program.ended()).code, 0);

@@ -8,14 +8,8 @@ import { test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
 import { TestAuthority } from '../support/certificates.ts';
 import { gatewaysTo, startLockstepGateways } from '../support/gateways.ts';
-import {
-  freePorts,
-  http,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { http, lockstep, Program, temporaryDirectory, until } from '../support/processes.ts';
 
 async function post(address: string, method: string, params: object): Promise<unknown> {
   const { status, body } = await http(address, `/v1/${method}`, {

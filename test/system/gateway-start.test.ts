@@ -8,7 +8,8 @@ import { Auth, Client, DeniedError, Session, UnauthenticatedError } from '@locks
 import { TestAuthority } from '../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { GatewayProcess, startGateways } from '../support/gateways.ts';
-import { freePorts, memoryDirectory, type TestLike } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { memoryDirectory, type TestLike } from '../support/processes.ts';
 import { EtcdReader } from './support/etcd-reader.ts';
 
 async function startEtcd(

@@ -9,7 +9,8 @@ import { pathOf } from '../../cli/src/shell/commands.ts';
 import { processIo } from '../../cli/src/shell/io.ts';
 import { builtCommand } from '../support/built-command.ts';
 import { lockstep } from '../support/command.ts';
-import { freePortRun, http, Program, temporaryDirectory, until } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { http, Program, temporaryDirectory, until } from '../support/processes.ts';
 
 /** Commands that run until Ctrl-C, and the output that shows that they have started. */
 const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] = [

@@ -13,14 +13,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import {
-  freePorts,
-  http,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { http, lockstep, Program, temporaryDirectory, until } from '../support/processes.ts';
 import {
   type MemberPlan,
   planMembers,

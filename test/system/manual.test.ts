@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { codeBlocks } from '../lint/documents.ts';
 import { files, read } from '../lint/sources.ts';
-import { freePortRun, http } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { http } from '../support/processes.ts';
 import { Shell } from './manual/shell.ts';
 
 /**

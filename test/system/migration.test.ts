@@ -9,7 +9,8 @@ import { EtcdClient } from '../../server/src/etcd/client/etcd-client.ts';
 import { Auth, KV, Lease } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
-import { freePorts, lockstep, memoryDirectory, Program, until } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { lockstep, memoryDirectory, Program, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
 import { EtcdWorkload } from './support/etcd-workload.ts';
 

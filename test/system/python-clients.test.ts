@@ -11,7 +11,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Deployment } from '../support/deployment.ts';
 import { noEtcd } from '../support/etcd-process.ts';
-import { freePorts, lockstep, Program, temporaryDirectory } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { lockstep, Program, temporaryDirectory } from '../support/processes.ts';
 import { serveEtcd, serveLockstep } from './etcd-clients/served.ts';
 
 /** Debian's interpreter, which finds Debian's packages. PATH may name another interpreter. */

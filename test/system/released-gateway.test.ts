@@ -18,7 +18,8 @@ import {
 import { users } from '../released/data/stored-values.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { GatewayProcess, gatewaysTo } from '../support/gateways.ts';
-import { freePorts, temporaryDirectory } from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { temporaryDirectory } from '../support/processes.ts';
 
 const changing = [
   // Each gateway has an id of its own.

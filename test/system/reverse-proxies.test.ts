@@ -9,7 +9,8 @@ import { codeBlocks } from '../lint/documents.ts';
 import { read } from '../lint/sources.ts';
 import { noBrowser, openBrowser } from '../support/browser.ts';
 import { TestAuthority } from '../support/certificates.ts';
-import { freePortRun, http, temporaryDirectory, until } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { http, temporaryDirectory, until } from '../support/processes.ts';
 import { type RealCluster, startCluster } from '../support/real-cluster.ts';
 import { noProxies, startHaproxy, startNginx } from './support/reverse-proxies.ts';
 

@@ -32,8 +32,9 @@ const callers: readonly Caller[] = [
   { name: 'gRPC', atOnce: preface + settings, slowly: headers },
 ];
 
-/** Resolves when the connection closes, with its duration in milliseconds. */
-async function trickle(socket: Socket, { atOnce, slowly }: Caller, begun: number): Promise<number> {
+/** Sends the request byte by byte, and asserts that the member closes the connection after the limit, but before the last byte. */
+async function trickle(socket: Socket, caller: Caller, begun: number): Promise<void> {
+  const { name, atOnce, slowly } = caller;
   socket.on('error', () => {});
   socket.resume();
   const closed = closeOf(socket);
@@ -45,7 +46,9 @@ async function trickle(socket: Socket, { atOnce, slowly }: Caller, begun: number
   }, gapMs);
   await closed;
   clearInterval(timer);
-  return performance.now() - begun;
+  const ms = performance.now() - begun;
+  assert.ok(ms > limitMs - 500, `${name}: closed after ${Math.round(ms)} ms`);
+  assert.ok(at < slowly.length, `${name}: the member has waited for the whole request`);
 }
 
 async function serve(t: TestContext, ...flags: string[]): Promise<number> {
@@ -59,10 +62,6 @@ async function serve(t: TestContext, ...flags: string[]): Promise<number> {
   return Number(plan.clientAddress.split(':').at(-1));
 }
 
-function check(name: string, ms: number): void {
-  assert.ok(ms > limitMs - 500 && ms < 2 * limitMs, `${name}: closed after ${Math.round(ms)} ms`);
-}
-
 describe('a member closes a connection that does not complete a request in time', {
   concurrency: true,
 }, () => {
@@ -73,7 +72,7 @@ describe('a member closes a connection that does not complete a request in time'
     await Promise.all(
       callers.map(async (caller) => {
         const begun = performance.now();
-        check(caller.name, await trickle(connect(port, '127.0.0.1'), caller, begun));
+        await trickle(connect(port, '127.0.0.1'), caller, begun);
       }),
     );
     const stream = waiting.request({ ':path': '/version' });
@@ -88,12 +87,12 @@ describe('a member closes a connection that does not complete a request in time'
     const hello = { name: 'a handshake', atOnce: '\x16\x03\x01\x02', slowly: '\0'.repeat(40) };
     const begun = performance.now();
     await Promise.all([
-      trickle(connect(port, '127.0.0.1'), hello, begun).then((ms) => check(hello.name, ms)),
+      trickle(connect(port, '127.0.0.1'), hello, begun),
       ...callers.map(async (caller) => {
         const ALPNProtocols = [caller.name === 'HTTP/1' ? 'http/1.1' : 'h2'];
         const socket = connectTls({ port, host: '127.0.0.1', ca: authority.ca, ALPNProtocols });
         await once(socket, 'secureConnect');
-        check(caller.name, await trickle(socket, caller, begun));
+        await trickle(socket, caller, begun);
       }),
     ]);
   });

@@ -2,14 +2,8 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import {
-  freePorts,
-  http,
-  lockstep,
-  Program,
-  statusOf,
-  temporaryDirectory,
-} from '../support/processes.ts';
+import { freePorts } from '../support/ports.ts';
+import { http, lockstep, Program, statusOf, temporaryDirectory } from '../support/processes.ts';
 import { MemberProcess, serveArguments, startCluster } from '../support/real-cluster.ts';
 
 /** Checks that each member accepts a write and returns it. */

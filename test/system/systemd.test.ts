@@ -7,7 +7,8 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { handshake } from '../../server/test/support/tls-calls.ts';
 import { TestAuthority } from '../support/certificates.ts';
-import { atExit, freePortRun, Program, temporaryDirectory, until } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { atExit, Program, temporaryDirectory, until } from '../support/processes.ts';
 
 const python = '/usr/bin/python3';
 const missing = [python, '/usr/bin/perl'].find((program) => !existsSync(program));

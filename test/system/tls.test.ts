@@ -6,7 +6,8 @@ import { after, before, describe, test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { noBrowser } from '../support/browser.ts';
 import { builtCommand } from '../support/built-command.ts';
-import { freePortRun, Program, temporaryDirectory } from '../support/processes.ts';
+import { freePortRun } from '../support/ports.ts';
+import { Program, temporaryDirectory } from '../support/processes.ts';
 
 const missing = ['/usr/bin/curl', '/usr/bin/etcdctl', '/usr/bin/openssl'].find(
   (tool) => !existsSync(tool),

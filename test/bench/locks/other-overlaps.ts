@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { freePorts } from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
 import { isListening, Server } from '../../support/server.ts';
 import { startCluster } from '../clusters.ts';
 import { etcd } from '../etcd.ts';

@@ -12,14 +12,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { EtcdProcess } from '../../support/etcd-process.ts';
 import { GatewayProcess } from '../../support/gateways.ts';
-import {
-  freePorts,
-  http,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
+import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
 import { releasedCommand as command, latestRelease } from '../command.ts';
 import { type Answer, commandLine, documentsIn, type Expected } from './answers.ts';

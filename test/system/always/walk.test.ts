@@ -5,13 +5,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { limits } from '@lockstep/client/protocol';
-import {
-  freePortRun,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../../support/processes.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 

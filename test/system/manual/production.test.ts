@@ -3,7 +3,8 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { freePortRun, http, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { http, temporaryDirectory, until } from '../../support/processes.ts';
 import { blocksOf } from './blocks.ts';
 import { Machine } from './machine.ts';
 

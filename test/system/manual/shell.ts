@@ -4,7 +4,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { builtCommand } from '../../support/built-command.ts';
-import { freePortRun, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { temporaryDirectory, until } from '../../support/processes.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 

@@ -7,13 +7,8 @@ import { type TestContext, test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { builtCommand } from '../../support/built-command.ts';
 import { run, write } from '../../support/installed-package.ts';
-import {
-  freePorts,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { Server } from '../../support/server.ts';
 import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';

@@ -16,7 +16,8 @@ import { basename, join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { run, write } from '../../support/installed-package.ts';
-import { atExit, freePortRun, http, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { atExit, http, temporaryDirectory, until } from '../../support/processes.ts';
 import { assertWhole } from '../support/whole-command.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));

@@ -2,13 +2,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import {
-  freePorts,
-  lockstep,
-  Program,
-  temporaryDirectory,
-  until,
-} from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import {
   MemberProcess,
   RealCluster,

@@ -2,14 +2,8 @@ import { execFile, spawnSync } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import {
-  atExit,
-  type Exit,
-  freePorts,
-  http,
-  memoryDirectory,
-  until,
-} from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
+import { atExit, type Exit, http, memoryDirectory, until } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
 const run = promisify(execFile);

@@ -9,7 +9,8 @@ import {
   waiting,
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
-import { freePorts, http, lockstep, Program, until } from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
+import { http, lockstep, Program, until } from '../../support/processes.ts';
 import { planMembers, RealCluster } from '../../support/real-cluster.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 

@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts, http, temporaryDirectory } from '../../support/processes.ts';
+import { freePorts } from '../../support/ports.ts';
+import { http, temporaryDirectory } from '../../support/processes.ts';
 import { respondsOk, Server } from '../../support/server.ts';
 
 /** The reason why tests with Prometheus cannot run, or false. CI installs it. */

@@ -5,7 +5,8 @@ import { after, before, type TestContext } from 'node:test';
 import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { openBrowser, record } from '../../support/browser.ts';
-import { freePortRun, temporaryDirectory } from '../../support/processes.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
 export interface PageOptions {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { run, write } from '../../support/installed-package.ts';
-import { freePortRun, temporaryDirectory } from '../../support/processes.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
 const builtConsole = new URL('../../../server/dist/console/', import.meta.url);
