@@ -40,7 +40,8 @@ async function start(t: TestContext): Promise<Rig> {
   t.after(() => rmSync(home, { recursive: true }));
   const env = { LOCKSTEP_ENDPOINTS: member.address, HOME: home, PATH: process.env.PATH ?? '' };
   return {
-    ...{ member, home },
+    member,
+    home,
     run: (...args) => lockstep(['files', 'config', ...args], { env }),
     follow: (...args) => startLockstep(['files', 'config/', ...args], { env }),
   };

@@ -175,7 +175,10 @@ test('import uses several transactions if the store takes no large one, and says
   const { stdout } = await run(['--yes', '--output', 'json']);
   const [shown = '', written = ''] = `${stdout}`.split('\n');
   assert.deepEqual(JSON.parse(shown).changes[0], {
-    ...{ type: 'add', key: 'config/k0', modRevision: 0, bytes: 1 },
+    type: 'add',
+    key: 'config/k0',
+    modRevision: 0,
+    bytes: 1,
   });
   const { revision } = member.store;
   assert.deepEqual(JSON.parse(written), { written: 129, revision, previousRevision: revision - 2 });

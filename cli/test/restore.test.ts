@@ -31,8 +31,12 @@ test('snapshot restore accepts the same flags and variables as serve', async (t)
   assert.equal(made.size, 1, 'the same member of the same cluster');
   const other = ['--data-dir', join(directory, 'x'), '--peer-advertise', '10.0.0.9:2380'];
   const refused = await lockstep([
-    ...['snapshot', 'restore', file, ...other],
-    ...[...flags.name, ...flags.list],
+    'snapshot',
+    'restore',
+    file,
+    ...other,
+    ...flags.name,
+    ...flags.list,
   ]);
   assert.match(
     refused.stderr,

@@ -233,7 +233,8 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
         `  bob, weight 2, token ${waiter?.token}, lease ${waiter?.lease}\n`,
     );
     assert.deepEqual(rowsOf(await show('semaphore', name, '-w', 'table')), [
-      ...[head, '│ 3 │ 3 │ 2 │ 1 │ 1 │'],
+      head,
+      '│ 3 │ 3 │ 2 │ 1 │ 1 │',
       '│ place │ identity │ weight │ token │ lease │',
       `│ holder │ alice\\nbuilder │ 2 │ ${token} │ ${lease} │`,
       `│ 1 │ bob │ 2 │ ${waiter?.token} │ ${waiter?.lease} │`,

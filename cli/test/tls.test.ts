@@ -28,7 +28,9 @@ test('TLS options override LOCKSTEP variables, which override ETCDCTL variables'
     [
       put,
       {
-        ...{ ...variables('LOCKSTEP'), LOCKSTEP_KEY: 'config/a', LOCKSTEP_EVENT_KEY: 'config/a' },
+        ...variables('LOCKSTEP'),
+        LOCKSTEP_KEY: 'config/a',
+        LOCKSTEP_EVENT_KEY: 'config/a',
         LOCKSTEP_TLS_KEY: client.keyFile,
       },
     ],

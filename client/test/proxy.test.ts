@@ -36,14 +36,27 @@ test('a client connects directly to this machine and to the hosts in NO_PROXY', 
   await client.put('a', '1');
   assert.deepEqual(proxy.targets, []);
   for (const host of [
-    ...['a.example:1', 'db.corp.example', 'b.example:7', 'x.b.example', '198.51.100.7:2379'],
-    ...['[2001:db8::1]:2379', 'localhost:2379', '127.0.0.2:1', '[::1]:2379'],
-    ...['[2001:dead::1]:2379', 'c.example', 'b.example.:7'],
+    'a.example:1',
+    'db.corp.example',
+    'b.example:7',
+    'x.b.example',
+    '198.51.100.7:2379',
+    '[2001:db8::1]:2379',
+    'localhost:2379',
+    '127.0.0.2:1',
+    '[::1]:2379',
+    '[2001:dead::1]:2379',
+    'c.example',
+    'b.example.:7',
   ]) {
     assert.ok(!isProxied(`ws://${host}/v1/ws`), host);
   }
   for (const host of [
-    ...['a.example:2', 'xb.example', '203.0.113.1', '[2001:db9::1]:2379', '[2001:dead::1]:1'],
+    'a.example:2',
+    'xb.example',
+    '203.0.113.1',
+    '[2001:db9::1]:2379',
+    '[2001:dead::1]:1',
   ]) {
     assert.ok(isProxied(`ws://${host}/v1/ws`), host);
   }

@@ -26,7 +26,9 @@ describe('the authorisation of a random request gives the same result as a check
       .map(([compares, success, failure]) => ({
         compare: compares.map((one) => ({
           ...one,
-          ...{ target: 'version' as const, operator: '=' as const, operand: 0 },
+          target: 'version' as const,
+          operator: '=' as const,
+          operand: 0,
         })),
         success,
         failure,

@@ -62,7 +62,11 @@ test('a member reloads its certificates on request', async (t) => {
   const events: unknown[] = [];
   const keep = (fields: object): void => void events.push('event' in fields && fields.event);
   await using member = await startMember({
-    ...{ dataDir, listen: '127.0.0.1:0', certFile, keyFile, walSegmentBytes: 1024 * 1024 },
+    dataDir,
+    listen: '127.0.0.1:0',
+    certFile,
+    keyFile,
+    walSegmentBytes: 1024 * 1024,
     log: { info: keep, warn: keep, error: keep },
   });
   authority.issue('server');

@@ -107,8 +107,11 @@ test('a watch from a negative revision is refused and uses no id', async (t) => 
   assert.deepEqual(
     { watchId, created, canceled, cancelReason, compactRevision },
     {
-      ...{ watchId: -1n, created: true, canceled: true },
-      ...{ cancelReason: errorTable.compacted.text, compactRevision: 0n },
+      watchId: -1n,
+      created: true,
+      canceled: true,
+      cancelReason: errorTable.compacted.text,
+      compactRevision: 0n,
     },
   );
   create(0n);

@@ -35,7 +35,11 @@ class Lines {
 /** Starts a request with an incomplete body. `answer` resolves when the response starts. */
 function startRequest(t: TestContext, apis: OpenApis, path: string) {
   const request = httpRequest({
-    ...{ host: '127.0.0.1', port: apis.apis.port, path, method: 'POST', agent: false },
+    host: '127.0.0.1',
+    port: apis.apis.port,
+    path,
+    method: 'POST',
+    agent: false,
   });
   request.on('error', () => undefined);
   t.after(() => request.destroy());
@@ -105,7 +109,9 @@ test('an error has the same HTTP status as in etcd', async (t) => {
   assert.deepEqual(await refusal('/v3/kv/put', { key: 'YQ==' }), full);
   apis.store.hasLeader = false;
   assert.deepEqual(await refusal('/v3/kv/range', { key: 'YQ==' }), [
-    ...[503, 14, 'etcdserver: no leader'],
+    503,
+    14,
+    'etcdserver: no leader',
   ]);
   apis.store.failure = new RangeError('an internal secret');
   const inside = await refusal('/v3/kv/range', { key: 'YQ==' });
@@ -169,7 +175,7 @@ test('a body over the size limit is refused, and the connection can still be use
   const tooLarge = await post(apis, '/v3/kv/put', value);
   assert.deepEqual(
     [tooLarge.status, tooLarge.json.error],
-    [...[400, 'etcdserver: request is too large']],
+    [400, 'etcdserver: request is too large'],
   );
   assert.equal((await post(apis, '/v3/kv/range', { key: 'YQ==' })).status, 200);
 });

@@ -30,7 +30,8 @@ const frames = fc.oneof(
 
 test('each call settles once, with a response or an error, if the server sends damaged frames', async () => {
   const responses = [1, 3, 5].flatMap((stream) => [
-    ...[frame(frameTypes.headers, 4, stream, header), data(stream, withPrefix(Buffer.from('a')))],
+    frame(frameTypes.headers, 4, stream, header),
+    data(stream, withPrefix(Buffer.from('a'))),
     frame(frameTypes.headers, 5, stream, trailer),
   ]);
   const sent = fc.record({

@@ -93,9 +93,24 @@ const headerValues = fc.oneof(
 const headers = fc.array(
   fc.tuple(
     fc.constantFrom(
-      ...['host', 'origin', 'content-length', 'transfer-encoding', 'expect', 'last-event-id'],
-      ...['connection', 'upgrade', 'if-none-match', 'content-type', 'range', 'sec-websocket-key'],
-      ...['sec-websocket-version', 'sec-websocket-protocol', 'x-odd', 'te', 'trailer', 'accept'],
+      'host',
+      'origin',
+      'content-length',
+      'transfer-encoding',
+      'expect',
+      'last-event-id',
+      'connection',
+      'upgrade',
+      'if-none-match',
+      'content-type',
+      'range',
+      'sec-websocket-key',
+      'sec-websocket-version',
+      'sec-websocket-protocol',
+      'x-odd',
+      'te',
+      'trailer',
+      'accept',
     ),
     headerValues,
   ),
@@ -110,7 +125,17 @@ const bodies = fc.oneof(
   fc.constantFrom('', '{', '[]', 'null', '"\\ud800"'),
 );
 const methods = fc.constantFrom(
-  ...['GET', 'GET', 'POST', 'POST', 'PUT', 'DELETE', 'HEAD', 'OPTIONS', 'PATCH', 'TRACE', 'BREW'],
+  'GET',
+  'GET',
+  'POST',
+  'POST',
+  'PUT',
+  'DELETE',
+  'HEAD',
+  'OPTIONS',
+  'PATCH',
+  'TRACE',
+  'BREW',
 );
 
 const posts = fc.tuple(fc.constantFrom(...sampleCalls), changes);

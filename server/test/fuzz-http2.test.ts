@@ -19,9 +19,19 @@ import { closeOf } from './support/socket-close.ts';
 
 const streams = fc.constantFrom(1, 1, 1, 3, 3, 5, 7, 2, 0, 2 ** 31 - 1);
 const paths = fc.constantFrom(
-  ...['/version', '/v1/kv/a', '/v1/watch?prefix=a', '/v3/watch', '/v3/kv/put', '/v3/nothing'],
-  ...['/etcdserverpb.KV/Put', '/etcdserverpb.KV/Range', '/etcdserverpb.Watch/Watch'],
-  ...['/etcdserverpb.Lease/LeaseKeepAlive', '/etcdserverpb.Maintenance/Snapshot', '*', ''],
+  '/version',
+  '/v1/kv/a',
+  '/v1/watch?prefix=a',
+  '/v3/watch',
+  '/v3/kv/put',
+  '/v3/nothing',
+  '/etcdserverpb.KV/Put',
+  '/etcdserverpb.KV/Range',
+  '/etcdserverpb.Watch/Watch',
+  '/etcdserverpb.Lease/LeaseKeepAlive',
+  '/etcdserverpb.Maintenance/Snapshot',
+  '*',
+  '',
 );
 const requests = fc
   .record({
@@ -33,12 +43,19 @@ const requests = fc
   })
   .map(({ stream, method, path, type, timeout }) =>
     headers(stream, {
-      ...{ ':method': method, ':path': path, 'content-type': type, 'grpc-timeout': timeout },
+      ':method': method,
+      ':path': path,
+      'content-type': type,
+      'grpc-timeout': timeout,
     }),
   );
 const bodies = fc.constantFrom(
   // gRPC messages with the key "a" that are valid for each method above, and JSON for the gateway.
-  ...['0000000005' + '0a030a0161', '0000000003' + '0a0161', '0000000000', '00000000', 'ff'],
+  '0000000005' + '0a030a0161',
+  '0000000003' + '0a0161',
+  '0000000000',
+  '00000000',
+  'ff',
   Buffer.from('{"key":"YQ==","create_request":{"key":"YQ=="}}').toString('hex'),
 );
 const frames = fc.oneof(

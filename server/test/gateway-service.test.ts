@@ -31,8 +31,13 @@ test('a gateway sends each request, snapshot and watch as the user of its caller
   watches.create(1, request, ada, () => {});
   watches.close();
   assert.deepEqual(calls, [
-    ...['forward as ada', 'kv.range as ada', 'forward as undefined', 'kv.range as undefined'],
-    ...['snapshot as ada', 'prepare as ada', 'create as ada'],
+    'forward as ada',
+    'kv.range as ada',
+    'forward as undefined',
+    'kv.range as undefined',
+    'snapshot as ada',
+    'prepare as ada',
+    'create as ada',
   ]);
 });
 

@@ -109,7 +109,9 @@ test('without room for unsent responses, a range is refused, and a put that has 
       smallQuota: new SendQuota({ bytesMax: mebibyte, all: full }),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: new ByteBudget(mebibyte) }),
       setup: {
-        ...{ requestBytesMax: mebibyte, counts: new CallCounts(methods), admit: () => {} },
+        requestBytesMax: mebibyte,
+        counts: new CallCounts(methods),
+        admit: () => {},
         callerOf: () => assert.fail('unexpected call'),
         failure: (error) => new GrpcError(grpcCodes.resourceExhausted, String(error)),
       },
@@ -217,7 +219,9 @@ test('a canceled call frees the memory of its incomplete request while an earlie
       sendQuota: new SendQuota({ bytesMax: mebibyte, all: new UnreadBytes(mebibyte) }),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: unfinished }),
       setup: {
-        ...{ requestBytesMax: mebibyte, counts: new CallCounts([keepAlive]), admit: () => {} },
+        requestBytesMax: mebibyte,
+        counts: new CallCounts([keepAlive]),
+        admit: () => {},
         callerOf: () => assert.fail('unexpected call'),
         failure: (error) => assert.fail(String(error)),
       },

@@ -165,7 +165,8 @@ test('a client that causes a stream error gets a reset for that stream only', as
     // Do not respond, so that the stream is still open when later frames arrive.
     const { port } = await openHttp2(t, (stream) =>
       stream.read({
-        ...{ ended: () => {}, closed: () => {} },
+        ended: () => {},
+        closed: () => {},
         data: (bytes) => stream.consumed(bytes.length),
       }),
     );
@@ -183,13 +184,21 @@ test('a client that causes a stream error gets a reset for that stream only', as
 test('frames that a server must ignore cause no error', async (t) => {
   const frames = await answerTo(
     t,
-    ...[preface, setting(99, 1), setting(1, 0)],
-    ...[frame(priority, 0, 7, Buffer.alloc(5)), frame(77, 0, 5, Buffer.alloc(3))],
+    preface,
+    setting(99, 1),
+    setting(1, 0),
+    frame(priority, 0, 7, Buffer.alloc(5)),
+    frame(77, 0, 5, Buffer.alloc(3)),
     // An acknowledgement without a ping.
     frame(frameTypes.ping, 1, 0, Buffer.alloc(8)),
-    ...[headers(1, get), reset(1, 8), data(1, Buffer.alloc(10)), reset(1, 8)],
-    ...[frame(windowUpdate, 0, 1, numbers(5)), headers(1, { a: 'b' })],
-    ...[headers(3, get), data(3, empty, { isLast: true })],
+    headers(1, get),
+    reset(1, 8),
+    data(1, Buffer.alloc(10)),
+    reset(1, 8),
+    frame(windowUpdate, 0, 1, numbers(5)),
+    headers(1, { a: 'b' }),
+    headers(3, get),
+    data(3, empty, { isLast: true }),
   );
   assert.deepEqual(
     frames.map(({ type }) => type),

@@ -160,7 +160,10 @@ test('callbacks of writes run when their stream is canceled', async (t) => {
   stream.close(constants.NGHTTP2_CANCEL);
   while (states.length < 4) await turn();
   assert.deepEqual(states, [
-    ...['the first write is done', 'the second write is done', 'closed', 'the third write is done'],
+    'the first write is done',
+    'the second write is done',
+    'closed',
+    'the third write is done',
   ]);
 });
 

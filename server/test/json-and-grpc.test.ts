@@ -206,9 +206,28 @@ test('the JSON and gRPC APIs return equal responses', async (t) => {
 
 test('the comparison detects each field that is missing in the JSON API', async (t) => {
   const fields = [
-    ...['header', 'revision', 'kvs', 'key', 'value', 'createRevision', 'modRevision', 'version'],
-    ...['lease', 'count', 'more', 'prevKv', 'deleted', 'prevKvs', 'succeeded', 'results'],
-    ...['ttl', 'grantedTtl', 'keys', 'leases', 'id', 'type'],
+    'header',
+    'revision',
+    'kvs',
+    'key',
+    'value',
+    'createRevision',
+    'modRevision',
+    'version',
+    'lease',
+    'count',
+    'more',
+    'prevKv',
+    'deleted',
+    'prevKvs',
+    'succeeded',
+    'results',
+    'ttl',
+    'grantedTtl',
+    'keys',
+    'leases',
+    'id',
+    'type',
   ];
   for (const field of fields) {
     let seed = 1;

@@ -52,9 +52,24 @@ class RandomOperations {
   async step(): Promise<void> {
     this.#reconnect();
     const act = this.#random.pick([
-      ...['add', 'add', 'replace', 'replace', 'replace', 'remove', 'remove', 'promote'],
-      ...['kill', 'kill', 'restart', 'restart', 'partition', 'heal', 'heal', 'lead'],
-      ...['move', 'move'],
+      'add',
+      'add',
+      'replace',
+      'replace',
+      'replace',
+      'remove',
+      'remove',
+      'promote',
+      'kill',
+      'kill',
+      'restart',
+      'restart',
+      'partition',
+      'heal',
+      'heal',
+      'lead',
+      'move',
+      'move',
     ]);
     await this.#acts[act]?.();
     // Repair often, because the cluster can do nothing without a quorum.

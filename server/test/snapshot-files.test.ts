@@ -32,8 +32,12 @@ const largestReply: Reply = {
   type: 'deleteRange',
   deleted: 480,
   prevKvs: Array.from({ length: 480 }, () => ({
-    ...{ key: 'k' as ByteString, value: 'v' as ByteString, lease: '-9223372036854775808' },
-    ...{ createRevision: 2 ** 40, modRevision: 2 ** 40, version: 2 ** 40 },
+    key: 'k' as ByteString,
+    value: 'v' as ByteString,
+    lease: '-9223372036854775808',
+    createRevision: 2 ** 40,
+    modRevision: 2 ** 40,
+    version: 2 ** 40,
   })),
 };
 

@@ -170,7 +170,8 @@ test('as in etcd, a revocation list needs no list of other CAs and may be outdat
   assert.ok(kept && lost);
   const open = async (crlFile: string) => {
     const { identity, warned } = await openIdentity(root.issue('server'), {
-      ...{ caFile: root.caFile, crlFile },
+      caFile: root.caFile,
+      crlFile,
     });
     const refused: string[] = [];
     const tls = { source: identity, refused: (reason: string) => refused.push(reason) };

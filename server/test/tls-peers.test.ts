@@ -186,11 +186,19 @@ test('three members form a cluster over TLS, and a client learns their https add
   const members: RunningMember[] = await Promise.all(
     names.map((name, at) =>
       startMember({
-        ...{ name, initialCluster, dataDir: join(root, name), walSegmentBytes: 1024 * 1024 },
-        ...{ listen: '127.0.0.1:0', peerListen: `127.0.0.1:${ports[at]}` },
-        ...{ certFile: kept.certFile, keyFile: kept.keyFile, trustedCaFile: authority.caFile },
-        ...{ peerCertFile: kept.certFile, peerKeyFile: kept.keyFile },
-        ...{ peerTrustedCaFile: authority.caFile, peerCertAllowedCn: ['member'] },
+        name,
+        initialCluster,
+        dataDir: join(root, name),
+        walSegmentBytes: 1024 * 1024,
+        listen: '127.0.0.1:0',
+        peerListen: `127.0.0.1:${ports[at]}`,
+        certFile: kept.certFile,
+        keyFile: kept.keyFile,
+        trustedCaFile: authority.caFile,
+        peerCertFile: kept.certFile,
+        peerKeyFile: kept.keyFile,
+        peerTrustedCaFile: authority.caFile,
+        peerCertAllowedCn: ['member'],
       }),
     ),
   );
@@ -213,8 +221,10 @@ test('three members form a cluster over TLS, and a client learns their https add
   const { port } = new URL(`https://${first.clientAddress}`);
   const empty = toBinary(MemberListRequestSchema, create(MemberListRequestSchema, {}));
   const headers = {
-    ...{ ':method': 'POST', ':path': '/etcdserverpb.Cluster/MemberList' },
-    ...{ 'content-type': 'application/grpc', te: 'trailers' },
+    ':method': 'POST',
+    ':path': '/etcdserverpb.Cluster/MemberList',
+    'content-type': 'application/grpc',
+    te: 'trailers',
   };
   const body = Buffer.concat([Buffer.from([0, 0, 0, 0, empty.length]), empty]);
   const { bytes } = await https2(Number(port), headers, tls, body);

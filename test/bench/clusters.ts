@@ -122,7 +122,10 @@ function createCertificate(directory: string): {
   const validTo = new Date(Date.now() + certificateMs);
   const authority = createAuthority('bench', validTo);
   const { cert, key } = issue(authority, {
-    ...{ commonName: host, hosts: [host], usages: ['server', 'client'], validTo },
+    commonName: host,
+    hosts: [host],
+    usages: ['server', 'client'],
+    validTo,
   });
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   writeFileSync(certFile, cert);
@@ -168,7 +171,11 @@ export async function fill(
 export async function post(endpoint: Endpoint, path: string, body: object): Promise<unknown> {
   const { host, port, ca } = endpoint;
   const options = {
-    ...{ host, port, path, method: 'POST', headers: { 'content-type': 'application/json' } },
+    host,
+    port,
+    path,
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
     signal: AbortSignal.timeout(postTimeoutMs),
   };
   const request = ca === undefined ? http.request(options) : https.request({ ...options, ca });

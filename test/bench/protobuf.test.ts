@@ -25,13 +25,19 @@ test('summarizeWatchResponse counts the events of a watch response', () => {
     return summarizeWatchResponse(bytes, 1, bytes.length - 1);
   };
   assert.deepEqual(summary(header, watchId, event, event), {
-    ...{ created: false, canceled: false, events: 2 },
+    created: false,
+    canceled: false,
+    events: 2,
   });
   assert.deepEqual(summary(header, watchId, [0x18, 1]), {
-    ...{ created: true, canceled: false, events: 0 },
+    created: true,
+    canceled: false,
+    events: 0,
   });
   assert.deepEqual(summary(header, [0x20, 1]), {
-    ...{ created: false, canceled: true, events: 0 },
+    created: false,
+    canceled: true,
+    events: 0,
   });
 });
 

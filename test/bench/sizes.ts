@@ -112,11 +112,17 @@ async function measure(system: System, keys: number): Promise<string[]> {
   removeDirectory(dirname(member.plan.directory));
   const whole = (value: number): string => Math.round(value).toLocaleString('en-US');
   return [
-    ...[whole(keys), system.name, whole(keys / fillSeconds)],
-    ...[whole(filled / 1024 ** 2), whole((filled - empty) / keys)],
-    ...[backupSeconds.toFixed(1), restartSeconds.toFixed(1)],
-    ...[restartCpuSeconds.toFixed(1), whole(restarted / 1024 ** 2)],
-    ...[whole(puts.perSecond), puts.p99Ms.toFixed(1)],
+    whole(keys),
+    system.name,
+    whole(keys / fillSeconds),
+    whole(filled / 1024 ** 2),
+    whole((filled - empty) / keys),
+    backupSeconds.toFixed(1),
+    restartSeconds.toFixed(1),
+    restartCpuSeconds.toFixed(1),
+    whole(restarted / 1024 ** 2),
+    whole(puts.perSecond),
+    puts.p99Ms.toFixed(1),
   ];
 }
 

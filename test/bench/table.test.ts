@@ -16,10 +16,20 @@ const scenario: Scenario = {
 
 function run(operationsPerSecond: number, isVoid = false, isNoisy = false): Run {
   return {
-    ...{ operationsPerSecond, p50Ms: 1, p99Ms: 2, p999Ms: 3, serverMicrosPerOperation: 3 },
-    ...{ firstSecondOperations: operationsPerSecond / 10, firstMs: 5, first100Ms: 4 },
-    ...{ serverCores: 1, driverCores: 0.5, otherCores: 0, serverMebibytes: 64 },
-    ...{ isVoid, isNoisy },
+    operationsPerSecond,
+    p50Ms: 1,
+    p99Ms: 2,
+    p999Ms: 3,
+    serverMicrosPerOperation: 3,
+    firstSecondOperations: operationsPerSecond / 10,
+    firstMs: 5,
+    first100Ms: 4,
+    serverCores: 1,
+    driverCores: 0.5,
+    otherCores: 0,
+    serverMebibytes: 64,
+    isVoid,
+    isNoisy,
   };
 }
 

@@ -13,8 +13,15 @@ import { files, read } from './sources.ts';
 
 /** A file belongs to the first module whose rule matches it. */
 export const modules: readonly ModuleRule[] = [
-  ...[...client, ...server, ...cli, ...console, ...recipes, ...reboots],
-  ...[...demo, ...examples, ...editing],
+  ...client,
+  ...server,
+  ...cli,
+  ...console,
+  ...recipes,
+  ...reboots,
+  ...demo,
+  ...examples,
+  ...editing,
 ];
 
 /** Maps each specifier in the `exports` and `imports` of a package.json to its source file. */

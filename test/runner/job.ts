@@ -110,7 +110,8 @@ class Job {
         ...['--conditions=lockstep-source', '--import', import.meta.resolve('tsx')],
         `--test-reporter=${here('reporter.ts')}`,
         `--test-reporter-destination=${this.#events.path}`,
-        ...[here('entry.ts'), this.#queue.folder],
+        here('entry.ts'),
+        this.#queue.folder,
       ],
       // Run in a separate process group, so that processes left by a failing test can be found and killed.
       {

@@ -8,9 +8,17 @@ import type { SimHost } from './sim-host.ts';
 
 const all = { key: 'k' as ByteString, rangeEnd: 'l' as ByteString };
 const count: RangeRequest = {
-  ...{ ...all, limit: 0, revision: 0, keysOnly: false, countOnly: true },
-  ...{ sortOrder: 'none', sortTarget: 'key', minModRevision: 0, maxModRevision: 0 },
-  ...{ minCreateRevision: 0, maxCreateRevision: 0 },
+  ...all,
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: true,
+  sortOrder: 'none',
+  sortTarget: 'key',
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
 };
 
 class Stage extends ScriptedCluster {

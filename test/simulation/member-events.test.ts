@@ -34,7 +34,13 @@ class Stage {
     const coverage = new Coverage();
     this.checks = build === thisBuild ? new Checks(coverage) : new NewerChecks(coverage);
     this.cluster = new SimCluster({
-      ...{ seed, voters: 3, joiners: 0, build, checks: this.checks, coverage, trace: () => {} },
+      seed,
+      voters: 3,
+      joiners: 0,
+      build,
+      checks: this.checks,
+      coverage,
+      trace: () => {},
       happened: (host, event) => {
         covered.add(event.name);
         this.#events.push({ host: host.name, ...event });

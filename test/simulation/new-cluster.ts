@@ -7,7 +7,12 @@ export function newCluster({ seed, voters }: { seed: number; voters: number }): 
   const coverage = new Coverage();
   const checks = new Checks(coverage);
   const cluster = new SimCluster({
-    ...{ seed, voters, joiners: 0, checks, coverage, trace: () => {} },
+    seed,
+    voters,
+    joiners: 0,
+    checks,
+    coverage,
+    trace: () => {},
   });
   for (const host of cluster.hosts) cluster.start(host);
   return cluster;

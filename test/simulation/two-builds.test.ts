@@ -319,7 +319,13 @@ describe('a member that does not support the cluster version', () => {
     const coverage = new Coverage();
     const checks = new VersionChecks(coverage);
     const cluster = new SimCluster({
-      ...{ seed: 5, voters: 3, joiners: 0, build: newer, checks, coverage, trace: () => {} },
+      seed: 5,
+      voters: 3,
+      joiners: 0,
+      build: newer,
+      checks,
+      coverage,
+      trace: () => {},
     });
     cluster.host('c').build = newest;
     for (const host of cluster.hosts) cluster.start(host);

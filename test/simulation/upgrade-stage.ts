@@ -77,7 +77,13 @@ export class Stage {
     const coverage = new Coverage();
     this.checks = new VersionChecks(coverage);
     this.cluster = new SimCluster({
-      ...{ seed, voters: 3, joiners, build, checks: this.checks, coverage, trace: () => {} },
+      seed,
+      voters: 3,
+      joiners,
+      build,
+      checks: this.checks,
+      coverage,
+      trace: () => {},
       happened: ({ name: host }, { name }) => {
         this.events.push({ host, name, at: this.cluster.time.now });
       },

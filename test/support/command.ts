@@ -45,7 +45,9 @@ export function startLockstep(args: readonly string[], options: CommandOptions =
   const [out, err] = [collect(stdout), collect(stderr)];
   const handlers = new Map<(signal: StopSignal) => void, readonly StopSignal[]>();
   const io = {
-    ...{ stdin, stdout, stderr },
+    stdin,
+    stdout,
+    stderr,
     env: options.env ?? {},
     onStop(run: (signal: StopSignal) => void, signals = stopSignals) {
       handlers.set(run, signals);

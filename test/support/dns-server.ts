@@ -47,8 +47,10 @@ function answer(query: Buffer, found: DnsRecords[string] | undefined): Buffer {
   const entries = Array.isArray(found) ? found : [];
   const code = found === undefined ? noSuchName : found === 'fails' ? serverFailure : noError;
   return Buffer.concat([
-    ...[query.subarray(0, 2), words(0x8180 + code, 1, entries.length, 0, 0)],
-    ...[query.subarray(12, questionEnd), ...entries.map(srvRecord)],
+    query.subarray(0, 2),
+    words(0x8180 + code, 1, entries.length, 0, 0),
+    query.subarray(12, questionEnd),
+    ...entries.map(srvRecord),
   ]);
 }
 

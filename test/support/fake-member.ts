@@ -239,7 +239,10 @@ export class FakeMember {
     const { clusterId, memberId, historyId, formerClusterIds } = this;
     const { revision } = this.store;
     return formatNotification('heartbeat', {
-      ...{ clusterId, memberId, revision, hasLeader },
+      clusterId,
+      memberId,
+      revision,
+      hasLeader,
       ...(historyId === undefined ? {} : { historyId }),
       ...(formerClusterIds === undefined ? {} : { formerClusterIds }),
     });

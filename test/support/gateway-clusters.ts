@@ -17,7 +17,8 @@ export * from '../../server/testing/index.ts';
 const gateway: Front = (member, { clock, ...options }) => {
   const cluster = new InProcessUpstream(member);
   const watches = new UpstreamWatches({
-    ...{ calls: cluster, clock },
+    calls: cluster,
+    clock,
     history: new ClusterHistory({ cluster, replaced: () => {} }),
     currentRevision: () => cluster.currentRevision(),
     authorise: () => cluster.authorise(),

@@ -122,7 +122,9 @@ export function oneMember(config: RawConfig = {}): MeasuredMember {
   const listen = '127.0.0.1:0';
   return new MeasuredMember({
     ...quick,
-    ...{ dataDir: temporaryDirectory(), listen, peerListen: listen },
+    dataDir: temporaryDirectory(),
+    listen,
+    peerListen: listen,
     ...config,
   });
 }

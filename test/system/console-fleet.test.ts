@@ -21,7 +21,12 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
   const details = (page: Page) => page.getByRole('region', { name: 'Host', exact: true });
 
   const hostOf = (id: string, more: Partial<HostRecord> = {}): HostRecord => ({
-    ...{ id, group: 'web', via: 'agent', state: 'idle', since: Date.now(), version: '6.1' },
+    id,
+    group: 'web',
+    via: 'agent',
+    state: 'idle',
+    since: Date.now(),
+    version: '6.1',
     ...more,
   });
   const writeHost = (host: HostRecord) => client.put(keys.host(host.id), JSON.stringify(host));

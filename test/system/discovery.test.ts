@@ -27,7 +27,9 @@ async function plan(count: number): Promise<(StartOptions & { port: number })[]>
   const root = temporaryDirectory();
   const ports = await freePorts(2 * count);
   return Array.from({ length: count }, (_, at) => ({
-    ...{ name: `m${at}`, dataDir: join(root, `m${at}`), walSegmentBytes: 1024 * 1024 },
+    name: `m${at}`,
+    dataDir: join(root, `m${at}`),
+    walSegmentBytes: 1024 * 1024,
     listen: `127.0.0.1:${ports[2 * at]}`,
     peerListen: `127.0.0.1:${ports[2 * at + 1]}`,
     discoverySrv: 'example.com',

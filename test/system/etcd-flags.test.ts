@@ -61,11 +61,17 @@ test('lockstep serve listens on https URLs with the given certificates', async (
   const other = `https://127.0.0.1:${port}`;
   const metrics = `http://127.0.0.1:${metricsPort}`;
   const variables = {
-    ...{ ETCD_NAME: 'x', ETCD_DATA_DIR: plan.dataDir, ETCD_INITIAL_CLUSTER: `x=${peer}` },
-    ...{ ETCD_LISTEN_CLIENT_URLS: `${client},${other}`, ETCD_ADVERTISE_CLIENT_URLS: client },
-    ...{ ETCD_LISTEN_PEER_URLS: peer, ETCD_INITIAL_ADVERTISE_PEER_URLS: peer },
-    ...{ ETCD_PEER_CERT_FILE: certFile, ETCD_PEER_KEY_FILE: keyFile },
-    ...{ ETCD_PEER_TRUSTED_CA_FILE: authority.caFile, ETCD_CERT_FILE: certFile },
+    ETCD_NAME: 'x',
+    ETCD_DATA_DIR: plan.dataDir,
+    ETCD_INITIAL_CLUSTER: `x=${peer}`,
+    ETCD_LISTEN_CLIENT_URLS: `${client},${other}`,
+    ETCD_ADVERTISE_CLIENT_URLS: client,
+    ETCD_LISTEN_PEER_URLS: peer,
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peer,
+    ETCD_PEER_CERT_FILE: certFile,
+    ETCD_PEER_KEY_FILE: keyFile,
+    ETCD_PEER_TRUSTED_CA_FILE: authority.caFile,
+    ETCD_CERT_FILE: certFile,
     ETCD_LISTEN_METRICS_URLS: metrics,
   };
   const program = new Program(['serve', '--key-file', keyFile, ...smallFiles], { variables });

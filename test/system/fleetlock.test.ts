@@ -231,9 +231,13 @@ describe('the FleetLock server of "lockstep reboot serve"', () => {
     const own = await oneMember();
     t.after(() => own.kill());
     for (const line of [
-      ...['user add root:pw', 'user grant-role root root', 'role add reader'],
-      ...['role grant-permission reader read reboot --prefix', 'user add ada:pw'],
-      ...['user grant-role ada reader', 'auth enable'],
+      'user add root:pw',
+      'user grant-role root root',
+      'role add reader',
+      'role grant-permission reader read reboot --prefix',
+      'user add ada:pw',
+      'user grant-role ada reader',
+      'auth enable',
     ])
       assert.equal((await lockstep([...line.split(' '), '--endpoints', own.address])).code, 0);
     const { program, address } = await serveReboots(own, '--user', 'ada:pw');

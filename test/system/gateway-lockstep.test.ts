@@ -13,7 +13,8 @@ import { http, lockstep, Program, temporaryDirectory, until } from '../support/p
 
 async function post(address: string, method: string, params: object): Promise<unknown> {
   const { status, body } = await http(address, `/v1/${method}`, {
-    ...{ method: 'POST', body: JSON.stringify(params) },
+    method: 'POST',
+    body: JSON.stringify(params),
   });
   assert.equal(status, 200, body);
   return JSON.parse(body);
@@ -59,7 +60,8 @@ test('a gateway offers the abilities of its members', async (t) => {
   assert.match(await run('status', '--cluster'), /cluster version/);
   const list = JSON.parse(await run('member', 'list', '--output', 'json'));
   const shown = list.map((one: { name: string; clientAddress: string }) => [
-    ...[one.name, one.clientAddress],
+    one.name,
+    one.clientAddress,
   ]);
   assert.deepEqual(shown.sort(), [...['a', 'b', 'c'].map((name) => [name, ''])]);
   assert.doesNotMatch(await run('member', 'list'), /not started/);

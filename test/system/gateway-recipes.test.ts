@@ -82,7 +82,9 @@ for (const members of [1, 3]) {
         };
         try {
           await use({
-            ...{ first, second, redis },
+            first,
+            second,
+            redis,
             async open(client) {
               const session = await Session.open(client);
               sessions.push(session);

@@ -43,7 +43,8 @@ class Scene {
     const cluster = new UpstreamCluster({ endpoints, foreign });
     this.cluster = cluster;
     this.watches = new UpstreamWatches({
-      ...{ calls: cluster, clock: new SystemClock() },
+      calls: cluster,
+      clock: new SystemClock(),
       history: new ClusterHistory({ cluster, replaced: () => assert.fail('there is no restore') }),
       currentRevision: () => cluster.currentRevision(),
       authorise: (user, ranges) => cluster.authorise(user, ranges),
@@ -110,8 +111,14 @@ class Watcher {
 
   async watch(startRevision: number): Promise<void> {
     const request: WatchRequest = {
-      ...{ ranges: this.ranges, startRevision, credits: undefined, progressNotify: false },
-      ...{ prevKv: false, noPut: false, noDelete: false, keysOnly: false },
+      ranges: this.ranges,
+      startRevision,
+      credits: undefined,
+      progressNotify: false,
+      prevKv: false,
+      noPut: false,
+      noDelete: false,
+      keysOnly: false,
     };
     await this.stream.prepare(request, undefined);
     this.start = this.stream.create(1, request, undefined);

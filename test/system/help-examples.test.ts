@@ -65,8 +65,10 @@ describe('the examples of the help texts', () => {
   /** Runs a line in a shell with `lockstep` on its PATH and the cluster as the default endpoints. */
   function shell(line: string, variables: Readonly<Record<string, string>> = {}): ChildProcess {
     const env = {
-      ...{ HOME: home, PATH: `${home}:${process.env.PATH ?? ''}` },
-      ...{ LOCKSTEP_ENDPOINTS: endpoints.join(','), LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
+      HOME: home,
+      PATH: `${home}:${process.env.PATH ?? ''}`,
+      LOCKSTEP_ENDPOINTS: endpoints.join(','),
+      LOCKSTEP_WAL_SEGMENT_BYTES: '1048576',
       ...variables,
     };
     // An example adds a line to ~/.bashrc, which bash reads if its standard input is a socket.

@@ -113,7 +113,8 @@ test('a watch runs its command and stops on SIGTERM while nothing reads its outp
   // The watch prints a warning for each failed run.
   const script = `echo >> ${file}; exit 3`;
   const program = new Program(['watch', 'key', '--', 'sh', '-c', script], {
-    ...{ redirection, variables },
+    redirection,
+    variables,
   });
   t.after(() => program.kill('SIGKILL'));
   const lines = (): number => (existsSync(file) ? readFileSync(file, 'utf8').length : 0);

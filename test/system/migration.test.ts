@@ -169,8 +169,12 @@ describe('a migration', { skip }, () => {
       await endpoint.call(Auth.method.authEnable, {});
     }
     const shown = (before: string): string[] => [
-      ...[`--${before}cacert`, authority.caFile, `--${before}cert`, client.certFile],
-      ...[`--${before}key`, client.keyFile],
+      `--${before}cacert`,
+      authority.caFile,
+      `--${before}cert`,
+      client.certFile,
+      `--${before}key`,
+      client.keyFile,
     ];
     const type = (user: string) =>
       lockstep([

@@ -29,8 +29,13 @@ const head = ['place', 'identity', 'value', 'priority', 'token', 'lease', 'since
 
 function rows({ leader, waiting }: ElectionState): string[][] {
   const row = (place: string, one: ElectionCandidate): string[] => [
-    ...[place, holderCell(one), proposalOf(one), String(one.priority)],
-    ...[String(one.token), one.lease, sinceOf(one)],
+    place,
+    holderCell(one),
+    proposalOf(one),
+    String(one.priority),
+    String(one.token),
+    one.lease,
+    sinceOf(one),
   ];
   return [
     leader === undefined ? ['no leader', '', '', '', '', '', ''] : row('leader', leader),

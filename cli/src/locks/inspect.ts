@@ -115,8 +115,11 @@ function lockTable({ holder, waiting }: LockQueue, times: LeaseTimes): Table {
   const head = ['place', 'identity', 'token', 'lease', 'remaining'];
   if (holder === undefined) return { head, rows: [['free', '', '', '', '']] };
   const row = (place: string, one: LockHolder, remaining: string): string[] => [
-    ...[place, holderCell(one), String(one.token)],
-    ...[one.lease, remaining],
+    place,
+    holderCell(one),
+    String(one.token),
+    one.lease,
+    remaining,
   ];
   const first = row('holder', holder, times === undefined ? '' : `${times.ttl} s`);
   return { head, rows: [first, ...waiting.map((one, at) => row(String(at + 1), one, ''))] };
@@ -171,8 +174,11 @@ function holderTable<One extends LockHolder>(
   { name, of }: Column<One>,
 ): Table {
   const row = (place: string, one: One): string[] => [
-    ...[place, holderCell(one), of(one)],
-    ...[String(one.token), one.lease],
+    place,
+    holderCell(one),
+    of(one),
+    String(one.token),
+    one.lease,
   ];
   return {
     head: ['place', 'identity', name, 'token', 'lease'],

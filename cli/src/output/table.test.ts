@@ -11,7 +11,10 @@ function io(columns?: number, env: Record<string, string> = {}): Io {
   );
   const [stdin, stderr] = [new PassThrough(), new PassThrough()];
   return {
-    ...{ stdin, stdout, stderr, env: { NO_COLOR: '1', ...env } },
+    stdin,
+    stdout,
+    stderr,
+    env: { NO_COLOR: '1', ...env },
     onStop: () => () => {},
     dropUnwritable() {},
   };

@@ -32,8 +32,14 @@ export function planMembers(count: number, basePort: number): PlannedMember[] {
     address,
     peerAddress: peer,
     flags: [
-      ...['--name', name, '--listen', address, '--peer-listen', peer],
-      ...['--initial-cluster', cluster],
+      '--name',
+      name,
+      '--listen',
+      address,
+      '--peer-listen',
+      peer,
+      '--initial-cluster',
+      cluster,
     ],
   }));
 }

@@ -15,10 +15,27 @@ import { type Running, startLockstep } from '../../../test/support/command.ts';
 import { CommandedMember } from '../../../test/support/commanded-member.ts';
 
 const steps = [
-  ...['granted', 'draining', 'rebooting', 'verifying', 'done'],
-  ...['ordered', 'granted', 'draining', 'released'],
-  ...['ordered', 'granted', 'draining', 'rebooting', 'verifying', 'failed', 'done'],
-  ...['ordered', 'granted', 'draining', 'given back', 'id in use twice'],
+  'granted',
+  'draining',
+  'rebooting',
+  'verifying',
+  'done',
+  'ordered',
+  'granted',
+  'draining',
+  'released',
+  'ordered',
+  'granted',
+  'draining',
+  'rebooting',
+  'verifying',
+  'failed',
+  'done',
+  'ordered',
+  'granted',
+  'draining',
+  'given back',
+  'id in use twice',
 ];
 
 describe('the role for the agent of one host', () => {
@@ -179,8 +196,16 @@ describe('the role for the agent of one host', () => {
       auth: { name: 'a', password: 'secret' },
     });
     const others = [
-      ...[keys.host('b'), keys.host('ab'), keys.alive('b'), keys.now('b'), keys.guard],
-      ...[keys.group('web'), keys.fleet, keys.fleetPause, keys.breaker('web'), keys.pace('db')],
+      keys.host('b'),
+      keys.host('ab'),
+      keys.alive('b'),
+      keys.now('b'),
+      keys.guard,
+      keys.group('web'),
+      keys.fleet,
+      keys.fleetPause,
+      keys.breaker('web'),
+      keys.pace('db'),
       keys.failure('db', '1'),
     ];
     for (const key of others) await assert.rejects(client.put(key, ''), DeniedError, key);

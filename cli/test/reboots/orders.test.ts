@@ -323,7 +323,10 @@ describe('a fleet that is not patched', () => {
   test('now warns of a red host, and takes either a host or a group', async () => {
     assert.match((await reboot('now', 'd1')).stderr, /a check of d1 is red, so it goes although/);
     assert.deepEqual(await json(member, 'now', '--group', 'web'), {
-      ...{ order: 'now', group: 'web', hosts: ['w1'], reason: '' },
+      order: 'now',
+      group: 'web',
+      hosts: ['w1'],
+      reason: '',
     });
     assert.match((await reboot('now', 'w1', '--group', 'web')).stderr, /cannot be used together/);
     assert.match((await reboot('now', '--group', 'wbe')).stderr, /unknown group "wbe"/);

@@ -47,8 +47,14 @@ describe('groups and fleet', () => {
     const more = ['--limit', '20%', '--soak', '0', '--overdue-after', '2h', '--priority', '-1'];
     await printed(member, 'groups', 'set', 'web', ...more, '--check', 'key:apps/{id}');
     assert.deepEqual(await json(member, 'groups', 'get', 'web'), {
-      ...{ name: 'web', limit: { percent: 20 }, windows: ['daily 02:00-04:00'], gapMs: 90_000 },
-      ...{ soakMs: 0, overdueAfterMs: 7_200_000, priority: -1, checks: ['key:apps/{id}'] },
+      name: 'web',
+      limit: { percent: 20 },
+      windows: ['daily 02:00-04:00'],
+      gapMs: 90_000,
+      soakMs: 0,
+      overdueAfterMs: 7_200_000,
+      priority: -1,
+      checks: ['key:apps/{id}'],
     });
     await printed(member, 'groups', 'set', 'web', '--no-windows', '--no-checks');
     const { windows, checks, gapMs } = (await json(member, 'groups', 'get', 'web')) as never;

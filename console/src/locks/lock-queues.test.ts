@@ -4,8 +4,12 @@ import { KeyValue, WatchEvent } from '@lockstep/client';
 import { LockQueues } from './lock-queues.ts';
 
 const wire = (key: string, lease = '255') => ({
-  ...{ key, value: '', lease },
-  ...{ createRevision: 1, modRevision: 1, version: 1 },
+  key,
+  value: '',
+  lease,
+  createRevision: 1,
+  modRevision: 1,
+  version: 1,
 });
 const queuesWith = (...keys: readonly string[]): LockQueues => {
   const queues = new LockQueues();
@@ -15,15 +19,31 @@ const queuesWith = (...keys: readonly string[]): LockQueues => {
 
 test('finds locks and elections of all kinds, and of released versions', () => {
   const queues = queuesWith(
-    ...['a/ff.mutex-1', 'b/permits/ff.semaphore-1', 'c/read/ff.rwlock-1', 'c/write/ff.rwlock-2'],
-    ...['d/ff.election-1', 'd.candidates/ff.election-1', 'e/read/ff.mutex-1', 'f//ff.mutex-1'],
-    ...['g/ff', 'h/permits/ff.0a1', 'i/ff.0a1', 'i.candidates/ff.0a1'],
+    'a/ff.mutex-1',
+    'b/permits/ff.semaphore-1',
+    'c/read/ff.rwlock-1',
+    'c/write/ff.rwlock-2',
+    'd/ff.election-1',
+    'd.candidates/ff.election-1',
+    'e/read/ff.mutex-1',
+    'f//ff.mutex-1',
+    'g/ff',
+    'h/permits/ff.0a1',
+    'i/ff.0a1',
+    'i.candidates/ff.0a1',
   );
   assert.deepEqual(
     queues.list(100).map(({ name, kind }) => `${name} ${kind}`),
     [
-      ...['a mutex', 'b semaphore', 'c rwlock', 'd election', 'e/read mutex', 'f/ mutex'],
-      ...['g undefined', 'h semaphore', 'i election'],
+      'a mutex',
+      'b semaphore',
+      'c rwlock',
+      'd election',
+      'e/read mutex',
+      'f/ mutex',
+      'g undefined',
+      'h semaphore',
+      'i election',
     ],
   );
 });

@@ -4,15 +4,23 @@ import type { HistoryKind } from '@lockstep/reboot-coordinator/policy';
 import { rolloutsIn } from './timeline.ts';
 
 const entry = (minute: number, kind: HistoryKind, host: string) => ({
-  ...{ kind, host, group: 'web', by: 'agent' },
+  kind,
+  host,
+  group: 'web',
+  by: 'agent',
   at: minute * 60_000,
 });
 
 test('rolloutsIn() has the steps of each reboot since the last long pause', () => {
   const rollouts = rolloutsIn([
-    ...[entry(0, 'granted', 'old'), entry(1, 'done', 'old')],
-    ...[entry(1000, 'granted', 'a'), entry(1001, 'rebooting', 'a'), entry(1002, 'paused', 'a')],
-    ...[entry(1003, 'granted', 'b'), entry(1004, 'done', 'a'), entry(1005, 'failed', 'b')],
+    entry(0, 'granted', 'old'),
+    entry(1, 'done', 'old'),
+    entry(1000, 'granted', 'a'),
+    entry(1001, 'rebooting', 'a'),
+    entry(1002, 'paused', 'a'),
+    entry(1003, 'granted', 'b'),
+    entry(1004, 'done', 'a'),
+    entry(1005, 'failed', 'b'),
   ]);
   const texts = rollouts
     .get('web')

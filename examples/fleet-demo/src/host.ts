@@ -26,8 +26,14 @@ async function run(settings: BootSettings): Promise<void> {
   });
   const stop = new AbortController();
   const agent = new Agent(client, {
-    ...{ host, id: name, name, group, ttl: 10 },
-    ...{ pollMs, checkEveryMs, verifyWithinMs: pace.verifyWithinMs },
+    host,
+    id: name,
+    name,
+    group,
+    ttl: 10,
+    pollMs,
+    checkEveryMs,
+    verifyWithinMs: pace.verifyWithinMs,
   });
   const work = Promise.all([
     agent.run(stop.signal),

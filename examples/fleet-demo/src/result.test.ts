@@ -4,23 +4,42 @@ import type { FleetStatus } from '@lockstep/reboot-coordinator';
 import { faultsOf, type GroupResult, type Result } from './result.ts';
 
 const status: FleetStatus = {
-  ...{ at: 0, policy: {}, blocks: [], groups: [] },
+  at: 0,
+  policy: {},
+  blocks: [],
+  groups: [],
   hosts: ['web-1', 'web-2', 'web-3'].map((id) => ({
-    ...{ id, group: 'web', via: 'agent', state: 'done', since: 0, version: '2' },
-    ...{ isAlive: true, isQuarantined: false },
+    id,
+    group: 'web',
+    via: 'agent',
+    state: 'done',
+    since: 0,
+    version: '2',
+    isAlive: true,
+    isQuarantined: false,
   })),
 };
 
 function group(change: Partial<GroupResult> = {}): GroupResult {
   const host = (name: string) => ({
-    ...{ name, version: '2', state: 'done', offMs: 10, outMs: 20 },
+    name,
+    version: '2',
+    state: 'done',
+    offMs: 10,
+    outMs: 20,
     boots: [
       { id: 'x', pid: 1 },
       { id: 'y', pid: 2 },
     ],
   });
   return {
-    ...{ name: 'web', limit: 1, served: 9, failed: 0, lastFailure: '', mostOff: 1, mostOut: 1 },
+    name: 'web',
+    limit: 1,
+    served: 9,
+    failed: 0,
+    lastFailure: '',
+    mostOff: 1,
+    mostOut: 1,
     hosts: ['web-1', 'web-2', 'web-3'].map(host),
     ...change,
   };

@@ -36,9 +36,17 @@ export class Store {
       names.map((name, at) => {
         const address = `127.0.0.1:${free[2 * at]}`;
         const args = [
-          ...['serve', '--name', name, '--data-dir', join(directory, name)],
-          ...['--listen', address, '--peer-listen', `127.0.0.1:${free[2 * at + 1]}`],
-          ...['--initial-cluster', peers.join(',')],
+          'serve',
+          '--name',
+          name,
+          '--data-dir',
+          join(directory, name),
+          '--listen',
+          address,
+          '--peer-listen',
+          `127.0.0.1:${free[2 * at + 1]}`,
+          '--initial-cluster',
+          peers.join(','),
         ];
         return { name, address, args };
       }),

@@ -155,7 +155,11 @@ test('pre-reboot does not use an expired grant, and still returns after holdMs',
   const lock = await startLock(t);
   lock.fleet.killCoordinator(0);
   const late: HostRecord = {
-    ...{ id: 'a', group: 'web', via: 'fleetlock', state: 'granted', since: 1 },
+    id: 'a',
+    group: 'web',
+    via: 'fleetlock',
+    state: 'granted',
+    since: 1,
     request: { at: 1, reason: 'asked by FleetLock', isAsking: true },
     grant: { id: '1', at: 1, startBy: 2 },
   };
@@ -201,7 +205,8 @@ test('a delayed steady-state request does not release a slot that was granted la
   const first = (await lock.record('a'))?.grant?.id;
   const slow = heldBack(lock.fleet.client);
   const release = new TestLock(lock.fleet, slow.client).fleetLock.steadyState({
-    ...{ id: 'a', group: 'web' },
+    id: 'a',
+    group: 'web',
     signal: new AbortController().signal,
   });
   await lock.fleet.run(slow.reached);

@@ -109,7 +109,10 @@ describe('the notifier', () => {
     start(t: TestContext, urls: readonly string[], options: Partial<NotifierOptions> = {}) {
       const over = new AbortController();
       const notifier = new Notifier(member.client, {
-        ...{ fleet: this.name, urls, backoffMs: 20, backoffMaxMs: 40 },
+        fleet: this.name,
+        urls,
+        backoffMs: 20,
+        backoffMaxMs: 40,
         onTrouble: (message) => this.troubles.push(message),
         ...options,
       });
@@ -175,7 +178,10 @@ describe('the notifier', () => {
       fleet: fleet.name,
       text: 'web-1 (web) failed to reboot: no',
       at: new Date(at).toISOString(),
-      ...{ by: 'tester', host: `h${at}`, group: 'web', ...failed },
+      by: 'tester',
+      host: `h${at}`,
+      group: 'web',
+      ...failed,
     });
     const [head] = receiver.heads;
     assert.deepEqual(
@@ -259,8 +265,15 @@ describe('the notifier', () => {
     assert.deepEqual(
       receiver.got.map(({ kind }) => kind),
       [
-        ...['granted', 'given back', 'done', 'granted', 'done'],
-        ...['granted', 'given back', 'granted', 'given back'],
+        'granted',
+        'given back',
+        'done',
+        'granted',
+        'done',
+        'granted',
+        'given back',
+        'granted',
+        'given back',
       ],
     );
   });

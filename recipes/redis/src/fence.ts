@@ -98,7 +98,10 @@ export class Fence {
     const reply: unknown = await this.#redis.eval(
       script,
       keys.length + 1,
-      ...[this.fenceKey, ...keys, `${token}`, ...rest],
+      this.fenceKey,
+      ...keys,
+      `${token}`,
+      ...rest,
     );
     if (!Array.isArray(reply)) throw unreadable(this.fenceKey, reply);
     const [first, ...replies]: unknown[] = reply;

@@ -23,15 +23,23 @@ function payloadOf(command: Command, sequence: number, once?: { clientId: string
 }
 
 const put = (key: string, lease = '0'): Command => ({
-  ...{ type: 'put', key: key as ByteString, value: 'v' as ByteString, lease },
-  ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
+  type: 'put',
+  key: key as ByteString,
+  value: 'v' as ByteString,
+  lease,
+  prevKv: false,
+  ignoreValue: false,
+  ignoreLease: false,
 });
 
 /** Returns a state with three keys (one leased, one deleted), an alarm, and a client with a stored reply. */
 function oldMachine(): Machine {
   const machine = new Machine(recordsOf([{ name: 'old', address: 'old:1' }], ['1']));
   const commands: Command[] = [
-    ...[put('a'), { type: 'leaseGrant', id: '77', ttl: 60 } as const, put('b', '77'), put('c')],
+    put('a'),
+    { type: 'leaseGrant', id: '77', ttl: 60 } as const,
+    put('b', '77'),
+    put('c'),
     { type: 'deleteRange', key: 'c' as ByteString, rangeEnd: '' as ByteString, prevKv: false },
     { type: 'raiseAlarm', memberId: '1', alarm: 'corrupt' },
   ];

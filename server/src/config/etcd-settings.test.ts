@@ -217,13 +217,14 @@ test('an unknown ETCD variable causes a warning unless Kubernetes sets it', () =
   const { warnings } = mergeSources(
     {},
     {
-      ...{ ETCD_SNAPSHOT_CONT: '1', ETCDCTL_API: '3', ETCD_SERVICE_HOST: '10.0.0.1' },
-      ...{
-        ETCD_PORT: 'tcp://10.0.0.1:2379',
-        ETCD_PORT_2379_TCP: 'x',
-        ETCD_CLIENT_SERVICE_PORT: '1',
-      },
-      ...{ ETCD_UNSUPPORTED_ARCH: 'arm64', ETCD_SNAPSHOT_COUNT: '7' },
+      ETCD_SNAPSHOT_CONT: '1',
+      ETCDCTL_API: '3',
+      ETCD_SERVICE_HOST: '10.0.0.1',
+      ETCD_PORT: 'tcp://10.0.0.1:2379',
+      ETCD_PORT_2379_TCP: 'x',
+      ETCD_CLIENT_SERVICE_PORT: '1',
+      ETCD_UNSUPPORTED_ARCH: 'arm64',
+      ETCD_SNAPSHOT_COUNT: '7',
     },
   );
   assert.deepEqual(warnings, [
@@ -236,8 +237,12 @@ test('a misspelt LOCKSTEP variable causes a warning, but a variable of a CLI com
   const { warnings } = mergeSources(
     {},
     {
-      ...{ LOCKSTEP_DATADIR: '/var/lib/lockstep', LOCKSTEP_NAME: 'a', LOCKSTEP_USER: 'root' },
-      ...{ LOCKSTEP_KEY: 'key.pem', LOCKSTEP_ENDPOINTS: 'a:1', LOCKSTEP_PORT: 'tcp://10.0.0.1:1' },
+      LOCKSTEP_DATADIR: '/var/lib/lockstep',
+      LOCKSTEP_NAME: 'a',
+      LOCKSTEP_USER: 'root',
+      LOCKSTEP_KEY: 'key.pem',
+      LOCKSTEP_ENDPOINTS: 'a:1',
+      LOCKSTEP_PORT: 'tcp://10.0.0.1:1',
       LOCKSTEP_SERVICE_HOST: '10.0.0.1',
     },
   );
@@ -278,7 +283,8 @@ test('the variables of a complete unit file of etcd configure a member', () => {
 test('the scheme of a URL must match the certificates of the port', () => {
   const certificates = { ETCD_CERT_FILE: 's.pem', ETCD_KEY_FILE: 's-key.pem' };
   const peers = {
-    ...{ ETCD_PEER_CERT_FILE: 'p.pem', ETCD_PEER_KEY_FILE: 'p-key.pem' },
+    ETCD_PEER_CERT_FILE: 'p.pem',
+    ETCD_PEER_KEY_FILE: 'p-key.pem',
     ETCD_PEER_TRUSTED_CA_FILE: 'ca.pem',
   };
   const urls = (client: string, peer: string) => ({

@@ -107,7 +107,11 @@ export function mergeSources(
   // The mode determines the unit of the retention, even if it comes from another source.
   const modeIn = (given: EtcdGiven): RawConfig => ({ autoCompactionMode: given[modeFlag] });
   const { autoCompactionMode: mode } = mergeRaw(
-    ...[ownFlags.raw, ownVariables.raw, modeIn(givenVariables), file, modeIn(givenInFile)],
+    ownFlags.raw,
+    ownVariables.raw,
+    modeIn(givenVariables),
+    file,
+    modeIn(givenInFile),
   );
   refuseTwice(givenFlags, ownFlags.raw, mode, asGiven);
   refuseTwice(givenInFile, file, mode, inFile);

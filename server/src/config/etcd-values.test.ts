@@ -217,8 +217,11 @@ describe('an etcd flag', () => {
 
   test('is in exactly one group of etcd-flags.ts', () => {
     const names = [
-      ...[...etcdSettingFlags, ...etcdSharedFlags, ...etcdFlagsWithFixedValue],
-      ...[...Object.keys(etcdIdleFlags), ...Object.keys(etcdRefusedFlags)],
+      ...etcdSettingFlags,
+      ...etcdSharedFlags,
+      ...etcdFlagsWithFixedValue,
+      ...Object.keys(etcdIdleFlags),
+      ...Object.keys(etcdRefusedFlags),
     ];
     assert.deepEqual([...new Set(names)].toSorted(), names.toSorted());
     const words = etcdFlagWords();

@@ -30,18 +30,30 @@ test('both ports are plaintext without certificates', () => {
 
 test('each port has its own certificate files and allowed names, and both ports have the same TLS versions', () => {
   const config = resolveConfig({
-    ...{ ...pair, ...peer, trustedCaFile: 'clients.pem', clientCertAuth: 'true' },
-    ...{ clientCertAllowedHostname: 'a.example, 10.0.0.1', peerCertAllowedCn: ['member'] },
-    ...{ peerCrlFile: 'crl.pem', tlsMinVersion: 'TLS1.3' },
+    ...pair,
+    ...peer,
+    trustedCaFile: 'clients.pem',
+    clientCertAuth: 'true',
+    clientCertAllowedHostname: 'a.example, 10.0.0.1',
+    peerCertAllowedCn: ['member'],
+    peerCrlFile: 'crl.pem',
+    tlsMinVersion: 'TLS1.3',
   });
   const versions = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3', ciphers: undefined };
   assert.deepEqual(config.clientTls, {
-    ...{ ...pair, caFile: 'clients.pem', crlFile: undefined, ...versions },
+    ...pair,
+    caFile: 'clients.pem',
+    crlFile: undefined,
+    ...versions,
     allowedNames: { kind: 'hostname', names: ['a.example', '10.0.0.1'] },
   });
   assert.deepEqual(config.peerTls, {
-    ...{ certFile: 'p.pem', keyFile: 'p-key.pem', caFile: 'ca.pem', crlFile: 'crl.pem' },
-    ...{ ...versions, allowedNames: { kind: 'cn', names: ['member'] } },
+    certFile: 'p.pem',
+    keyFile: 'p-key.pem',
+    caFile: 'ca.pem',
+    crlFile: 'crl.pem',
+    ...versions,
+    allowedNames: { kind: 'cn', names: ['member'] },
   });
 });
 
@@ -102,8 +114,10 @@ test('cipher suites have the names of Go, and a list without TLS 1.3 does not re
 
 test('an empty list of allowed names is refused, because it would allow every certificate', async () => {
   const lists = [
-    ...['peerCertAllowedCn', 'peerCertAllowedHostname'],
-    ...['clientCertAllowedCn', 'clientCertAllowedHostname'],
+    'peerCertAllowedCn',
+    'peerCertAllowedHostname',
+    'clientCertAllowedCn',
+    'clientCertAllowedHostname',
   ];
   for (const key of lists) {
     // Causes of an empty list: "$CN" with an unset CN, only commas, a YAML key without a value.

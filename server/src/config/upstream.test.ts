@@ -42,7 +42,10 @@ test('the cache of a gateway has a size in bytes or with a unit, and needs no TL
 test('an upstream is a URL, host:port or DNS name, and counts once', () => {
   const given = ['https://a/', 'HTTPS://a:2379', 'b', '[::1]', 'http://[::1]:80'];
   assert.deepEqual(resolveGatewayConfig({ upstream: given }).upstream, [
-    ...['https://a:2379', 'http://b:2379', 'http://[::1]:2379', 'http://[::1]:80'],
+    'https://a:2379',
+    'http://b:2379',
+    'http://[::1]:2379',
+    'http://[::1]:80',
   ]);
 });
 

@@ -53,11 +53,16 @@ peer-transport-security:
   allowed-cn: [a]
 `;
   assert.deepEqual(await rawFromYaml(yaml, where), {
-    ...{ listen: 'http://127.0.0.1:1', alsoListen: ['http://10.0.0.5:1'] },
-    ...{ autoCompactionMode: 'revision', autoCompactionRevisions: '1000' },
-    ...{ cipherSuites: ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384'] },
-    ...{ certFile: 's.pem', clientCertAuth: 'true', clientCertAllowedHostname: ['a.example'] },
-    ...{ peerTrustedCaFile: 'ca.pem', peerCertAllowedCn: ['a'] },
+    listen: 'http://127.0.0.1:1',
+    alsoListen: ['http://10.0.0.5:1'],
+    autoCompactionMode: 'revision',
+    autoCompactionRevisions: '1000',
+    cipherSuites: ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384'],
+    certFile: 's.pem',
+    clientCertAuth: 'true',
+    clientCertAllowedHostname: ['a.example'],
+    peerTrustedCaFile: 'ca.pem',
+    peerCertAllowedCn: ['a'],
   });
 });
 

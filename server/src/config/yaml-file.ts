@@ -67,7 +67,9 @@ async function parse(source: string, where: string): Promise<unknown> {
   try {
     // The library does not accept a single CR as the end of a line.
     return yaml.parse(source.replace(/\r\n?/g, '\n'), {
-      ...{ schema: 'failsafe', customTags: ['null'], merge: true },
+      schema: 'failsafe',
+      customTags: ['null'],
+      merge: true,
     });
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'MULTIPLE_DOCS') {

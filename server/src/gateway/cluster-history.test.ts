@@ -16,11 +16,9 @@ async function watched(rig: Rig, comparesHistory = false) {
     ended: (_id, end) => ends.push(end),
   });
   const request = {
-    ...{
-      ranges: [{ key: bytes('a'), rangeEnd: bytes('b') }],
-      startRevision: 0,
-      credits: undefined,
-    },
+    ranges: [{ key: bytes('a'), rangeEnd: bytes('b') }],
+    startRevision: 0,
+    credits: undefined,
     prevKv: false,
     noPut: false,
     noDelete: false,

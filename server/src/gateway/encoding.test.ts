@@ -39,30 +39,53 @@ const lease = fc.oneof(
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map((id) => String(id) as LeaseId),
 );
 const range: fc.Arbitrary<RangeRequest> = fc.record({
-  ...{ key: bytes, rangeEnd: bytes, limit: count, revision: count, keysOnly: flag },
-  ...{ countOnly: flag, minModRevision: count, maxModRevision: count },
-  ...{ minCreateRevision: count, maxCreateRevision: count },
+  key: bytes,
+  rangeEnd: bytes,
+  limit: count,
+  revision: count,
+  keysOnly: flag,
+  countOnly: flag,
+  minModRevision: count,
+  maxModRevision: count,
+  minCreateRevision: count,
+  maxCreateRevision: count,
   sortOrder: fc.constantFrom('none', 'ascend', 'descend'),
   sortTarget: fc.constantFrom('key', 'version', 'create', 'mod', 'value'),
 });
 const put: fc.Arbitrary<PutRequest> = fc.record({
-  ...{ key: bytes, value: bytes, lease, prevKv: flag, ignoreValue: flag, ignoreLease: flag },
+  key: bytes,
+  value: bytes,
+  lease,
+  prevKv: flag,
+  ignoreValue: flag,
+  ignoreLease: flag,
 });
 const deletion: fc.Arbitrary<DeleteRangeRequest> = fc.record({
-  ...{ key: bytes, rangeEnd: bytes, prevKv: flag },
+  key: bytes,
+  rangeEnd: bytes,
+  prevKv: flag,
 });
 const operator = fc.constantFrom('=' as const, '!=' as const, '<' as const, '>' as const);
 const condition: fc.Arbitrary<Compare> = fc.oneof(
   fc.record({
-    ...{ key: bytes, rangeEnd: bytes, operator, operand: count },
+    key: bytes,
+    rangeEnd: bytes,
+    operator,
+    operand: count,
     target: fc.constantFrom('version' as const, 'create' as const, 'mod' as const),
   }),
   fc.record({
-    ...{ key: bytes, rangeEnd: bytes, operator, operand: bytes },
+    key: bytes,
+    rangeEnd: bytes,
+    operator,
+    operand: bytes,
     target: fc.constant('value' as const),
   }),
   fc.record({
-    ...{ key: bytes, rangeEnd: bytes, operator, operand: lease },
+    key: bytes,
+    rangeEnd: bytes,
+    operator,
+    operand: lease,
     target: fc.constant('lease' as const),
   }),
 );
@@ -113,7 +136,11 @@ test('requests are encoded as by the protobuf library', () => {
 });
 
 const pair: fc.Arbitrary<KeyValue> = fc.record({
-  ...{ key: bytes, value: bytes, createRevision: count, modRevision: count, lease },
+  key: bytes,
+  value: bytes,
+  createRevision: count,
+  modRevision: count,
+  lease,
   version: fc.integer({ min: 1, max: 1000 }),
   // etcd does not know them.
   writtenAt: fc.constant(0),

@@ -10,9 +10,18 @@ const stamp = { revision: 9, term: 2 };
 
 function read(key: string): RangeRequest {
   return {
-    ...{ key: key as Key, rangeEnd: emptyBytes, limit: 0, revision: 0 },
-    ...{ keysOnly: false, countOnly: false, sortOrder: 'none', sortTarget: 'key' },
-    ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+    key: key as Key,
+    rangeEnd: emptyBytes,
+    limit: 0,
+    revision: 0,
+    keysOnly: false,
+    countOnly: false,
+    sortOrder: 'none',
+    sortTarget: 'key',
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
   };
 }
 

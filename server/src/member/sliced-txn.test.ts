@@ -37,8 +37,16 @@ const reads: fc.Arbitrary<TxnOperation> = fc
   .map(({ range, limit, countOnly, back }) => ({
     type: 'range',
     request: {
-      ...{ ...range, limit, countOnly, keysOnly: false, sortOrder: 'none', sortTarget: 'key' },
-      ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+      ...range,
+      limit,
+      countOnly,
+      keysOnly: false,
+      sortOrder: 'none',
+      sortTarget: 'key',
+      minModRevision: 0,
+      maxModRevision: 0,
+      minCreateRevision: 0,
+      maxCreateRevision: 0,
       revision: back === 0 ? 0 : 3_300 + back,
     },
   }));

@@ -33,7 +33,8 @@ export async function discoverMembers(
   };
   const read = () => Promise.race([readMembers(config, record, resolver), late()]);
   const found = await pRetry(read, {
-    ...{ retries: Number.POSITIVE_INFINITY, ...retryMs },
+    retries: Number.POSITIVE_INFINITY,
+    ...retryMs,
     onFailedAttempt: ({ error }) =>
       log.process('dns_failed', `cannot read the DNS records ${record} yet: ${error.message}`),
   });

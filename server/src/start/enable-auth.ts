@@ -14,7 +14,10 @@ export async function enableAuth(
 ): Promise<string | undefined> {
   if (rootPassword === undefined) return undefined;
   const isEnabled = await pRetry(() => service.enableAuthIfNew(rootPassword), {
-    ...{ retries: Infinity, minTimeout: 50, maxTimeout: 1_000, signal },
+    retries: Infinity,
+    minTimeout: 50,
+    maxTimeout: 1_000,
+    signal,
     // If another member enables authentication at the same time, this one becomes an anonymous caller.
     shouldRetry: ({ error }) =>
       error instanceof TableError && (error.kind.retryable || error.code === 'user_name_empty'),

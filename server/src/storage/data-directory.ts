@@ -86,7 +86,10 @@ export function writeDataDirectory(disk: Disk, directory: DataDirectory, done: D
 function written(identity: DirectoryIdentity): DirectoryIdentity {
   const { clusterId, memberId, directoryId, name, token, origin } = identity;
   return {
-    ...{ clusterId, memberId, directoryId, name },
+    clusterId,
+    memberId,
+    directoryId,
+    name,
     ...(token === undefined ? {} : { token }),
     ...(origin === undefined ? {} : { origin }),
   };

@@ -61,8 +61,12 @@ export function putMessage(request: PutRequest): MessageInitShape<typeof PutRequ
   const { lease, prevKv, ignoreValue, ignoreLease } = request;
   const { key, value } = request;
   return {
-    ...{ key: arrayOf(key), value: arrayOf(value) },
-    ...{ lease, prevKv, ignoreValue, ignoreLease },
+    key: arrayOf(key),
+    value: arrayOf(value),
+    lease,
+    prevKv,
+    ignoreValue,
+    ignoreLease,
   };
 }
 
@@ -108,27 +112,32 @@ function compareMessage(compare: Compare): MessageInitShape<typeof CompareSchema
   switch (target) {
     case 'version':
       return {
-        ...{ ...range, target: Target.VERSION },
+        ...range,
+        target: Target.VERSION,
         targetUnion: { case: 'version', value: BigInt(operand) },
       };
     case 'create':
       return {
-        ...{ ...range, target: Target.CREATE },
+        ...range,
+        target: Target.CREATE,
         targetUnion: { case: 'createRevision', value: BigInt(operand) },
       };
     case 'mod':
       return {
-        ...{ ...range, target: Target.MOD },
+        ...range,
+        target: Target.MOD,
         targetUnion: { case: 'modRevision', value: BigInt(operand) },
       };
     case 'value':
       return {
-        ...{ ...range, target: Target.VALUE },
+        ...range,
+        target: Target.VALUE,
         targetUnion: { case: 'value', value: arrayOf(operand) },
       };
     case 'lease':
       return {
-        ...{ ...range, target: Target.LEASE },
+        ...range,
+        target: Target.LEASE,
         targetUnion: { case: 'lease', value: operand },
       };
   }

@@ -195,8 +195,12 @@ export class FakeWatchCall {
     this.#stream.create(Number(watchId), {
       ranges: [{ key: bytesOf(request.key), rangeEnd: bytesOf(request.rangeEnd) }],
       startRevision: Number(startRevision),
-      ...{ prevKv: request.prevKv, noPut: false, noDelete: false, keysOnly: false },
-      ...{ progressNotify: request.progressNotify, credits: undefined },
+      prevKv: request.prevKv,
+      noPut: false,
+      noDelete: false,
+      keysOnly: false,
+      progressNotify: request.progressNotify,
+      credits: undefined,
     });
   }
 

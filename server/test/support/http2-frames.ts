@@ -4,8 +4,16 @@ import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 
 export const frameTypes = {
-  ...{ data: 0, headers: 1, priority: 2, reset: 3, settings: 4, pushPromise: 5 },
-  ...{ ping: 6, goaway: 7, windowUpdate: 8, continuation: 9 },
+  data: 0,
+  headers: 1,
+  priority: 2,
+  reset: 3,
+  settings: 4,
+  pushPromise: 5,
+  ping: 6,
+  goaway: 7,
+  windowUpdate: 8,
+  continuation: 9,
 } as const;
 const endStream = 1;
 const endHeaders = 4;

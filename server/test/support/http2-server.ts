@@ -20,7 +20,9 @@ export async function openHttp2(
   const connections = new Map<Http2Connection, Socket>();
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     const connection = new Http2Connection(socket, {
-      ...{ streamsMax, request, pinged: () => {} },
+      streamsMax,
+      request,
+      pinged: () => {},
       closed: () => connections.delete(connection),
     });
     connections.set(connection, socket);

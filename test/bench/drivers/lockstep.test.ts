@@ -17,7 +17,9 @@ test('changing one byte of a prepared frame changes its request id', () => {
   assert.equal(frame[0], 0x81);
   assert.equal(frame.readUInt16BE(2) & 0x7fff, frame.length - 8);
   assert.deepEqual(JSON.parse(unmask(frame)), {
-    ...{ jsonrpc: '2.0', id: 7, method: 'kv.put' },
+    jsonrpc: '2.0',
+    id: 7,
+    method: 'kv.put',
     params,
   });
 });
@@ -38,7 +40,8 @@ test('watchIdsOfEvents counts the watch ids of a notification', () => {
   };
   const events = [{ type: 'put', kv: { key: '[,]', value: ',' } }];
   const notification = (watchIds: number[]): object => ({
-    ...{ jsonrpc: '2.0', method: 'watch.events' },
+    jsonrpc: '2.0',
+    method: 'watch.events',
     params: { watchIds, revision: 5, events },
   });
   assert.equal(countOf(notification([1])), 1);

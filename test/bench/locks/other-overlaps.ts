@@ -47,8 +47,11 @@ async function onRedis(measure: Measure): Promise<void> {
   const endpoint = { host: '127.0.0.1', port };
   const flags = ['--bind', endpoint.host, '--port', String(port), '--save', ''];
   const redis = new Server({
-    ...{ name: 'Redis', address: `${endpoint.host}:${port}`, executable: 'redis-server' },
-    ...{ args: flags, isReady: () => isListening({ port }) },
+    name: 'Redis',
+    address: `${endpoint.host}:${port}`,
+    executable: 'redis-server',
+    args: flags,
+    isReady: () => isListening({ port }),
   });
   try {
     await redis.run();

@@ -125,7 +125,10 @@ function watcherLane({ name, key, rangeEnd, sessions }: WatcherRecord, clock: Re
       const revision = revisionOf(item) ?? lastRevision(items.slice(0, place)) ?? from;
       const where = `${name} on member ${member}, session ${at + 1}, started at revision ${from}`;
       return {
-        ...{ from: clock.at(revision), to: clock.at(revision), row: at % rows, kind: item.type },
+        from: clock.at(revision),
+        to: clock.at(revision),
+        row: at % rows,
+        kind: item.type,
         label: item.type === 'ended' ? item.reason : `@${revision}`,
         detail: `${where}\n${shown(item)}`,
       };

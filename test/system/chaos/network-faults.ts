@@ -100,7 +100,11 @@ export const networkFaults: readonly ChaosFault[] = [
       const { clientAddress, peerAddress } = context.deployment.planOf(member);
       const side = context.random.pick(['dport', 'sport']);
       const rules = [clientAddress, peerAddress].map((address) => [
-        ...['ipproto', 'tcp', side, address.slice(address.indexOf(':') + 1), 'blackhole'],
+        'ipproto',
+        'tcp',
+        side,
+        address.slice(address.indexOf(':') + 1),
+        'blackhole',
       ]);
       for (const rule of rules) run('ip', ['rule', 'add', 'pref', '100', ...rule]);
       const lasted = await context.during(() => {

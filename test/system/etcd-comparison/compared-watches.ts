@@ -116,7 +116,9 @@ export class ComparedWatches {
     await stream.until(() => stream.created > created, responseTimeoutMs);
     const expected = {
       header: { clusterId: '*', memberId: '*', revision: '*', raftTerm: '*' },
-      ...{ watchId: '-1', created: true, canceled: true },
+      watchId: '-1',
+      created: true,
+      canceled: true,
       cancelReason: errorTable.compacted.text,
     };
     const answer = withoutRevision(stream.forgetRefused());

@@ -27,8 +27,12 @@ export function compareOutcomes(
   return differences('', sorted(etcd), sorted(lockstep))
     .filter(({ path, one, other }) => !isSameTime(request, path, one, other))
     .map(({ path, one, other }) => ({
-      ...{ request, path, etcd: one, lockstep: other },
-      ...{ outcomes, compacted },
+      request,
+      path,
+      etcd: one,
+      lockstep: other,
+      outcomes,
+      compacted,
     }));
 }
 
@@ -80,8 +84,12 @@ export function compareStreams(
   const found: Difference[] = [];
   const differ = (path: string, one: unknown, other: unknown): void => {
     found.push({
-      ...{ request: last, path, etcd: one, lockstep: other },
-      ...{ outcomes: undefined, compacted },
+      request: last,
+      path,
+      etcd: one,
+      lockstep: other,
+      outcomes: undefined,
+      compacted,
     });
   };
   if (etcd.ended !== lockstep.ended) differ('status', etcd.ended, lockstep.ended);

@@ -8,9 +8,19 @@ const empty = { kind: 'txn', compare: [], success: [], failure: [] } as const;
 /** @param revision 0 reads the current state. */
 function readAll(revision: number): Range {
   return {
-    ...{ kind: 'range', ...everything, revision, limit: 0, serializable: false },
-    ...{ keysOnly: false, countOnly: false, sortOrder: 'none', sortTarget: 'key' },
-    ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+    kind: 'range',
+    ...everything,
+    revision,
+    limit: 0,
+    serializable: false,
+    keysOnly: false,
+    countOnly: false,
+    sortOrder: 'none',
+    sortTarget: 'key',
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
   };
 }
 

@@ -2,12 +2,23 @@ import { errorTable } from '@lockstep/client/protocol';
 import { sequences } from './sequences.ts';
 
 const forms = [
-  ...['one key', 'from a key to another', 'a prefix', 'from a key', 'everything'],
+  'one key',
+  'from a key to another',
+  'a prefix',
+  'from a key',
+  'everything',
   'end before start',
 ];
 const rangeOptions = [
-  ...['limit', 'revision', 'serializable', 'keysOnly', 'countOnly'],
-  ...['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'],
+  'limit',
+  'revision',
+  'serializable',
+  'keysOnly',
+  'countOnly',
+  'minModRevision',
+  'maxModRevision',
+  'minCreateRevision',
+  'maxCreateRevision',
 ];
 
 function errors(method: string, ...names: readonly (keyof typeof errorTable)[]): string[] {
@@ -20,9 +31,19 @@ function alsoInTxn(...names: readonly string[]): string[] {
 }
 
 const calls = [
-  ...['Range', 'Put', 'DeleteRange', 'Txn', 'Compact'],
+  'Range',
+  'Put',
+  'DeleteRange',
+  'Txn',
+  'Compact',
   ...['Grant', 'Revoke', 'KeepAlive', 'TimeToLive', 'Leases'].map((name) => `Lease${name}`),
-  ...['Lock', 'Unlock', 'Campaign', 'Leader', 'Proclaim', 'Resign', 'Alarm'],
+  'Lock',
+  'Unlock',
+  'Campaign',
+  'Leader',
+  'Proclaim',
+  'Resign',
+  'Alarm',
 ];
 
 const operations = [
@@ -31,12 +52,17 @@ const operations = [
   ...['VERSION', 'CREATE', 'MOD', 'VALUE'].flatMap((target) =>
     ['NONE', 'ASCEND', 'DESCEND'].map((order) => `Range sorted by ${target} ${order}`),
   ),
-  ...['Range sorted by KEY ASCEND', 'Range sorted by KEY DESCEND', 'Range returns several pairs'],
+  'Range sorted by KEY ASCEND',
+  'Range sorted by KEY DESCEND',
+  'Range returns several pairs',
   ...alsoInTxn('Range returns more'),
   ...alsoInTxn(
     ...['lease', 'prevKv', 'ignoreValue', 'ignoreLease'].map((option) => `Put with ${option}`),
-    ...['Put returns prevKv', 'DeleteRange returns prevKvs', 'DeleteRange of nothing'],
-    ...['Txn returns succeeded', 'Txn fails'],
+    'Put returns prevKv',
+    'DeleteRange returns prevKvs',
+    'DeleteRange of nothing',
+    'Txn returns succeeded',
+    'Txn fails',
   ),
   ...['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'].flatMap((target) =>
     ['EQUAL', 'NOT_EQUAL', 'LESS', 'GREATER'].map((result) => `compare ${target} ${result}`),
@@ -47,8 +73,11 @@ const operations = [
 ];
 
 const leases = [
-  ...['LeaseKeepAlive of no lease', 'LeaseTimeToLive of no lease', 'LeaseTimeToLive with keys'],
-  ...['LeaseGrant with a TTL that is too short', 'LeaseGrant with the longest TTL'],
+  'LeaseKeepAlive of no lease',
+  'LeaseTimeToLive of no lease',
+  'LeaseTimeToLive with keys',
+  'LeaseGrant with a TTL that is too short',
+  'LeaseGrant with the longest TTL',
 ];
 
 const watches = [
@@ -58,7 +87,10 @@ const watches = [
     (option) => `create with ${option}`,
   ),
   ...['server', 'client'].map((side) => `id chosen by the ${side}`),
-  ...['cancel of no watch', 'cancel of a watch', 'progress request', 'request of no kind'],
+  'cancel of no watch',
+  'cancel of a watch',
+  'progress request',
+  'request of no kind',
   ...['put', 'delete'].flatMap((type) => [
     `event of a ${type}`,
     `event of a ${type} with the pair before`,

@@ -161,7 +161,8 @@ export const sequences: Readonly<Record<string, Sequence>> = {
   'a revision in fragments': (random) => {
     const stream = random.below(2);
     const watch = (union: WatchMessage['request']['requestUnion']): WatchMessage => ({
-      ...{ kind: 'watch', stream },
+      kind: 'watch',
+      stream,
       request: { ...(union && { requestUnion: union }) },
     });
     const parts = ['part1', 'part2', 'part3'].map((each) => ({

@@ -13,7 +13,14 @@ import { allowedDifferences } from '../etcd-comparison/allowed.ts';
 import { clientNotes, clients, exceptions, generalBehaviour } from './table.ts';
 
 export const services: readonly DescService[] = [
-  ...[KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election],
+  KV,
+  Watch,
+  Lease,
+  Cluster,
+  Maintenance,
+  Auth,
+  Lock,
+  Election,
 ];
 
 export const nameOf = ({ parent, name }: DescMethod): string => `${parent.name}.${name}`;

@@ -45,7 +45,10 @@ async function startApiServer(t: TestContext, etcd: string) {
   const kubectl = async (...words: string[]) =>
     (await run('kubectl', words, { env, cwd: directory })).stdout;
   const server = new Server({
-    ...{ name: 'kube-apiserver', address: `127.0.0.1:${port}`, executable, directory },
+    name: 'kube-apiserver',
+    address: `127.0.0.1:${port}`,
+    executable,
+    directory,
     args: [
       ...[
         `--etcd-servers=http://${etcd}`,

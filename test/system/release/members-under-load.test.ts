@@ -34,7 +34,9 @@ async function startPrinted(t: TestContext, printed: string): Promise<MemberProc
   const { LOCKSTEP_NAME: name = '', LOCKSTEP_PEER_LISTEN: peerAddress = '' } = variables;
   const [port] = await freePorts(1);
   const plan = {
-    ...{ name, peerAddress, clientAddress: `127.0.0.1:${port}` },
+    name,
+    peerAddress,
+    clientAddress: `127.0.0.1:${port}`,
     dataDir: join(temporaryDirectory(), name),
     initialCluster: variables.LOCKSTEP_INITIAL_CLUSTER ?? '',
     flags: [...smallFiles, '--initial-cluster-state', 'existing'],

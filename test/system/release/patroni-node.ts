@@ -62,8 +62,13 @@ export class PatroniNode extends Server {
     const file = join(directory, 'patroni.json');
     const own = owner();
     super({
-      ...{ name, address: `127.0.0.1:${rest}`, executable: '/usr/bin/patroni', args: [file] },
-      ...{ owner: own, directory, variables: { HOME: directory, LC_ALL: 'C.UTF-8' } },
+      name,
+      address: `127.0.0.1:${rest}`,
+      executable: '/usr/bin/patroni',
+      args: [file],
+      owner: own,
+      directory,
+      variables: { HOME: directory, LC_ALL: 'C.UTF-8' },
     });
     this.#port = port;
     this.#directory = directory;

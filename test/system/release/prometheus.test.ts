@@ -24,20 +24,29 @@ const panels: {
 
 /** The metrics in the alert rules and the dashboard of etcd 3.6, except for those of Prometheus itself. */
 const metricsOfEtcd = [
-  ...['etcd_server_has_leader', 'etcd_server_leader_changes_seen_total'],
-  ...['etcd_server_proposals_failed_total', 'etcd_server_proposals_pending'],
-  ...['etcd_server_proposals_committed_total', 'etcd_server_proposals_applied_total'],
-  ...['etcd_server_quota_backend_bytes', 'etcd_mvcc_db_total_size_in_bytes'],
-  ...['etcd_mvcc_db_total_size_in_use_in_bytes', 'etcd_disk_wal_fsync_duration_seconds_bucket'],
-  ...['etcd_network_peer_sent_failures_total', 'etcd_network_peer_round_trip_time_seconds_bucket'],
-  ...['etcd_network_peer_received_bytes_total', 'etcd_network_peer_sent_bytes_total'],
-  ...['etcd_network_client_grpc_received_bytes_total', 'etcd_network_client_grpc_sent_bytes_total'],
-  ...[
-    'grpc_server_started_total',
-    'grpc_server_handled_total',
-    'grpc_server_handling_seconds_bucket',
-  ],
-  ...['process_resident_memory_bytes', 'etcd_server_id', 'process_open_fds', 'process_max_fds'],
+  'etcd_server_has_leader',
+  'etcd_server_leader_changes_seen_total',
+  'etcd_server_proposals_failed_total',
+  'etcd_server_proposals_pending',
+  'etcd_server_proposals_committed_total',
+  'etcd_server_proposals_applied_total',
+  'etcd_server_quota_backend_bytes',
+  'etcd_mvcc_db_total_size_in_bytes',
+  'etcd_mvcc_db_total_size_in_use_in_bytes',
+  'etcd_disk_wal_fsync_duration_seconds_bucket',
+  'etcd_network_peer_sent_failures_total',
+  'etcd_network_peer_round_trip_time_seconds_bucket',
+  'etcd_network_peer_received_bytes_total',
+  'etcd_network_peer_sent_bytes_total',
+  'etcd_network_client_grpc_received_bytes_total',
+  'etcd_network_client_grpc_sent_bytes_total',
+  'grpc_server_started_total',
+  'grpc_server_handled_total',
+  'grpc_server_handling_seconds_bucket',
+  'process_resident_memory_bytes',
+  'etcd_server_id',
+  'process_open_fds',
+  'process_max_fds',
 ];
 
 /** These judge the computer, which other tests slow down: tests of the rules give them values instead. */

@@ -48,7 +48,8 @@ async function serve(t: TestContext, authority?: TestAuthority): Promise<ClientO
   const files = authority?.issue('member');
   const own = authority?.issue('client');
   const member = await startMember({
-    ...{ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' },
+    dataDir: temporaryDirectory(),
+    listen: '127.0.0.1:0',
     ...(files && {
       certFile: files.certFile,
       keyFile: files.keyFile,
@@ -127,8 +128,11 @@ test('workerd puts, watches, takes a lock and reconnects within a request', asyn
   const executable = await installPackage('workerd');
   await noteVersion(t, executable);
   await build({
-    ...{ entryPoints: [join(project, 'worker.js')], outfile: join(project, 'bundle.js') },
-    ...{ bundle: true, format: 'esm', conditions: codeFor('workerd').split(',') },
+    entryPoints: [join(project, 'worker.js')],
+    outfile: join(project, 'bundle.js'),
+    bundle: true,
+    format: 'esm',
+    conditions: codeFor('workerd').split(','),
   });
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
@@ -143,13 +147,11 @@ test('workerd puts, watches, takes a lock and reconnects within a request', asyn
     );`;
   write(project, { 'config.capnp': config });
   const workerd = new Server({
-    ...{
-      name: 'workerd',
-      address,
-      executable,
-      args: ['serve', 'config.capnp'],
-      directory: project,
-    },
+    name: 'workerd',
+    address,
+    executable,
+    args: ['serve', 'config.capnp'],
+    directory: project,
     isReady: () => isListening({ port }),
   });
   t.after(() => workerd.kill());

@@ -47,7 +47,8 @@ export class ConsoleSuite {
     const address = `127.0.0.1:${port}`;
     const addresses = ['--listen', address, '--peer-listen', `127.0.0.1:${port + 1}`];
     this.#member = new Server({
-      ...{ name: 'the member', address },
+      name: 'the member',
+      address,
       args: ['serve', ...addresses, ...flags, '--data-dir', temporaryDirectory()],
       variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
     });

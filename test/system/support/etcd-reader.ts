@@ -23,8 +23,10 @@ export class EtcdReader implements Disposable {
   async read(): Promise<{ readonly revision: number; readonly pairs: Pair[] }> {
     const { header, kvs } = await this.#client.call(KV.method.range, this.#range);
     const pairs = kvs.map((kv) => ({
-      ...{ key: textOf(kv.key), value: textOf(kv.value) },
-      ...{ createRevision: Number(kv.createRevision), modRevision: Number(kv.modRevision) },
+      key: textOf(kv.key),
+      value: textOf(kv.value),
+      createRevision: Number(kv.createRevision),
+      modRevision: Number(kv.modRevision),
       version: Number(kv.version),
     }));
     return { revision: Number(header?.revision), pairs };

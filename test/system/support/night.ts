@@ -28,7 +28,12 @@ export async function writeHost(
   };
   const grant = { id: `${id}-1`, at: ago(steps[0]?.[0] ?? 0), startBy: ago(-5) };
   const record = {
-    ...{ id, group, via: 'agent', state, since: ago(minutes), bootId: 'boot-1' },
+    id,
+    group,
+    via: 'agent',
+    state,
+    since: ago(minutes),
+    bootId: 'boot-1',
     version: ['done', 'failed', 'verifying'].includes(state) ? newKernel : oldKernel,
     ...(state === 'done' ? {} : state === 'waiting' ? { request } : { request, grant }),
     ...more,

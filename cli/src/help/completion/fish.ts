@@ -75,7 +75,9 @@ function optionRow(
     flag.startsWith('--') ? `-l ${flag.slice(2)}` : `-s ${flag.slice(1)}`,
   );
   return [
-    ...['complete -c lockstep', ...(command === undefined ? [] : [`-n ${at(command)}`]), ...names],
+    'complete -c lockstep',
+    ...(command === undefined ? [] : [`-n ${at(command)}`]),
+    ...names,
     ...(values === undefined ? [] : [valueOption(values)]),
     `-d ${quoted(description)}`,
   ].join(' ');

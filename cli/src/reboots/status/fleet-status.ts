@@ -227,8 +227,13 @@ function groupCells(group: GroupStatus, fleet: readonly string[], at: number): s
 function holderCells(host: HostStatus, at: number): string[] {
   const { group, since, grant } = host;
   return [
-    ...[group, hostName(host), stateText(host), roundedDuration(at - since), grant?.id ?? ''],
-    ...[versionText(host), causeText(host)],
+    group,
+    hostName(host),
+    stateText(host),
+    roundedDuration(at - since),
+    grant?.id ?? '',
+    versionText(host),
+    causeText(host),
   ];
 }
 
@@ -244,7 +249,10 @@ function refusedRows(host: HostStatus, at: number): string[][] {
 function waitCells(host: HostStatus, at: number): string[] {
   const { group, position = 0, since, request, whyNot = [] } = host;
   return [
-    ...[group, position === 0 ? '' : String(position), hostName(host), roundedDuration(at - since)],
+    group,
+    position === 0 ? '' : String(position),
+    hostName(host),
+    roundedDuration(at - since),
     request?.reason ?? '',
     whyNot.map((block) => reasonText(block, at)).join('; '),
   ];

@@ -187,7 +187,9 @@ export class Coordinator {
     }
     const next = Math.min(
       ...[due.next, decision.wakeAt, ...ends].map((at) => at ?? Infinity),
-      ...[this.#decisions.dueAt, this.#alerts.dueAt, now + checkMs],
+      this.#decisions.dueAt,
+      this.#alerts.dueAt,
+      now + checkMs,
     );
     return Math.max(1, next - now);
   }

@@ -12,7 +12,11 @@ test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, 
   const host = { via: 'agent', state: 'waiting', request };
   write(keys.group('web'), { limit: { count: 1 } });
   write(keys.host('w1'), {
-    ...{ ...host, id: 'w1', name: 'web-1', group: 'web', since: 5 },
+    ...host,
+    id: 'w1',
+    name: 'web-1',
+    group: 'web',
+    since: 5,
     loop: { cause: 'kernel', boots: 3 },
   });
   write(keys.host('w2'), { ...host, id: 'w2', group: 'web', since: 5 });

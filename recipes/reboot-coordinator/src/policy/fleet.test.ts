@@ -12,7 +12,11 @@ test('a fleet has the same state for every order in which its records are read',
   const order = JSON.stringify({ by: 'ann', reason: 'holiday', at: now });
   const host = (id: string, group: string): string =>
     JSON.stringify({
-      ...{ id, group, via: 'agent', state: 'waiting', since: now },
+      id,
+      group,
+      via: 'agent',
+      state: 'waiting',
+      since: now,
       request: { at: now, reason: 'kernel', isAsking: true },
     });
   const records: [string, string][] = [
@@ -41,7 +45,9 @@ test('a fleet has the same state for every order in which its records are read',
   };
   const one = statusIn(records);
   const named = one.groups.map(({ name, isBreakerOpen, paused, blocks }) => [
-    ...[name, isBreakerOpen, paused?.by],
+    name,
+    isBreakerOpen,
+    paused?.by,
     ...blocks.map(({ kind }) => kind),
   ]);
   assert.deepEqual(named, [

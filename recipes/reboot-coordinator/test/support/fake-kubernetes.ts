@@ -208,7 +208,9 @@ export class FakeKubernetes {
       kind: 'Pod',
       apiVersion: 'v1',
       metadata: {
-        ...{ name, namespace, uid: name },
+        name,
+        namespace,
+        uid: name,
         ownerReferences: [{ ...controller, controller: true }],
       },
       spec: { nodeName: this.node.name, volumes: [{ name: 'cache', emptyDir: {} }] },

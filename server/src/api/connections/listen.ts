@@ -217,7 +217,10 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const [unsent, unfinished] = [new UnreadBytes(bytesMax), new ReceivedBytes(bytesMax)];
   const api = new JsonApi(service, unsent);
   const webSockets = new WebSocketApi({
-    ...{ api, unsent, unfinished, requestMs: allowed.requestMs },
+    api,
+    unsent,
+    unfinished,
+    requestMs: allowed.requestMs,
     heartbeatMs: allowed.heartbeatMs,
     silenceSweeps: Math.ceil(allowed.silenceMs / sweepMs),
   });
@@ -226,11 +229,16 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
     peerScheme: options.peerScheme ?? 'http',
     gateway: options.isGateway === true ? options.advertise : undefined,
   });
-  const etcdApi = { methods, counts: new CallCounts(methods) };
-  const gateway = new EtcdGateway({
-    ...{ service, unsent, unfinished, ...etcdApi },
-    ...{ silenceMs: allowed.quietMs, requestMs: allowed.requestMs },
-  });
+  const etcdApi = {
+    service,
+    unsent,
+    unfinished,
+    methods,
+    counts: new CallCounts(methods),
+    silenceMs: allowed.quietMs,
+    requestMs: allowed.requestMs,
+  };
+  const gateway = new EtcdGateway(etcdApi);
   const counts = (): ApiReadings => ({
     webSockets: webSockets.connections,
     unsentBytes: unsent.bytes,
@@ -242,14 +250,10 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
     unfinished,
     heartbeatMs: allowed.heartbeatMs,
     commonNameOf,
-    metrics: () =>
-      metricsPage(
-        {
-          ...service.readings(),
-          ...{ apis: counts(), grpc: etcdApi.counts.readings(), etcd: etcdVersions },
-        },
-        options.process?.(),
-      ),
+    metrics: () => {
+      const own = { apis: counts(), grpc: etcdApi.counts.readings(), etcd: etcdVersions };
+      return metricsPage({ ...service.readings(), ...own }, options.process?.());
+    },
     console: (path, request) => page(path, request.headers, guard.membersFor(request)),
     etcd: etcdVersions,
   });
@@ -261,10 +265,9 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const status = new StatusPorts(serverSettings(allowed), request, port.tls);
   const plain = new PlainStreams({ request, continueRequest }, allowed.stallMs);
   const etcd = new EtcdApi({
-    ...{ service, commonNameOf, unsent, unfinished, ...etcdApi },
-    silenceMs: allowed.quietMs,
+    ...etcdApi,
+    commonNameOf,
     firstRequestMs: allowed.firstRequestMs,
-    requestMs: allowed.requestMs,
     other: (stream, socket) => plain.take(stream, socket),
   });
   port.http2.open((socket, begunAt) => etcd.accept(socket, begunAt));

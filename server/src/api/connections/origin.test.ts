@@ -41,22 +41,32 @@ function accepts(advertised: number, request: TestRequest): boolean {
 
 test('a plaintext GET needs a host name that an attacker cannot register', () => {
   for (const host of [
-    ...[
-      'db.example',
-      'DB.example.',
-      'db.example:9',
-      'store.example',
-      'localhost',
-      '192.0.2.7:2379',
-    ],
-    ...['[2001:db8::1]:2379', '[2001:db8::1]', 'lockstep:2379', 'lockstep.default.svc', ''],
-    ...['lockstep.default.svc.cluster.local:2379', 'db.corp.internal'],
+    'db.example',
+    'DB.example.',
+    'db.example:9',
+    'store.example',
+    'localhost',
+    '192.0.2.7:2379',
+    '[2001:db8::1]:2379',
+    '[2001:db8::1]',
+    'lockstep:2379',
+    'lockstep.default.svc',
+    '',
+    'lockstep.default.svc.cluster.local:2379',
+    'db.corp.internal',
   ]) {
     assert.ok(accepts(2379, { host, port: 2379 }), host);
   }
   for (const host of [
-    ...['evil.example', 'evil.example:2379', 'db.example.evil.example', 'localhost.evil.example'],
-    ...['10.0.0.1.evil.example', 'svc.example', 'evil.notlocal', 'xdb.example', '10.0.0.1.nip.io'],
+    'evil.example',
+    'evil.example:2379',
+    'db.example.evil.example',
+    'localhost.evil.example',
+    '10.0.0.1.evil.example',
+    'svc.example',
+    'evil.notlocal',
+    'xdb.example',
+    '10.0.0.1.nip.io',
   ]) {
     assert.ok(!accepts(2379, { host, port: 2379 }), host);
     assert.ok(accepts(2379, { host, port: 2379, tls: true }), `${host} over TLS`);

@@ -65,7 +65,10 @@ export class EtcdApi {
       requestBytesMax: unfinishedBytesMax,
       unfinished,
       setup: {
-        ...{ callerOf, failure, admit, counts },
+        callerOf,
+        failure,
+        admit,
+        counts,
         requestBytesMax: messageBytesFor(service.limits.bytesMax),
         waitingReplies: service.ownsReplies ? { bytes: 0 } : undefined,
       },

@@ -14,12 +14,20 @@ const founder = {
   directoryId: 'x',
 };
 const added: MemberRecord = {
-  ...{ memberId: '2', name: '', peerAddress: 'b:1', clientAddress: '', directoryId: '' },
+  memberId: '2',
+  name: '',
+  peerAddress: 'b:1',
+  clientAddress: '',
+  directoryId: '',
   promotion: { replaces: '1' },
 };
 const registration: Command = {
-  ...{ type: 'register', memberId: '2', name: 'b', peerAddress: 'b:1' },
-  ...{ clientAddress: 'b:2', directoryId: 'y' },
+  type: 'register',
+  memberId: '2',
+  name: 'b',
+  peerAddress: 'b:1',
+  clientAddress: 'b:2',
+  directoryId: 'y',
 };
 
 function machineAt(version: number): { machine: Machine; run(command: Command): unknown } {

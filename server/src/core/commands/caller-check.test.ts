@@ -18,7 +18,9 @@ const put = (key: string, lease = noLease): PutRequest => ({
   key: bytes(key),
   value: bytes('v'),
   lease,
-  ...{ prevKv: true, ignoreValue: false, ignoreLease: false },
+  prevKv: true,
+  ignoreValue: false,
+  ignoreLease: false,
 });
 const putCommand = (key: string, lease?: string): Command => ({ type: 'put', ...put(key, lease) });
 const change = (action: AuthChange): Command => ({ type: 'auth', change: action });

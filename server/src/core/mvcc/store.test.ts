@@ -246,9 +246,18 @@ test('a read of the previous revision includes keys that the current request del
   write(store, (txn) => txn.put({ key, value: bytes('1'), lease: noLease }));
   const { revision } = store;
   const whole: RangeRequest = {
-    ...{ key, rangeEnd: bytes('\0'), limit: 0, revision, keysOnly: false, countOnly: false },
-    ...{ sortOrder: 'none', sortTarget: 'key', minModRevision: 0, maxModRevision: 0 },
-    ...{ minCreateRevision: 0, maxCreateRevision: 0 },
+    key,
+    rangeEnd: bytes('\0'),
+    limit: 0,
+    revision,
+    keysOnly: false,
+    countOnly: false,
+    sortOrder: 'none',
+    sortTarget: 'key',
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
   };
   write(store, (txn) => {
     txn.deleteRange({ key, rangeEnd: emptyBytes });

@@ -14,8 +14,12 @@ const exist: Compare = { ...all, target: 'version', operator: '>', operand: 0 };
 const put: TxnOperation = {
   type: 'put',
   request: {
-    ...{ key: bytes('new'), value: bytes('v'), lease: noLease },
-    ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
+    key: bytes('new'),
+    value: bytes('v'),
+    lease: noLease,
+    prevKv: false,
+    ignoreValue: false,
+    ignoreLease: false,
   },
 };
 

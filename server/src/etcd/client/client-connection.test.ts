@@ -212,9 +212,7 @@ test('header blocks may continue in further frames, and frames may have padding'
   const response = new Response();
   connection.open(long, response).send(Buffer.from('a'), true);
   const sent = await socket.exchange();
-  assert.deepEqual(textOf(sent), [
-    ...['headers 1', 'continuation 1', 'continuation 1', 'data 1 a end'],
-  ]);
+  assert.deepEqual(textOf(sent), ['headers 1', 'continuation 1', 'continuation 1', 'data 1 a end']);
   assert.deepEqual(Buffer.concat(sent.slice(0, 3).map(({ payload }) => payload)), long);
   assert.deepEqual(
     sent.slice(0, 3).map(({ flags }) => flags),
@@ -233,7 +231,8 @@ test('header blocks may continue in further frames, and frames may have padding'
     trailers(1),
   );
   assert.deepEqual(response.headerLists[0], {
-    ...{ ':status': '200', 'content-type': 'application/grpc' },
+    ':status': '200',
+    'content-type': 'application/grpc',
   });
   assert.deepEqual([response.body, response.result], ['body', null]);
 });

@@ -396,7 +396,8 @@ class CallHeaders {
     return encodeHeaders({
       ...this.#target,
       ':path': `/${method.parent.typeName}/${method.name}`,
-      ...{ 'content-type': 'application/grpc', te: 'trailers' },
+      'content-type': 'application/grpc',
+      te: 'trailers',
       ...(token === withoutCertificate ? { ...others, 'grpcgateway-accept': '*/*' } : metadata),
     });
   }

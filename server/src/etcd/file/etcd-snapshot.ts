@@ -56,7 +56,9 @@ export function readEtcdSnapshot(
       leases: leasesOf(database),
       auth: storedUsers(database, secret),
       members: membersOf(database, origin),
-      ...{ replies: [], alarms: [], hashCheck: { check: 0, reports: [] } },
+      replies: [],
+      alarms: [],
+      hashCheck: { check: 0, reports: [] },
       history: { ...newHistory, formerClusterIds: origin.formerClusterIds },
       marks: marksMessage.empty,
     });
@@ -69,8 +71,11 @@ export function readEtcdSnapshot(
     const index = numberOf(meta.get(metaKeys.index));
     const term = numberOf(meta.get(metaKeys.term));
     const header = {
-      ...{ format: storageFormat, clusterId: origin.clusterId, memberId: origin.memberId },
-      ...{ directoryId: '', meta: { index, term, membership: emptyMembership } },
+      format: storageFormat,
+      clusterId: origin.clusterId,
+      memberId: origin.memberId,
+      directoryId: '',
+      meta: { index, term, membership: emptyMembership },
     };
     return { header, hash, chunkBytes, bytes: file.bytes };
   } catch (error) {
@@ -141,6 +146,10 @@ function membersOf(database: Database, origin: Origin) {
     return name;
   });
   return (names.length > 0 ? names : origin.members).map((name, at) => ({
-    ...{ memberId: String(at + 1), name, peerAddress: '', clientAddress: '', directoryId: '' },
+    memberId: String(at + 1),
+    name,
+    peerAddress: '',
+    clientAddress: '',
+    directoryId: '',
   }));
 }

@@ -75,8 +75,10 @@ function contentOf(machine: Machine) {
   const base = [...store.base()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const users = [...auth.users.values()].map(({ passwordRevision: _, ...user }) => user);
   return {
-    ...{ revision: store.revision, compactRevision: store.compactRevision },
-    ...{ base, events: [...store.events()] },
+    revision: store.revision,
+    compactRevision: store.compactRevision,
+    base,
+    events: [...store.events()],
     leases: [...leases.records()].map(({ id, ttl, remaining }) => [id, ttl, remaining]),
     keysOfLeases: [...leases.records()].map(({ id }) => machine.leases.keys(id)),
     users: users.sort((a, b) => (a.name < b.name ? -1 : 1)),

@@ -26,7 +26,9 @@ export function storedUsers(database: Database, secret: string): AuthState {
   const users = [...database.entries(buckets.authUsers)].map((entry) => userOf(entry, revision));
   const roles = [...database.entries(buckets.authRoles)].map(roleOf);
   return new AuthState({
-    ...{ enabled, revision, secret: enabled ? secret : '' },
+    enabled,
+    revision,
+    secret: enabled ? secret : '',
     users: new Map(users.map((user) => [user.name, user])),
     roles: new Map(roles.map((role) => [role.name, role])),
   });

@@ -14,11 +14,21 @@ const pseudoHeaders = new Set([':method', ':scheme', ':authority', ':path']);
 const responsePseudoHeaders = new Set([':status']);
 /** Connection-specific headers of HTTP/1.1, which HTTP/2 forbids (RFC 9113, 8.2.2). */
 const connectionHeaders = new Set([
-  ...['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'],
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
 ]);
 /** Headers whose repetitions are ignored, as in Node's HTTP/1.1 parser; other repeated headers are joined. */
 const single = new Set([
-  ...['authorization', 'content-length', 'content-type', 'expect', 'host', 'origin', 'user-agent'],
+  'authorization',
+  'content-length',
+  'content-type',
+  'expect',
+  'host',
+  'origin',
+  'user-agent',
 ]);
 
 /** The fields of one header block. Caches the validated headers, since clients and servers repeat the same block. */

@@ -94,7 +94,9 @@ export class Marker {
     const answer = await this.#side.call(KV.method.txn, {
       compare: [
         {
-          ...{ key, result: Compare_CompareResult.EQUAL, target: Compare_CompareTarget.MOD },
+          key,
+          result: Compare_CompareResult.EQUAL,
+          target: Compare_CompareTarget.MOD,
           targetUnion: { case: 'modRevision', value: BigInt(this.#revision) },
         },
       ],

@@ -304,8 +304,12 @@ export class Migration {
     try {
       const found = await compareSides(
         {
-          ...{ source: this.#source, target: this.#target, range: this.#range },
-          ...{ writer: this.#writer, leases: this.#leases, tell: this.#options.tell },
+          source: this.#source,
+          target: this.#target,
+          range: this.#range,
+          writer: this.#writer,
+          leases: this.#leases,
+          tell: this.#options.tell,
           isLeftOut: (pair) => this.#isLeftOut(pair),
         },
         revision,

@@ -18,7 +18,8 @@ class SmallThenLarge {
     const kvs = Array.from({ length }, (_, at) => ({
       key: Buffer.from(String(from + at + 1).padStart(6, '0')),
       value: from + at < 19_000 ? this.#small : this.#large,
-      ...{ lease: '0', modRevision: 1n },
+      lease: '0',
+      modRevision: 1n,
     }));
     this.answers.push(kvs.reduce((sum, { value }) => sum + value.length, 0));
     return { kvs, more: from + length < 20_000, count: BigInt(20_000 - from) };

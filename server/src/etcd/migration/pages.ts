@@ -82,8 +82,11 @@ export class Pages {
 
   async #read(): Promise<void> {
     const request = {
-      ...{ key: arrayOf(this.#next), rangeEnd: arrayOf(this.#rangeEnd) },
-      ...{ revision: BigInt(this.#revision), limit: BigInt(this.#limit), keysOnly: this.#keysOnly },
+      key: arrayOf(this.#next),
+      rangeEnd: arrayOf(this.#rangeEnd),
+      revision: BigInt(this.#revision),
+      limit: BigInt(this.#limit),
+      keysOnly: this.#keysOnly,
     };
     try {
       const { kvs, more, count } = await this.#side.call(KV.method.range, request);

@@ -14,7 +14,10 @@ test('raising the revision of etcd by writes reports progress', async () => {
   };
   const events: MigrationEvent[] = [];
   const reached = await raiseByWriting({ call } as unknown as Side, {
-    ...{ now: 100, revision: 25_100, source: 15_100, scratch: 'scratch' as ByteString },
+    now: 100,
+    revision: 25_100,
+    source: 15_100,
+    scratch: 'scratch' as ByteString,
     tell: (event) => events.push(event),
   });
   assert.equal(reached, 25_101);

@@ -77,7 +77,10 @@ export class Side {
     const begunAt = performance.now();
     const { endpoints, callTimeoutMs } = this.client;
     const answer = await pRetry(call, {
-      ...{ retries: Infinity, minTimeout: waitMsMin, maxTimeout: waitMsMax, signal: this.signal },
+      retries: Infinity,
+      minTimeout: waitMsMin,
+      maxTimeout: waitMsMax,
+      signal: this.signal,
       onFailedAttempt: ({ error, attemptNumber }) => {
         // Thrown errors end the retries.
         if (!isTransient(error)) throw this.refusal(error);

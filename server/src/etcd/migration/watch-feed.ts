@@ -95,8 +95,10 @@ export class WatchFeed {
     const stop = (): void => stream.cancel();
     this.#side.signal.addEventListener('abort', stop, { once: true });
     const value = {
-      ...{ key: arrayOf(this.#range.key), rangeEnd: arrayOf(this.#range.rangeEnd) },
-      ...{ startRevision: BigInt(this.#start), fragment: true },
+      key: arrayOf(this.#range.key),
+      rangeEnd: arrayOf(this.#range.rangeEnd),
+      startRevision: BigInt(this.#start),
+      fragment: true,
     };
     stream.send({ requestUnion: { case: 'createRequest', value } });
     const progressTimer = setInterval(() => {

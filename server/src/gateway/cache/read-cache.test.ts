@@ -37,7 +37,9 @@ class Scene {
     const key = prefix as ByteString;
     return this.cache.read({
       range: { key, rangeEnd: `${prefix}~` as ByteString },
-      ...{ name, user: options.user, minRevision: options.minRevision ?? 0 },
+      name,
+      user: options.user,
+      minRevision: options.minRevision ?? 0,
       run: async (): Promise<Stamped<KeyReply>> => {
         this.sent++;
         const { revision } = this;

@@ -20,7 +20,11 @@ test('an error of a proxy or a later version stays retryable if it was', () => {
 
 test('member lists have the health of members instead of client addresses, and other results are unchanged', () => {
   const member = {
-    ...{ memberId: '1', name: 'a', peerAddress: 'p:1', clientAddress: 'c:1', isLearner: false },
+    memberId: '1',
+    name: 'a',
+    peerAddress: 'p:1',
+    clientAddress: 'c:1',
+    isLearner: false,
   };
   const health = new Map([['1', { appliedIndex: 7 }]]);
   const hidden = { ...member, clientAddress: '', health: { appliedIndex: 7 } };

@@ -75,7 +75,11 @@ function open(
   const replaced = (): never => assert.fail('the history was not replaced');
   const urls = servers.map(({ url }) => url);
   const members = new LockstepMembers({
-    ...{ urls, clock, clusterId: '7', replaced, health: () => new Map() },
+    urls,
+    clock,
+    clusterId: '7',
+    replaced,
+    health: () => new Map(),
     ...options,
   });
   t.after(() => members.close());
@@ -137,7 +141,8 @@ test('a member of another cluster or without a leader is not used if there is a 
   assert.equal(await open(t, [foreign, alone, good]).put(), 'good');
   assert.equal(await open(t, [foreign, alone]).put(), 'alone');
   await assert.rejects(open(t, [foreign]).put(), {
-    ...{ code: 'no_leader', message: /belongs to another cluster, 8/ },
+    code: 'no_leader',
+    message: /belongs to another cluster, 8/,
   });
 });
 
@@ -170,7 +175,9 @@ test('the token of the user is sent, except for methods without permissions', as
   };
   await assert.rejects(members.call('lease.list', {}, undefined, {}), { code: 'user_name_empty' });
   assert.deepEqual(member.calls, [
-    ...['/v1/lease.list Bearer x', '/v1/auth.status -', '/v1/lease.list Bearer anonymous'],
+    '/v1/lease.list Bearer x',
+    '/v1/auth.status -',
+    '/v1/lease.list Bearer anonymous',
   ]);
 });
 

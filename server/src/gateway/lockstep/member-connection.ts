@@ -91,7 +91,9 @@ export class MemberConnection {
     const { tls, clock } = this.#options;
     return new Promise((resolve) => {
       const link = new MemberLink({
-        ...{ url, tls, clock },
+        url,
+        tls,
+        clock,
         heartbeat: (heartbeat) => this.#take(link, heartbeat),
         closed: (reason) => this.leave(link, reason),
       });

@@ -19,7 +19,9 @@ async function serve(t: TestContext, answer: (stream: ServerHttp2Stream) => void
 
 const answers = {
   'a Lockstep member': [
-    ...[true, 200, '{"etcdserver":"3.6.2","lockstep":"0.1.0","protocol":"lockstep.v1"}'],
+    true,
+    200,
+    '{"etcdserver":"3.6.2","lockstep":"0.1.0","protocol":"lockstep.v1"}',
   ],
   'an etcd': [false, 200, '{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}'],
   'a server for gRPC only': [false, 415, ''],

@@ -196,8 +196,11 @@ export class NumberedWrites {
     const request: TxnRequest = {
       compares: [
         {
-          ...{ key: put.key, rangeEnd: emptyBytes },
-          ...{ target: 'version', operator: '<', operand: 0 },
+          key: put.key,
+          rangeEnd: emptyBytes,
+          target: 'version',
+          operator: '<',
+          operand: 0,
         },
       ],
       success: [{ type: 'put', request: { ...put, lease: noLease } }],

@@ -20,14 +20,28 @@ async function setUp() {
 }
 
 const put = (key: string, value = '', options: Partial<PutRequest> = {}): PutRequest => ({
-  ...{ key: bytes(key), value: bytes(value), lease: '0' },
-  ...{ prevKv: false, ignoreValue: false, ignoreLease: false, ...options },
+  key: bytes(key),
+  value: bytes(value),
+  lease: '0',
+  prevKv: false,
+  ignoreValue: false,
+  ignoreLease: false,
+  ...options,
 });
 
 const all: RangeRequest = {
-  ...{ key: bytes('\0'), rangeEnd: bytes('\0'), limit: 0, revision: 0 },
-  ...{ keysOnly: false, countOnly: false, sortOrder: 'none', sortTarget: 'key' },
-  ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+  key: bytes('\0'),
+  rangeEnd: bytes('\0'),
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
+  sortOrder: 'none',
+  sortTarget: 'key',
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
 };
 
 const code = (expected: string) => (error: TableError) => error.code === expected;

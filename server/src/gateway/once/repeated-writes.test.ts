@@ -32,20 +32,32 @@ const rangeEnd = fc.constantFrom('', 'c', '\0', '\xff\xff').map((text) => text a
 
 const put: fc.Arbitrary<PutRequest> = fc
   .record({
-    ...{ key, value, prevKv: fc.boolean(), ignoreValue: fc.boolean() },
-    ...{ lease: fc.oneof({ weight: 4, arbitrary: fc.constant('0') }, leaseId) },
+    key,
+    value,
+    prevKv: fc.boolean(),
+    ignoreValue: fc.boolean(),
+    lease: fc.oneof({ weight: 4, arbitrary: fc.constant('0') }, leaseId),
     ignoreLease: fc.constant(false),
   })
   .map((request) => (request.ignoreValue ? { ...request, value: '' as ByteString } : request));
 const deleteRange: fc.Arbitrary<DeleteRangeRequest> = fc.record({
-  ...{ key, rangeEnd, prevKv: fc.boolean() },
+  key,
+  rangeEnd,
+  prevKv: fc.boolean(),
 });
 const range: fc.Arbitrary<RangeRequest> = fc.record({
-  ...{ key, rangeEnd, limit: fc.nat(2), revision: fc.constant(0) },
-  ...{ keysOnly: fc.boolean(), countOnly: fc.boolean() },
-  ...{ sortOrder: fc.constantFrom('none', 'descend'), sortTarget: fc.constantFrom('key', 'mod') },
-  ...{ minModRevision: fc.constant(0), maxModRevision: fc.constant(0) },
-  ...{ minCreateRevision: fc.constant(0), maxCreateRevision: fc.constant(0) },
+  key,
+  rangeEnd,
+  limit: fc.nat(2),
+  revision: fc.constant(0),
+  keysOnly: fc.boolean(),
+  countOnly: fc.boolean(),
+  sortOrder: fc.constantFrom('none', 'descend'),
+  sortTarget: fc.constantFrom('key', 'mod'),
+  minModRevision: fc.constant(0),
+  maxModRevision: fc.constant(0),
+  minCreateRevision: fc.constant(0),
+  maxCreateRevision: fc.constant(0),
 });
 
 function operation<Type extends string, Request>(type: Type, requests: fc.Arbitrary<Request>) {
@@ -66,12 +78,16 @@ const txn: fc.Arbitrary<TxnRequest> = fc
   .record({
     compares: fc.array(
       fc.record({
-        ...{ key, rangeEnd, operand: fc.nat(1) },
-        ...{ target: fc.constant('version' as const), operator: fc.constantFrom('=', '>') },
+        key,
+        rangeEnd,
+        operand: fc.nat(1),
+        target: fc.constant('version' as const),
+        operator: fc.constantFrom('=', '>'),
       }),
       { maxLength: 1 },
     ),
-    ...{ success: branch, failure: branch },
+    success: branch,
+    failure: branch,
   })
   .filter(isValid);
 
@@ -92,7 +108,8 @@ const write: fc.Arbitrary<Write> = fc.oneof(
   operation('leaseRevoke', fc.record({ id: leaseId })),
 );
 const sent: fc.Arbitrary<Sent> = fc.record({
-  ...{ write, repeats: fc.array(fc.nat(3), { maxLength: 2 }) },
+  write,
+  repeats: fc.array(fc.nat(3), { maxLength: 2 }),
 });
 
 async function send(store: OnceStore, { type, request }: Write, once: Once): Promise<object> {

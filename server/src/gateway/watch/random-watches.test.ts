@@ -120,7 +120,9 @@ class Connection {
 class Scene {
   readonly random: Random;
   readonly rig = new UpstreamWatchRig({
-    ...{ logBytesMax: 1_500, totalBytesMax: 6_000, waitingBytesMax: 300 },
+    logBytesMax: 1_500,
+    totalBytesMax: 6_000,
+    waitingBytesMax: 300,
   });
   readonly connections = [1, 2, 3].map(() => new Connection(this.rig));
   readonly history: Written[] = [];
@@ -157,7 +159,10 @@ class Scene {
     const span = revision - compactRevision + 5;
     const request: WatchRequest = {
       ranges: random.pick(ranges),
-      ...{ prevKv: oneIn(3), noPut: oneIn(6), noDelete: oneIn(6), keysOnly: oneIn(4) },
+      prevKv: oneIn(3),
+      noPut: oneIn(6),
+      noDelete: oneIn(6),
+      keysOnly: oneIn(4),
       startRevision: oneIn(3) ? 0 : Math.max(1, compactRevision + random.below(span)),
       progressNotify: oneIn(2),
       credits: oneIn(3) ? random.below(4) : undefined,
@@ -236,7 +241,8 @@ class Scene {
     const { revision } = this.rig.etcd.store;
     for (const { watchers } of this.connections) {
       for (const { end, next, due } of [...watchers.values()].map((watcher) => ({
-        ...{ end: watcher.end, next: watcher.next },
+        end: watcher.end,
+        next: watcher.next,
         due: watcher.due(watcher.next, revision),
       }))) {
         if (end === undefined) assert.deepEqual(due, [], 'events are missing');

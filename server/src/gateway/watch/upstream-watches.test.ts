@@ -11,8 +11,13 @@ import { receiptPrefix } from '../once/user-keys.ts';
 const ada: UpstreamUser = { name: 'ada', token: 'ada.1' };
 const prefix: WatchRequest = {
   ranges: [{ key: bytes('a'), rangeEnd: bytes('b') }],
-  ...{ startRevision: 0, prevKv: false, noPut: false, noDelete: false, keysOnly: false },
-  ...{ progressNotify: false, credits: undefined },
+  startRevision: 0,
+  prevKv: false,
+  noPut: false,
+  noDelete: false,
+  keysOnly: false,
+  progressNotify: false,
+  credits: undefined,
 };
 
 class Client {
@@ -183,7 +188,9 @@ test('watches end when their next revision was compacted during an outage', asyn
   await rig.pass(500);
   assert.deepEqual(client.received, [
     '1 ended: compacted, resume at 8',
-    ...['2 at 9: a', '2 at 10: a', '2 at 11: a'],
+    '2 at 9: a',
+    '2 at 10: a',
+    '2 at 11: a',
   ]);
   rig.watches.close();
 });

@@ -122,8 +122,12 @@ export class WatchCall {
   #create(watch: number, start: number): void {
     const { key, rangeEnd } = this.#plan.ranges[watch] as KeyRange;
     const value = {
-      ...{ key: arrayOf(key), rangeEnd: arrayOf(rangeEnd), startRevision: BigInt(start) },
-      ...{ watchId: BigInt(watch + 1), prevKv: this.#plan.prevKv, progressNotify: true },
+      key: arrayOf(key),
+      rangeEnd: arrayOf(rangeEnd),
+      startRevision: BigInt(start),
+      watchId: BigInt(watch + 1),
+      prevKv: this.#plan.prevKv,
+      progressNotify: true,
       // Without fragments, up to 1,000 large revisions can come in one response.
       fragment: true,
     };

@@ -68,10 +68,14 @@ const addLearner: ChangeRequest = { action: 'add', peerAddress: 'x:1', learner: 
 const remove = (memberId: string): ChangeRequest => ({ action: 'remove', memberId });
 const promote = (memberId: string): ChangeRequest => ({ action: 'promote', memberId });
 const replace = (memberId: string, peerAddress = 'x:1'): ChangeRequest => ({
-  ...{ action: 'replace', memberId, peerAddress },
+  action: 'replace',
+  memberId,
+  peerAddress,
 });
 const update = (memberId: string, peerAddress = 'x:1'): ChangeRequest => ({
-  ...{ action: 'update', memberId, peerAddress },
+  action: 'update',
+  memberId,
+  peerAddress,
 });
 
 type Row = readonly [given: Given, request: ChangeRequest, expected: string];

@@ -6,8 +6,13 @@ import { type ClusterMember, lookUpCluster } from './cluster-lookup.ts';
 
 function member(memberId: string, given: Partial<LookedUpMember> = {}): LookedUpMember {
   return {
-    ...{ memberId, name: memberId, peerAddress: `${memberId}:1`, clientAddress: '' },
-    ...{ isBound: true, replaces: '', ...given },
+    memberId,
+    name: memberId,
+    peerAddress: `${memberId}:1`,
+    clientAddress: '',
+    isBound: true,
+    replaces: '',
+    ...given,
   };
 }
 

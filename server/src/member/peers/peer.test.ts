@@ -14,16 +14,18 @@ test('the problem of a peer is the error of its last dial', () => {
     },
   };
   const peer = new Peer('b', network, {
-    ...{
-      monotonicMs: () => 0,
-      addresses: () => ['b:1'],
-      introduce: (): Introduction => assert.fail(),
-      requestTotals: () => undefined,
-    },
-    ...{ welcomed: () => undefined, refused: () => {}, up: () => {}, down: () => {} },
+    monotonicMs: () => 0,
+    addresses: () => ['b:1'],
+    introduce: (): Introduction => assert.fail(),
+    requestTotals: () => undefined,
+    welcomed: () => undefined,
+    refused: () => {},
+    up: () => {},
+    down: () => {},
     dialFailed: () => {},
     unreachable: () => {},
-    ...{ answer: () => {}, drained: () => {} },
+    answer: () => {},
+    drained: () => {},
   });
   for (const reason of ['closed by the other member', 'its certificate has expired']) {
     while (dials.length === 0) peer.tick();

@@ -7,8 +7,14 @@ export interface JsonObject {
 }
 
 const names: Readonly<Record<string, string>> = {
-  ...{ id: 'ID', ttl: 'TTL', grantedTtl: 'grantedTTL', term: 'raftTerm', results: 'responses' },
-  ...{ range: 'responseRange', put: 'responsePut', txn: 'responseTxn' },
+  id: 'ID',
+  ttl: 'TTL',
+  grantedTtl: 'grantedTTL',
+  term: 'raftTerm',
+  results: 'responses',
+  range: 'responseRange',
+  put: 'responsePut',
+  txn: 'responseTxn',
   deleteRange: 'responseDeleteRange',
 };
 const byteFields = new Set(['key', 'value', 'keys']);

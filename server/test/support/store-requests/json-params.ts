@@ -13,9 +13,16 @@ import {
 import type { Call, Condition, Keys, Operation, Put, Range, Txn, Watch } from './requests.ts';
 
 const methods = {
-  ...{ range: 'kv.range', put: 'kv.put', deleteRange: 'kv.deleteRange', txn: 'kv.txn' },
-  ...{ compact: 'kv.compact', grant: 'lease.grant', revoke: 'lease.revoke' },
-  ...{ keepAlive: 'lease.keepAlive', timeToLive: 'lease.timeToLive', leases: 'lease.list' },
+  range: 'kv.range',
+  put: 'kv.put',
+  deleteRange: 'kv.deleteRange',
+  txn: 'kv.txn',
+  compact: 'kv.compact',
+  grant: 'lease.grant',
+  revoke: 'lease.revoke',
+  keepAlive: 'lease.keepAlive',
+  timeToLive: 'lease.timeToLive',
+  leases: 'lease.list',
 } as const satisfies Record<Call['kind'], UnaryMethodName>;
 
 export function methodOf(call: Call): readonly [name: UnaryMethodName, params: object] {

@@ -36,15 +36,24 @@ export function bytes(text: string | ByteString): Uint8Array {
 
 const sortOrders = { none: Order.NONE, ascend: Order.ASCEND, descend: Order.DESCEND };
 const sortTargets = {
-  ...{ key: SortTarget.KEY, version: SortTarget.VERSION, create: SortTarget.CREATE },
-  ...{ mod: SortTarget.MOD, value: SortTarget.VALUE },
+  key: SortTarget.KEY,
+  version: SortTarget.VERSION,
+  create: SortTarget.CREATE,
+  mod: SortTarget.MOD,
+  value: SortTarget.VALUE,
 };
 const results = {
-  ...{ '=': Result.EQUAL, '>': Result.GREATER, '<': Result.LESS, '!=': Result.NOT_EQUAL },
+  '=': Result.EQUAL,
+  '>': Result.GREATER,
+  '<': Result.LESS,
+  '!=': Result.NOT_EQUAL,
 };
 const targets = {
-  ...{ version: Target.VERSION, create: Target.CREATE, mod: Target.MOD },
-  ...{ value: Target.VALUE, lease: Target.LEASE },
+  version: Target.VERSION,
+  create: Target.CREATE,
+  mod: Target.MOD,
+  value: Target.VALUE,
+  lease: Target.LEASE,
 };
 
 const keysOf = ({ key, rangeEnd }: requests.Keys) => ({

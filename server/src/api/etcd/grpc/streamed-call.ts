@@ -75,7 +75,9 @@ export class StreamedCall extends GrpcCall {
       method,
       taker: method.run(this, answers),
       reader: new MessageReader(this.host.setup.requestBytesMax),
-      ...{ unread: new GrowingBytes(), hasEnded: false, isBusy: false },
+      unread: new GrowingBytes(),
+      hasEnded: false,
+      isBusy: false,
     };
     // A client may wait for the response headers before it sends a request.
     this.stream.respond(responseHead);

@@ -22,8 +22,17 @@ import { watchHandlers } from './watch.ts';
 /** Returns all methods of etcd's API and of gRPC's own services. */
 export function etcdMethods(service: Service, urls: MemberUrls): readonly Method[] {
   const all: readonly DescService[] = [
-    ...[KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election],
-    ...[Health, ServerReflection, ServerReflectionAlpha],
+    KV,
+    Watch,
+    Lease,
+    Cluster,
+    Maintenance,
+    Auth,
+    Lock,
+    Election,
+    Health,
+    ServerReflection,
+    ServerReflectionAlpha,
   ];
   const reflection = reflectionHandlers(all);
   const plain = handlersFromRows(service, urls);
