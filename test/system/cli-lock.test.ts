@@ -13,7 +13,12 @@ import {
   temporaryDirectory,
   until,
 } from '../support/processes.ts';
-import { type RealCluster, startCluster } from '../support/real-cluster.ts';
+import {
+  MemberProcess,
+  planMembers,
+  type RealCluster,
+  startCluster,
+} from '../support/real-cluster.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
 /** Touches the file $BEAT every 50 ms, for at most a minute in case a failed test does not stop it. */
@@ -101,9 +106,13 @@ describe('lockstep lock', { concurrency: 3 }, () => {
   });
 
   test('lockstep lock stops its command before the next holder starts, and exits with 122, if the store does not answer', async (t) => {
-    const proxy = await TcpProxy.start(cluster.member(0).address);
+    const [plan = assert.fail()] = await planMembers(1);
+    const proxy = await TcpProxy.start(plan.clientAddress);
     t.after(() => proxy.close());
-    await using client = new Client({ endpoints: cluster.endpoints });
+    const member = new MemberProcess({ ...plan, flags: ['--advertise', proxy.address] });
+    t.after(() => member.kill());
+    await member.run();
+    await using client = new Client({ endpoints: plan.clientAddress, learnEndpoints: false });
     const start = async (name: string, command: string, how: readonly string[]) => {
       const beat = join(temporaryDirectory(), 'beat');
       const args = [name, '--ttl', '8', ...how, '--', 'sh', '-c', command];
