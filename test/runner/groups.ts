@@ -75,6 +75,7 @@ export const groups: readonly Group[] = [
       'application',
       'patched',
       'hosts',
+      'machine-knowledge',
       'orders',
       'canary',
       'long-waits',

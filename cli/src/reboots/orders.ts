@@ -59,7 +59,10 @@ lockstep reboot pause --all`,
         );
       return toTarget(context, target, {
         order: 'pause',
-        send: (operator, scope, reason) => operator.pause(scope, reason, { ...time, onLonger }),
+        send: async (operator, scope, reason) => {
+          await operator.pause(scope, reason, { ...time, onLonger });
+          if (target.osVersion !== undefined) await warnOfUnstoppedHosts(context, operator);
+        },
         done: `${paused}; hosts that have not gone down yet release their slots`,
       });
     },
@@ -183,6 +186,26 @@ lockstep reboot decommission web-1 --reason 'scaled down'`,
     },
   }),
 ];
+
+const hostsShownMax = 10;
+
+/** Names the hosts that the pause of a version does not stop, because they do not tell their next version. */
+async function warnOfUnstoppedHosts({ io }: Context, operator: Operator): Promise<void> {
+  const { hosts } = await operator.status();
+  const names = hosts
+    .filter(({ knowsTarget, request }) => {
+      const hasTold = (request?.target ?? request?.targetFault) !== undefined;
+      return knowsTarget !== true && !hasTold;
+    })
+    .map(({ id, name = id }) => name);
+  if (names.length === 0) return;
+  const more = names.length > hostsShownMax ? ` and ${names.length - hostsShownMax} more` : '';
+  const list = printableText(names.slice(0, hostsShownMax).join(', ')) + more;
+  warn(
+    io,
+    `this pause may not stop ${counted(names.length, 'host')} whose next version is unknown: ${list}; pause their groups instead, or give their agents --target-command`,
+  );
+}
 
 interface TargetOrder {
   readonly order: string;

@@ -85,7 +85,9 @@ export function hostDetail(
 function trouble(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
   const concern = hostConcern(host, now);
   const delay =
-    delayText(host) ?? (host.unfit && `a check is red: ${host.unfit}`) ?? unknownNeedText(host);
+    delayText(host, now) ??
+    (host.unfit && `a check is red: ${host.unfit}`) ??
+    unknownNeedText(host);
   const text = concern?.detail ?? (delay && failureText(delay));
   if (!text) return nothing;
   // For a host whose agent is gone, the advice is the command for the first button.

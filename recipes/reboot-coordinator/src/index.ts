@@ -1,6 +1,7 @@
 /** Reboots the hosts of a fleet for OS updates, a limited number at a time. */
 export { Agent } from './agent/agent.ts';
 export type {
+  Abilities,
   CheckResult,
   HookFacts,
   HookResult,
@@ -8,6 +9,9 @@ export type {
   MachineFacts,
   Need,
   NextVersion,
+  Obstacle,
+  OnWait,
+  Services,
 } from './agent/host.ts';
 export type { AgentOptions } from './agent/options.ts';
 export { type AgentRole, type AgentRoleOptions, setAgentRole } from './coordinator/agent-role.ts';

@@ -13,7 +13,7 @@ export const agentOptions = {
     collect: repeated,
   },
   '--check <check>': {
-    help: 'check that passes while this host serves; can be repeated',
+    help: 'check that passes while this host serves; can be repeated (its services run again after the reboot)',
     collect: repeated,
   },
   '--ready <check>': {
@@ -28,7 +28,7 @@ export const agentOptions = {
     'time that logged-in users get to leave, without --reboot-command (5m)',
   '--version-command <command>': 'command that prints the running version (the kernel release)',
   '--target-command <command>':
-    'command that prints the version that the host will run after the reboot',
+    'command that prints the version that the host will run after the reboot (the kernel that the boot loader will start)',
   '--last-if <command>':
     'command that succeeds while the other hosts of the group must reboot first',
   '--hook-timeout <duration>': { help: 'timeout of each of these commands', default: '10m' },

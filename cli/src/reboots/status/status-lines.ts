@@ -8,6 +8,7 @@ import {
   hostsByGroup,
   isDown,
   marksOf,
+  noChecksText,
   openingText,
   ownReasons,
   reasonText,
@@ -44,7 +45,10 @@ function fleetLines(
   const holding = hosts.filter(({ grant }) => grant !== undefined).length;
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
-  const unknown = hosts.filter(({ unknownNeed }) => unknownNeed !== undefined).length;
+  const doubts = hosts.flatMap(({ unknownNeed }) => unknownNeed ?? []);
+  const outdated = doubts.filter(({ cause }) => cause === 'outdated').length;
+  const unknown = doubts.length - outdated;
+  const unchecked = hosts.filter(({ hasNoChecks }) => hasNoChecks).length;
   const parts = [
     counted(hosts.length, 'host'),
     counted(groups.length, 'group'),
@@ -52,6 +56,8 @@ function fleetLines(
     `${waiting} wait${waiting === 1 ? 's' : ''}`,
     ...(down === 0 ? [] : [colours.red(`${down} down`)]),
     ...(unknown === 0 ? [] : [colours.yellow(`${unknown} cannot tell`)]),
+    ...(outdated === 0 ? [] : [colours.yellow(`${outdated} not patched`)]),
+    ...(unchecked === 0 ? [] : [colours.yellow(`${unchecked} with no checks`)]),
     ...(policy.limit === undefined ? [] : [`limit ${showLimit(policy.limit)}`]),
     ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} a zone`]),
   ];
@@ -173,6 +179,7 @@ function idleLines(
     const notes = marks === '' ? [] : [`${marks}: lockstep reboot resume --host ${host.id}`];
     const unknown = unknownNeedText(host);
     if (unknown !== undefined) notes.push(unknown);
+    if (host.hasNoChecks) notes.push(noChecksText(host) ?? '');
     // It is in service, but with another version than expected.
     if (host.state === 'failed' && host.failure !== undefined) notes.unshift(host.failure.reason);
     return [host.state, hostName(host), versionText(host), notes.join('; ')];
@@ -197,8 +204,13 @@ function more({ name }: GroupStatus): string {
 
 function holderCells(host: HostStatus, at: number): string[] {
   const since = `for ${roundedDuration(at - host.since)}`;
-  const help = isDown(host) ? cureText(host) : delayText(host);
-  const notes = [causeText(host), help ?? ''].filter((text) => text !== '');
+  const advice = isDown(host) ? cureText(host) : '';
+  const notes = [
+    causeText(host),
+    delayText(host, at) ?? '',
+    advice,
+    noChecksText(host) ?? '',
+  ].filter((text) => text !== '');
   return [stateText(host), hostName(host), since, versionText(host), notes.join('; ')];
 }
 

@@ -4,37 +4,23 @@ import { isAsked } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import type { HostRecord } from '../policy/records.ts';
 import { refused } from '../policy/refusals.ts';
-import { readOrder } from '../policy/shapes.ts';
-import {
-  type HostFacts,
-  isByOrder,
-  left,
-  leftDrained,
-  needKnown,
-  orderedReason,
-  registered,
-  requested,
-  unansweredText,
-  undrained,
-  withdrawn,
-} from '../policy/slots.ts';
+import { type HostFacts, left, leftDrained, registered, undrained } from '../policy/slots.ts';
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
-import { FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { FleetStore } from '../store/fleet-store.ts';
 import type { AgentContext } from './context.ts';
 import { Fitness } from './fitness.ts';
-import type { MachineFacts, Need } from './host.ts';
+import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-record.ts';
 import { RebootSteps } from './reboot-steps.ts';
+import { RequestUpdates } from './request-updates.ts';
 import { RetryPause } from './retry-pause.ts';
 import { undrainWhenReady } from './undrain.ts';
 import { Verification } from './verification.ts';
 
 const retryMs = 2_000;
-/** How long the first answer of the sources may take before the need counts as unknown. */
-const firstAnswerMs = 1_000;
 
 /**
  * Reboots one host when needed: requests a slot, drains and reboots the host, and releases the slot when the host's
@@ -50,10 +36,10 @@ export class Agent {
   readonly #clock: FleetClock;
   #fitness = new Fitness();
   readonly #retryPause = new RetryPause();
+  readonly #requestUpdates = new RequestUpdates();
   #machine: MachineFacts = {};
   #member: string | undefined;
   #isRunning = false;
-  #hasAnswer = false;
   #lastEvent = '';
 
   /** @throws InvalidError when an option is invalid. */
@@ -97,7 +83,7 @@ export class Agent {
 
   /** Returns when the session is lost or the reboot command has been run. */
   async #runSession(instance: string, signal: AbortSignal): Promise<void> {
-    const { host, id, group, ttl } = this.#settings;
+    const { host, id, name = id, credential, ttl } = this.#settings;
     await this.#clock.sync({ signal });
     const bootId = await host.bootId();
     const version = await host.version();
@@ -105,7 +91,10 @@ export class Agent {
     await this.#findMember(signal);
     const { uptimeMs } = this.#machine;
     const bootedAt = uptimeMs === undefined ? undefined : this.#clock.now() - uptimeMs;
-    const identity = await claimIdentity(this.#store, { id, group, bootId, instance, ttl }, signal);
+    const abilities = await host.abilities();
+    const machine = { name, credential, hardware: this.#machine.hardware };
+    const claim = { id, bootId, instance, ttl, abilities, machine };
+    const identity = await claimIdentity(this.#store, claim, signal);
     const until = AbortSignal.any([signal, identity.lost]);
     const record = new OwnRecord(this.#store, { id, isOurs: identity.isOurs, signal: until });
     try {
@@ -116,7 +105,7 @@ export class Agent {
       const own = await record.read();
       // With too few rights, the host would reboot and then keep its slot.
       if (own.grant === undefined) await this.#store.checkRelease(own, { signal: until });
-      const now = { bootId, version, until, stopped: signal };
+      const now = { bootId, version, abilities, until, stopped: signal };
       let isLeaving = false;
       await record.follow(async () => {
         while (!until.aborted && !isLeaving) isLeaving = await this.#step(record, identity, now);
@@ -189,7 +178,7 @@ export class Agent {
   async #step(
     record: OwnRecord,
     identity: Identity,
-    now: Pick<AgentContext, 'bootId' | 'version' | 'until' | 'stopped'>,
+    now: Pick<AgentContext, 'bootId' | 'version' | 'abilities' | 'until' | 'stopped'>,
   ): Promise<boolean> {
     const own = await record.read();
     this.#retryPause.follow(own);
@@ -264,75 +253,15 @@ export class Agent {
     );
   }
 
-  async #updateRequest(own: HostRecord, context: AgentContext): Promise<void> {
-    const { record, until } = context;
-    const need = await this.#awaitNeed(own, context);
-    if (until.aborted) return;
-    const noteNeed = (why: string | undefined): Promise<unknown> =>
-      record.change(({ record: now }) => now && needKnown(now, why, this.#clock.now()));
-    if (need.needed === 'unknown') {
-      await noteNeed(need.why);
-      // With an order, the need would be known.
-      if (isByOrder(record.latest?.request ?? own.request))
-        await record.change(({ record: now }) =>
-          now && isByOrder(now.request) ? withdrawn(now, this.#clock.now()) : undefined,
-        );
-      this.#report(`cannot determine whether a reboot is needed: ${need.why}`);
-      return;
-    }
-    if (need.needed === 'yes') await this.#findMember(until);
-    if (own.member !== this.#member) await this.#register(record, this.#facts(context), false);
-    const isLast = need.needed === 'yes' && (await this.#settings.host.isLast(until));
-    const before = own.state;
-    const next = await record.change((kept) => {
-      const { record: now } = kept;
-      if (now === undefined || now.grant !== undefined) return undefined;
-      const at = this.#clock.now();
-      if (need.needed === 'no') return withdrawn(now, at);
-      return this.#retryPause.applyTo(now, requested(now, { ...need, isLast }, at));
+  #updateRequest(own: HostRecord, context: AgentContext): Promise<void> {
+    return this.#requestUpdates.run(own, context, {
+      report: (sentence) => this.#report(sentence),
+      beforeRequest: async (isNeeded) => {
+        if (isNeeded) await this.#findMember(context.until);
+        if (own.member === this.#member) return;
+        await this.#register(context.record, this.#facts(context), false);
+      },
     });
-    // After the request, so that the host never looks patched in between.
-    if (record.latest?.unknownNeed !== undefined) await noteNeed(undefined);
-    if (next?.record.state === 'waiting' && before !== 'waiting') {
-      this.#report(`reboot needed: ${next.record.request?.reason ?? ''}; waiting for a slot`);
-    }
-    if (next?.record.state === 'idle' && before === 'waiting')
-      this.#report('reboot no longer needed');
-  }
-
-  /** Asks the sources. While their answer is late, the host must not count as patched. */
-  async #awaitNeed(own: HostRecord, { record, until }: AgentContext): Promise<Need> {
-    const answered = new AbortController();
-    const over = AbortSignal.any([answered.signal, until]);
-    const noting = async (): Promise<void> => {
-      const patienceMs = this.#hasAnswer
-        ? Math.max(this.#settings.pollMs, firstAnswerMs)
-        : firstAnswerMs;
-      await pause(this.#client.clock, patienceMs, over);
-      if (over.aborted) return;
-      await record.change(({ record: now }) =>
-        now === undefined || (now.unknownNeed ?? now.request) !== undefined
-          ? undefined
-          : needKnown(now, unansweredText, this.#clock.now()),
-      );
-    };
-    const [need, noted] = await Promise.allSettled([
-      this.#need(own, until).finally(() => answered.abort()),
-      noting(),
-    ]);
-    if (need.status === 'rejected') throw need.reason;
-    if (noted.status === 'rejected') throw noted.reason;
-    this.#hasAnswer = true;
-    return need.value;
-  }
-
-  async #need(own: HostRecord, until: AbortSignal): Promise<Need> {
-    const ordered = await this.#client.get(this.#store.keys.now(own.id), { signal: until });
-    const need = await this.#settings.host.needsReboot(until);
-    if (ordered === undefined || need.needed === 'yes') return need;
-    const reason = orderedReason(orInvalid(() => readOrder(ordered.value)));
-    // An ordered host boots into the installed version, too, which may be paused or untried.
-    return { needed: 'yes', reason, ...(await this.#settings.host.nextVersion(until)) };
   }
 
   #report(sentence: string): void {

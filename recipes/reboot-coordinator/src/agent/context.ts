@@ -1,7 +1,8 @@
-import type { HostRecord } from '../policy/records.ts';
+import type { HostRecord, Order } from '../policy/records.ts';
 import type { GroupPolicy } from '../policy/settings.ts';
-import type { FleetStore } from '../store/fleet-store.ts';
-import type { HookFacts } from './host.ts';
+import { readOrder } from '../policy/shapes.ts';
+import { type FleetStore, orInvalid } from '../store/fleet-store.ts';
+import type { Abilities, HookFacts } from './host.ts';
 import type { Identity } from './identity.ts';
 import type { AgentSettings } from './options.ts';
 import type { OwnRecord } from './own-record.ts';
@@ -15,6 +16,7 @@ export interface AgentContext {
   readonly retryPause: RetryPause;
   readonly bootId: string;
   readonly version: string;
+  readonly abilities: Abilities;
   /** Aborts when the agent is stopped or loses its session. */
   readonly until: AbortSignal;
   /** Aborts when the agent is stopped. */
@@ -29,4 +31,14 @@ export function checksOf(policy: GroupPolicy | undefined, id: string): string[] 
 export function factsOf(record: HostRecord): HookFacts {
   const { id, group, grant, request } = record;
   return { id, group, grant: grant?.id ?? '', reason: request?.reason ?? '' };
+}
+
+/** Returns the order for this very host to reboot. */
+export async function orderOf(
+  id: string,
+  { store, until }: AgentContext,
+): Promise<Order | undefined> {
+  const kv = await store.client.get(store.keys.now(id), { signal: until });
+  const order = kv && orInvalid(() => readOrder(kv.value));
+  return order?.isForGroup === true ? undefined : order;
 }

@@ -50,7 +50,12 @@ export class Fitness {
     if (isAsked(own, session)) return write(undefined, context);
     const leftMs = (this.#greenSince ?? now) + (policy?.soakMs ?? policyDefaults.soakMs) - now;
     if (leftMs > 0) return Math.min(checkEveryMs, leftMs);
-    onEvent('the checks are green, so the host is up');
+    const hasChecks = context.abilities.hasChecks || checksOf(policy, own.id).length > 0;
+    onEvent(
+      hasChecks
+        ? 'the checks are green, so the host is up'
+        : 'the host has no checks, so it counts as up while its agent runs; add one with --check',
+    );
     return write(undefined, context);
   }
 }

@@ -1,9 +1,10 @@
-import { givenReason } from '../policy/records.ts';
+import { givenReason, type ObstacleCause } from '../policy/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 /** Whether a host needs a reboot. `unknown` never causes a reboot. */
 export type Need =
-  | { readonly needed: 'no' }
+  /** `outdated` says why the host is not patched all the same, for example because it was set to boot an older kernel. */
+  | { readonly needed: 'no'; readonly outdated?: string | undefined }
   | { readonly needed: 'unknown'; readonly why: string }
   | ({ readonly needed: 'yes'; readonly reason: string } & NextVersion);
 
@@ -13,6 +14,28 @@ export interface NextVersion {
   /** Why the host cannot tell its target now. It then waits while any version is paused or blocked. */
   readonly targetFault?: string | undefined;
 }
+
+/** What a reboot would interrupt or make worse. The host gets no slot meanwhile. */
+export interface Obstacle {
+  readonly cause: ObstacleCause;
+  readonly why: string;
+}
+
+/** What the agent can tell about its host. `status` and `pause` warn of what is missing. */
+export interface Abilities {
+  /** Whether the host can tell the version that it would run after a reboot. */
+  readonly knowsTarget: boolean;
+  /** Whether anything is checked if the group has no checks. */
+  readonly hasChecks: boolean;
+}
+
+/** The services that must run again after a reboot, or why the host cannot tell them. */
+export type Services = { readonly names: readonly string[] } | { readonly fault: string };
+
+/** Shows operators for what a drain waits, and at most how long. Undefined ends the wait. */
+export type OnWait = (
+  wait: { readonly what: string; readonly ms: number } | undefined,
+) => Promise<void>;
 
 export type CheckResult =
   | { readonly isGreen: true }
@@ -63,10 +86,17 @@ export interface Host {
   target?(signal: AbortSignal): Promise<string | undefined>;
   /** Like `target`, which it replaces, but also tells why the version is not known. */
   nextVersion?(signal: AbortSignal): Promise<NextVersion>;
+  /** Returns what speaks against a reboot now. Asked with the need, before and after the drain, and before the reboot. */
+  obstacle?(signal: AbortSignal): Promise<Obstacle | undefined>;
+  /** Without this method, the host has checks, and knows its target if it has a method for that. */
+  abilities?(): Promise<Abilities>;
+  /** Asked before the drain if the group has no checks. After the reboot, `checkServices` gets the names. */
+  services?(signal: AbortSignal): Promise<Services>;
+  checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
   isLast?(signal: AbortSignal): Promise<boolean>;
   /** Moves work off the host before a reboot. */
-  drain(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
+  drain(facts: HookFacts, signal: AbortSignal, onWait?: OnWait): Promise<HookResult>;
   /** Returns whether the host can take work. The undrain waits for it. Without this method, it does not wait. */
   isReady?(signal: AbortSignal): Promise<CheckResult>;
   /** Lets the host accept work again, after a reboot or when the reboot is cancelled. */
@@ -107,7 +137,7 @@ export class CompleteHost implements Host {
   async needsReboot(signal: AbortSignal): Promise<Need> {
     const need = await this.#host.needsReboot(signal);
     if (need.needed === 'unknown') return { needed: 'unknown', why: givenReason(need.why) };
-    if (need.needed !== 'yes') return need;
+    if (need.needed === 'no') return { needed: 'no', outdated: need.outdated || undefined };
     const { target, ...others } = need;
     return { ...others, reason: givenReason(need.reason), target: target || undefined };
   }
@@ -119,12 +149,31 @@ export class CompleteHost implements Host {
     return { target: target || undefined, targetFault: targetFault || undefined };
   }
 
+  async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
+    const found = await this.#host.obstacle?.(signal);
+    return found && { cause: found.cause, why: givenReason(found.why) };
+  }
+
+  async abilities(): Promise<Abilities> {
+    const knowsTarget = (this.#host.nextVersion ?? this.#host.target) !== undefined;
+    return (await this.#host.abilities?.()) ?? { knowsTarget, hasChecks: true };
+  }
+
+  async services(signal: AbortSignal): Promise<Services> {
+    return (await this.#host.services?.(signal)) ?? { names: [] };
+  }
+
+  async checkServices(names: readonly string[], signal: AbortSignal): Promise<CheckResult> {
+    const result = names.length === 0 ? undefined : await this.#host.checkServices?.(names, signal);
+    return explained(result ?? { isGreen: true });
+  }
+
   async isLast(signal: AbortSignal): Promise<boolean> {
     return (await this.#host.isLast?.(signal)) === true;
   }
 
-  async drain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
-    return reasoned(await this.#host.drain(facts, signal));
+  async drain(facts: HookFacts, signal: AbortSignal, onWait?: OnWait): Promise<HookResult> {
+    return reasoned(await this.#host.drain(facts, signal, onWait));
   }
 
   async isReady(signal: AbortSignal): Promise<CheckResult> {

@@ -1,17 +1,22 @@
 import { type Compare, compare, op, pause, Session } from '@lockstep/client';
 import type { AliveRecord } from '../policy/records.ts';
+import { cloned } from '../policy/refusals.ts';
 import { readAlive } from '../policy/shapes.ts';
+import { cloneAdvice } from '../policy/slots.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
+import type { Abilities } from './host.ts';
 
 export interface Claim {
   readonly id: string;
-  readonly group: string;
   readonly bootId: string;
   /** Identifies one run of the agent. */
   readonly instance: string;
   /** The TTL of the session, in seconds. When the session expires, the host is treated as down. */
   readonly ttl: number;
+  readonly abilities: Abilities;
+  /** Describes this machine if it turns out to be a clone. */
+  readonly machine: Omit<Parameters<typeof cloned>[1], 'bootId'>;
 }
 
 /** An agent's exclusive claim to the id of its host, held by a session. */
@@ -71,7 +76,13 @@ async function claimed(
   const { client, keys, clock } = store;
   const key = keys.alive(claim.id);
   const { bootId, instance } = claim;
-  const alive: AliveRecord = { bootId, instance, session: session.leaseId, tellsFaults: true };
+  const alive: AliveRecord = {
+    bootId,
+    instance,
+    session: session.leaseId,
+    tellsFaults: true,
+    ...claim.abilities,
+  };
   const timeoutAt = client.clock.now() + 2 * claim.ttl * 1000;
   for (;;) {
     signal.throwIfAborted();
@@ -91,12 +102,13 @@ async function claimed(
     }
     if (client.clock.now() > timeoutAt) {
       const reason = `boots ${readAlive(existing.value).bootId} and ${bootId} are both alive`;
-      const at = clock.now();
-      const { id: host, group } = claim;
-      const entry = { kind: 'id in use twice', at, by: 'agent', host, group, reason } as const;
-      await client.txn({ success: [store.historyRow(entry)] }, { signal });
+      const machine = { ...claim.machine, bootId };
+      await store.change(claim.id, ({ record }) => record && cloned(record, machine, clock.now()), {
+        by: 'agent',
+        signal,
+      });
       throw new HostRefusedError(
-        `another live machine uses the id ${claim.id} (${reason}); create a new /etc/machine-id on this machine, or set --id`,
+        `another live machine uses the id ${claim.id} (${reason}); on this machine, ${cloneAdvice}`,
       );
     }
     await pause(client.clock, pollMs, signal);

@@ -2,7 +2,6 @@ import { compare, InvalidError, pause } from '@lockstep/client';
 import { unused } from '../policy/deadlines.ts';
 import type { HostRecord, Order, Verdict } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
-import { readOrder } from '../policy/shapes.ts';
 import {
   asked,
   drained,
@@ -12,10 +11,12 @@ import {
   isByOrder,
   rebooting,
   type Step,
+  withWait,
 } from '../policy/slots.ts';
-import { orInvalid } from '../store/fleet-store.ts';
 import { memberFaultOf } from '../store/member-health.ts';
-import { type AgentContext, checksOf, factsOf } from './context.ts';
+import { type AgentContext, checksOf, factsOf, orderOf } from './context.ts';
+import type { OnWait } from './host.ts';
+import { noteDoubt, obstacleFor } from './request-updates.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
@@ -36,19 +37,12 @@ export class RebootSteps {
 
   /** @returns true after the reboot command. */
   async run(own: HostRecord): Promise<boolean> {
-    const { record, store, settings } = this.#context;
+    const { record, settings } = this.#context;
     const grant = own.grant?.id ?? '';
     switch (own.state) {
-      case 'granted': {
-        // The coordinator does the same, unless its clock is wrong.
-        if (store.clock.now() > (own.grant?.startBy ?? 0)) {
-          await this.#step(own, (now) => unused(now, store.clock.now()));
-          return false;
-        }
-        settings.onEvent(`slot ${grant} granted; draining`);
-        await this.#step(own, (now) => draining(now, grant, store.clock.now()));
+      case 'granted':
+        await this.#begin(own, grant);
         return false;
-      }
       case 'draining':
         return this.#drain(own, grant);
       case 'rebooting':
@@ -62,11 +56,51 @@ export class RebootSteps {
     }
   }
 
+  async #begin(own: HostRecord, grant: string): Promise<void> {
+    const { record, store, settings, until } = this.#context;
+    // The coordinator does the same, unless its clock is wrong.
+    if (store.clock.now() > (own.grant?.startBy ?? 0)) {
+      await this.#step(own, (now) => unused(now, store.clock.now()));
+      return;
+    }
+    // An installation may have begun since the last poll. Most of them end before the slot expires.
+    const obstacle = await obstacleFor(own, this.#context);
+    if (until.aborted) return;
+    if (obstacle !== undefined || own.unknownNeed !== undefined) {
+      await noteDoubt(obstacle, this.#context);
+    }
+    if (obstacle !== undefined) {
+      await record.nextChange(settings.checkEveryMs);
+      return;
+    }
+    const policy = await store.readPolicy(own.group, { signal: until });
+    const hasChecks = checksOf(policy, own.id).length > 0;
+    const services = hasChecks ? { names: [] } : await settings.host.services(until);
+    if (until.aborted) return;
+    if ('fault' in services) {
+      return this.#returnSlot(own, grant, `cannot tell which services run: ${services.fault}`);
+    }
+    settings.onEvent(`slot ${grant} granted; draining`);
+    await this.#step(own, (now) => draining(now, grant, store.clock.now(), services.names));
+  }
+
+  /** Returns the function by which a drain shows for what it waits. */
+  #onWait(own: HostRecord): OnWait {
+    const { store, settings } = this.#context;
+    return async (wait) => {
+      if (wait !== undefined)
+        settings.onEvent(`waiting up to ${timeText(wait.ms)} for ${wait.what}`);
+      const shown = wait && { what: wait.what, until: store.clock.now() + wait.ms };
+      // The drain goes on if the store is away.
+      await this.#step(own, (now) => withWait(now, shown)).catch(() => {});
+    };
+  }
+
   async #drain(own: HostRecord, grant: string): Promise<boolean> {
     const { settings, until, store, record } = this.#context;
     let objection: Objection = { whyNot: await this.#ownObjection(own) };
     if (objection.whyNot === undefined) {
-      const result = await settings.host.drain(factsOf(own), until);
+      const result = await settings.host.drain(factsOf(own), until, this.#onWait(own));
       if (until.aborted) return false;
       if (!result.isDone) {
         await this.#returnSlot(own, grant, `draining failed: ${result.why}`);
@@ -144,7 +178,7 @@ export class RebootSteps {
     if (until.aborted) return;
     if (!undrained.isDone)
       return this.#keepSlot(own, grant, `${reason}; then undraining failed: ${undrained.why}`);
-    const order = await this.#orderOf(own.id);
+    const order = await orderOf(own.id, this.#context);
     // The objection itself holds the host back. Only one that comes and goes needs a pause.
     const pauseMs = own.request?.gaveBack === undefined ? 0 : retryPause.next(order?.at);
     const at = this.#timeAfter(order);
@@ -162,7 +196,7 @@ export class RebootSteps {
       const order = await store.client.get(store.keys.now(own.id), { signal: until });
       if (order === undefined) return 'the order to reboot was cancelled';
     }
-    return this.#becameLast(own);
+    return (await obstacleFor(own, this.#context))?.why ?? this.#becameLast(own);
   }
 
   /**
@@ -172,7 +206,9 @@ export class RebootSteps {
   async #becameLast({ id, request }: HostRecord): Promise<string | undefined> {
     const { settings, until } = this.#context;
     if (request?.isLast === true || !(await settings.host.isLast(until))) return undefined;
-    return (await this.#orderOf(id)) === undefined ? 'it must reboot last by now' : undefined;
+    return (await orderOf(id, this.#context)) === undefined
+      ? 'it must reboot last by now'
+      : undefined;
   }
 
   async #reboot(own: HostRecord, grant: string): Promise<boolean> {
@@ -186,6 +222,13 @@ export class RebootSteps {
       return false;
     }
     if (leftMs > 0) {
+      const obstacle = await obstacleFor(own, this.#context);
+      if (until.aborted) return false;
+      // An earlier run of the agent may have given the command already.
+      if (obstacle !== undefined && !(await host.isGoingDown())) {
+        await this.#waitAgain(own, grant, obstacle.why, undefined);
+        return false;
+      }
       onEvent(`rebooting: ${own.request?.reason ?? ''}`);
       const ordered = await host.reboot(factsOf(own), until);
       if (until.aborted) return false;
@@ -200,9 +243,7 @@ export class RebootSteps {
       return true;
     }
     if (await this.#awaitsShutdown()) return false;
-    const time =
-      leaveWithinMs % 60_000 === 0 ? `${leaveWithinMs / 60_000} min` : `${leaveWithinMs / 1_000} s`;
-    const reason = `the host has not gone down within ${time} after the reboot command`;
+    const reason = `the host has not gone down within ${timeText(leaveWithinMs)} after the reboot command`;
     await this.#returnSlot(own, grant, reason);
     return false;
   }
@@ -220,7 +261,7 @@ export class RebootSteps {
     this.#context.settings.onEvent(reason);
     const fault = await this.#faultAfterUndrain(own);
     if (this.#context.until.aborted) return;
-    this.#context.retryPause.next((await this.#orderOf(own.id))?.at);
+    this.#context.retryPause.next((await orderOf(own.id, this.#context))?.at);
     const what = { grant, at: this.#context.store.clock.now(), reason, hasRebooted: false };
     await this.#step(own, (now) => failed(now, { ...what, isInService: fault === undefined }));
   }
@@ -231,7 +272,7 @@ export class RebootSteps {
     settings.onEvent(`returning the slot: ${reason}`);
     const fault = await this.#faultAfterUndrain(own);
     if (until.aborted) return;
-    const order = await this.#orderOf(own.id);
+    const order = await orderOf(own.id, this.#context);
     const pauseMs = retryPause.next(order?.at);
     if (fault !== undefined) return this.#keepSlot(own, grant, `${reason}; then ${fault}`);
     const at = this.#timeAfter(order);
@@ -251,14 +292,6 @@ export class RebootSteps {
   /** Returns the time at which a slot is given back. An order that seemed newer would start the next attempt at once. */
   #timeAfter(order: Order | undefined): number {
     return Math.max(this.#context.store.clock.now(), (order?.at ?? 0) + 1);
-  }
-
-  /** Returns the order for this very host to reboot. */
-  async #orderOf(id: string): Promise<Order | undefined> {
-    const { store, until } = this.#context;
-    const kv = await store.client.get(store.keys.now(id), { signal: until });
-    const order = kv && orInvalid(() => readOrder(kv.value));
-    return order?.isForGroup === true ? undefined : order;
   }
 
   /** Undrains the host. Returns why it is not back in service. */
@@ -291,4 +324,8 @@ export class RebootSteps {
       return undefined;
     }
   }
+}
+
+function timeText(ms: number): string {
+  return ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1_000} s`;
 }

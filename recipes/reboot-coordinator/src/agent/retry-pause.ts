@@ -36,7 +36,10 @@ export class RetryPause {
     let { notBefore } = request;
     if (was.state !== 'waiting') {
       notBefore = Math.max(notBefore, (was.failure?.at ?? 0) + this.#lastMs);
-    } else if (was.request === undefined || causeOf(was.request) !== causeOf(request)) {
+    } else if (
+      was.request === undefined ||
+      causeOf(was, was.request) !== causeOf(record, request)
+    ) {
       notBefore = Math.min(notBefore, was.since + policyDefaults.retryAfterMs);
     }
     return { ...step, record: { ...record, request: { ...request, notBefore } } };

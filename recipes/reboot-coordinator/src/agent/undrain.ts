@@ -3,6 +3,7 @@ import type { HostRecord } from '../policy/records.ts';
 import { checked } from '../policy/slots.ts';
 import { type AgentContext, factsOf } from './context.ts';
 import type { HookResult } from './host.ts';
+import { ShownCheck } from './shown-check.ts';
 
 /** Undrains the host when it is ready, so that no request reaches a service that is still starting. */
 export async function undrainWhenReady(
@@ -16,20 +17,19 @@ export async function undrainWhenReady(
   // A host without a slot shows the results of its checks there.
   const show = (why: string | undefined): Promise<unknown> =>
     context.record.change(({ record }) => (record?.grant ? checked(record, why) : undefined));
-  let hasWaited = false;
+  const shown = new ShownCheck(undefined, clock);
   for (;;) {
     const found = await host.isReady(until);
     if (until.aborted) return { isDone: false, why: 'aborted' };
     if (found.isGreen) break;
     const why = `not ready: ${found.why}`;
     if (clock.now() >= timeoutAt) return { isDone: false, why };
-    if (!hasWaited) {
+    if (shown.changeTo(why)) {
       onEvent(`the undrain waits, because the host is ${why}`);
       await show(why);
     }
-    hasWaited = true;
     await pause(clock, checkEveryMs, until);
   }
-  if (hasWaited) await show(own.unfit);
+  if (shown.changeTo(undefined)) await show(own.unfit);
   return host.undrain(factsOf(own), until);
 }

@@ -2,7 +2,10 @@ import { pause } from '@lockstep/client';
 import type { HostRecord } from '../policy/records.ts';
 import { policyDefaults } from '../policy/settings.ts';
 import { checked, failed, finished, verifying } from '../policy/slots.ts';
+import { doubted, unanswered } from '../policy/unknown-need.ts';
 import { type AgentContext, checksOf } from './context.ts';
+import type { CheckResult } from './host.ts';
+import { ShownCheck } from './shown-check.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 /**
@@ -49,9 +52,11 @@ export class Verification {
       await this.#fail(own, grant, { reason, isInService: true });
       return;
     }
-    await this.#change(grant, (now, at) =>
-      finished(this.#proven({ ...now, version: runs }), grant, at),
-    );
+    await this.#change(grant, (now, at) => {
+      // The host is not known to be patched before its sources have answered in this boot.
+      const { record } = doubted(now, unanswered, at) ?? { record: now };
+      return finished(this.#proven({ ...record, version: runs }), grant, at);
+    });
     settings.onEvent('back in service; slot released');
   }
 
@@ -65,19 +70,18 @@ export class Verification {
     const began = clock.now();
     let greenSince: number | undefined;
     let isFailed = own.state === 'failed';
-    let isRed = own.unfit !== undefined;
+    const shown = new ShownCheck(own.unfit, clock);
     for (;;) {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
       const policy = await store.readPolicy(own.group, { signal: until });
       const soakMs = policy?.soakMs ?? policyDefaults.soakMs;
-      const found = await settings.host.check(checksOf(policy, own.id), until);
+      const found = await this.#check(own, checksOf(policy, own.id));
       if (until.aborted) return false;
       const now = clock.now();
-      if (isRed === found.isGreen) {
-        isRed = !found.isGreen;
-        const why = found.isGreen ? undefined : found.why;
+      const why = found.isGreen ? undefined : found.why;
+      if (shown.changeTo(why)) {
         settings.onEvent(
-          isRed ? `a check is red after the reboot: ${why}` : 'the checks are green',
+          why === undefined ? 'the checks are green' : `a check is red after the reboot: ${why}`,
         );
         await this.#change(grant, (record) => checked(record, why));
       }
@@ -96,6 +100,14 @@ export class Verification {
       if (until.aborted) return false;
       if ((await record.read()).grant?.id !== grant) return false;
     }
+  }
+
+  /** Runs the checks. A group that has got checks since the drain replaces the check of the services. */
+  async #check({ grant }: HostRecord, ofGroup: readonly string[]): Promise<CheckResult> {
+    const { settings, until } = this.#context;
+    const found = await settings.host.check(ofGroup, until);
+    if (!found.isGreen || ofGroup.length > 0) return found;
+    return settings.host.checkServices(grant?.services ?? [], until);
   }
 
   async #fail(

@@ -52,7 +52,7 @@ export class AlertRows {
     const current = new Set<string>();
     let rows = 0;
     const alerts = [
-      ...alertsIn(fleet),
+      ...alertsIn(fleet, now),
       ...this.#standstills(fleet, what),
       ...this.#absences(fleet, now),
     ];

@@ -7,6 +7,7 @@ import {
   delayText,
   downText,
   hostName,
+  noChecksText,
   reasonText,
   refusalTexts,
   stateText,
@@ -35,12 +36,13 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
         : `, to begin by ${localTimeText(grant.rebootBy, timeZone)}`;
     lines.push(`  has the slot ${grant.id} for ${roundedDuration(now - grant.at)}${by}`);
   }
+  if (host.hasNoChecks) lines.push(`  ${noChecksText(host)}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
   if (host.unfit !== undefined && grant === undefined) {
     lines.push(`  a check is red, so the host uses up a slot of its group: ${host.unfit}`);
   }
-  if (state !== 'waiting') return [...lines, ...nextStepLines(host)];
+  if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
   const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
   return [...lines, 'why it does not reboot:', ...reasons, ...orderLines(host)];
 }
@@ -62,7 +64,7 @@ function orderLines({ id, unfit, isAlive, whyNot = [] }: HostStatus): string[] {
   return lines;
 }
 
-function nextStepLines(host: HostStatus): string[] {
+function nextStepLines(host: HostStatus, now: number): string[] {
   const { state, since, via, isAlive, paused, isQuarantined, id, grant } = host;
   const lines: string[] = [];
   if (!isAlive && grant === undefined) {
@@ -81,7 +83,7 @@ function nextStepLines(host: HostStatus): string[] {
     lines.push(`the host is paused by ${orderText(paused)}; lockstep reboot resume --host ${id}`);
   }
   if (isQuarantined) lines.push(`quarantined: lockstep reboot resume --host ${id}`);
-  const delay = delayText(host);
+  const delay = delayText(host, now);
   if (delay !== undefined) lines.push(delay);
   if (grant !== undefined && (state === 'overdue' || state === 'failed')) {
     lines.push(`it keeps its slot until it serves again; ${cureText(host)}`);

@@ -1,7 +1,8 @@
 import type { Block } from '../policy/block.ts';
 import { refusedMachines, replacementHint } from '../policy/refusals.ts';
-import { awaitsVerdict } from '../policy/slots.ts';
+import { awaitsVerdict, cloneAdvice, isLivingClone } from '../policy/slots.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
+import { obstacleOf } from '../policy/unknown-need.ts';
 import { roundedDuration } from './time.ts';
 
 export function hostName({ name, id }: Pick<HostStatus, 'name' | 'id'>): string {
@@ -27,19 +28,49 @@ export function causeText({ request, failure, refusedAt }: HostStatus): string {
     .join('; for ');
 }
 
-/** Returns why a host with a slot may not go on by itself; undefined if it does. */
-export function delayText(host: HostStatus): string | undefined {
-  const { state, via, isAlive, unfit } = host;
-  const isOn = state === 'granted' || state === 'draining' || state === 'verifying';
-  if (!isOn) return undefined;
+/**
+ * Returns why a host with a slot may not go on by itself; undefined if it does.
+ * @param now lets the text say how long a wait lasts at most.
+ */
+export function delayText(host: HostStatus, now?: number): string | undefined {
+  const { state, via, isAlive, unfit, grant, failure } = host;
+  const red = unfit === undefined ? undefined : `a check is red: ${unfit}`;
+  if (state === 'overdue' || state === 'failed') {
+    const isShown = grant === undefined || failure?.reason.includes(unfit ?? '') === true;
+    return isShown ? undefined : red;
+  }
+  if (state !== 'granted' && state !== 'draining' && state !== 'verifying') return undefined;
   if (via === 'agent' && !isAlive) return 'its agent gives no sign of life: start it';
   if (awaitsVerdict(host)) return 'it has drained, and waits for the second decision';
-  return unfit === undefined ? undefined : `a check is red: ${unfit}`;
+  if (state === 'granted') return obstacleOf(host)?.why ?? red;
+  if (state !== 'draining' || grant?.wait === undefined) return red;
+  const { what, until } = grant.wait;
+  const left =
+    now === undefined ? '' : `, for at most ${roundedDuration(Math.max(0, until - now))} more`;
+  return `it waits for ${what}${left}`;
 }
 
-/** Returns why the sources of the host give no answer; undefined if they do. */
+/** Returns why the host is not known to be patched, besides a request for a reboot. */
 export function unknownNeedText({ unknownNeed }: HostStatus): string | undefined {
-  return unknownNeed && `cannot tell whether it needs a reboot: ${unknownNeed.why}`;
+  if (unknownNeed === undefined) return undefined;
+  const { cause, why } = unknownNeed;
+  return cause === 'outdated'
+    ? `not patched: ${why}`
+    : `cannot tell whether it needs a reboot: ${why}`;
+}
+
+export function noChecksText({ hasNoChecks }: HostStatus): string | undefined {
+  return hasNoChecks && 'no checks: it counts as up while its agent runs';
+}
+
+/** Describes each machine that runs beside this host with the same id. */
+export function cloneTexts(host: HostStatus, now: number): string[] {
+  return refusedMachines(host)
+    .filter((machine) => isLivingClone(machine, now))
+    .map(({ clone, bootId }) => {
+      const fact = `the machine ${clone?.name} (boot ${bootId}) has the same id, so nothing reboots or counts it`;
+      return `${fact}; on that machine, ${cloneAdvice}`;
+    });
 }
 
 /** Describes each machine that was refused for this host, and names the commands that end this. */
@@ -51,11 +82,14 @@ export function refusalTexts(host: HostStatus, now: number): string[] {
     const ago = roundedDuration(now - refusedAt);
     return [`another machine was refused ${ago} ago: ${replacementHint(id)}`];
   }
-  return machines.map(({ at, why, bootId }) => {
+  // When the host is gone, its clone may be the replacement.
+  const others = machines.filter(({ clone }) => clone === undefined || !host.isAlive);
+  const texts = others.map(({ at, why, bootId }) => {
     const option = machines.length === 1 ? '' : ` --boot-id ${bootId}`;
     const who = `another machine (boot ${bootId}) asks to be this host for ${roundedDuration(now - at)}`;
     return `${who}: ${why}; ${replacementHint(id, option)}`;
   });
+  return host.isAlive ? [...cloneTexts(host, now), ...texts] : texts;
 }
 
 /** Returns the command that helps a host that is down, if it does not come back by itself. */

@@ -21,6 +21,7 @@ export {
   downText,
   hostName,
   isDown,
+  noChecksText,
   ownReasons,
   reasonText,
   refusalTexts,

@@ -1,6 +1,6 @@
 /** Answers whether a fleet is patched. */
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
-import { hostName, reasonText, stateText } from './host.ts';
+import { cloneTexts, hostName, reasonText, stateText } from './host.ts';
 import { roundedDuration } from './time.ts';
 
 export interface ReportedHost {
@@ -19,6 +19,8 @@ export interface PatchReport {
   readonly hosts: number;
   /** The hosts that need a reboot or have not finished it, the longest wait first. */
   readonly waiting: readonly ReportedHost[];
+  /** The hosts that ask for no reboot, although they run an older version than they have installed. */
+  readonly outdated?: readonly ReportedHost[] | undefined;
   /** The hosts of which nobody knows whether they need a reboot. */
   readonly unknown: readonly ReportedHost[];
   readonly standstills: readonly {
@@ -37,21 +39,14 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
     .filter((host) => isOpen(host) || host.grant !== undefined)
     .map((host) => reported(host, host.request?.at ?? host.since, waitText(host, at)))
     .sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
-  const unknown = hosts
-    .filter((host) => !isOpen(host) && host.grant === undefined)
-    .flatMap((host) => {
-      if (!host.isAlive) return [reported(host, undefined, 'its agent gives no sign of life')];
-      if (host.hidesFaults)
-        return [
-          reported(
-            host,
-            undefined,
-            'its agent does not report faults of its sources: upgrade it to 1.1',
-          ),
-        ];
-      const { unknownNeed } = host;
-      return unknownNeed === undefined ? [] : [reported(host, unknownNeed.since, unknownNeed.why)];
-    });
+  const resting = hosts.filter((host) => !isOpen(host) && host.grant === undefined);
+  const isOutdated = ({ isAlive, unknownNeed }: HostStatus): boolean =>
+    isAlive && unknownNeed?.cause === 'outdated';
+  const outdated = resting.filter(isOutdated).flatMap((host) => doubtAbout(host, at) ?? []);
+  const unknown = [
+    ...resting.filter((host) => !isOutdated(host)).flatMap((host) => doubtAbout(host, at) ?? []),
+    ...hosts.flatMap((host) => cloneTexts(host, at).map((why) => reported(host, undefined, why))),
+  ];
   const standstills = groups.flatMap(({ name, standstill }) => {
     if (standstill === undefined) return [];
     const why = `${standstill.name} cannot reboot: ${standstill.block.message}`;
@@ -65,8 +60,26 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
       )
       .map(({ message }) => message),
   ];
-  const isPatched = waiting.length + unknown.length + faults.length === 0;
-  return { at, isPatched, hosts: hosts.length, waiting, unknown, standstills, faults };
+  const isPatched = waiting.length + outdated.length + unknown.length + faults.length === 0;
+  return { at, isPatched, hosts: hosts.length, waiting, outdated, unknown, standstills, faults };
+}
+
+/** The systems that use FleetLock publish an update every two to four weeks. */
+const fleetLockSilenceMs = 60 * 24 * 3_600_000;
+
+/** Returns why a host that asks for no reboot may not be patched all the same. */
+function doubtAbout(host: HostStatus, now: number): ReportedHost | undefined {
+  const { isAlive, hidesFaults, via, since, unknownNeed } = host;
+  if (!isAlive) return reported(host, undefined, 'its agent gives no sign of life');
+  if (hidesFaults) {
+    const why = 'its agent does not report faults of its sources: upgrade it to 1.1';
+    return reported(host, undefined, why);
+  }
+  if (via === 'fleetlock' && now - since > fleetLockSilenceMs) {
+    const why = `its FleetLock client has asked for no reboot: look at its updater, or if the host is gone, lockstep reboot decommission ${host.id}`;
+    return reported(host, since, why);
+  }
+  return unknownNeed && reported(host, unknownNeed.since, unknownNeed.why);
 }
 
 function reported(host: HostStatus, since: number | undefined, why: string): ReportedHost {
@@ -81,7 +94,7 @@ function waitText(host: HostStatus, now: number): string {
 
 /** @param shownMax the number of hosts to show in each list. */
 export function patchLines(report: PatchReport, shownMax: number): string[] {
-  const { at, isPatched, hosts, waiting, unknown, standstills, faults } = report;
+  const { at, isPatched, hosts, waiting, outdated = [], unknown, standstills, faults } = report;
   if (isPatched)
     return [`patched: ${hosts === 1 ? '1 host needs' : `${hosts} hosts need`} no reboot`];
   const time = (since: number | undefined): string =>
@@ -94,13 +107,14 @@ export function patchLines(report: PatchReport, shownMax: number): string[] {
     ...(all.length > shownMax ? [`  and ${all.length - shownMax} more`] : []),
   ];
   return [
-    waiting.length > 0 ? 'not patched' : 'not known to be patched',
+    waiting.length + outdated.length > 0 ? 'not patched' : 'not known to be patched',
     ...faults,
     ...standstills.map(
       ({ group, since, why }) =>
         `the group ${group} has not moved${time(since)}, and stands still: ${why}`,
     ),
     ...list('wait for a reboot, or have not finished it', waiting),
+    ...list('run an older version than they have installed', outdated),
     ...list('cannot tell whether they need a reboot', unknown),
   ];
 }

@@ -2,7 +2,7 @@ import type { Fleet } from './fleet.ts';
 import { type FleetHost, isQuarantined } from './fleet-host.ts';
 import type { HistoryEntry } from './records.ts';
 import { versionOption } from './records.ts';
-import { unansweredText } from './slots.ts';
+import { needsPerson } from './unknown-need.ts';
 
 /** A condition that stops hosts until an operator acts. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
@@ -20,7 +20,7 @@ export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | '
 const unknownNeedsMax = 10;
 
 /** Returns quarantined hosts, hosts that cannot tell their need, undeclared groups with waiting hosts, and blocked versions. */
-export function alertsIn(fleet: Fleet): Alert[] {
+export function alertsIn(fleet: Fleet, now: number): Alert[] {
   const alerts: Alert[] = [];
   for (const { name: group, policy, hosts } of fleet.groups.values()) {
     let first: Alert | undefined;
@@ -37,7 +37,7 @@ export function alertsIn(fleet: Fleet): Alert[] {
       alerts.push({ kind: 'quarantined', ...about, reason });
     }
     if (first !== undefined) alerts.push(first);
-    alerts.push(...unknownNeeds(hosts.values()));
+    alerts.push(...unknownNeeds(hosts.values(), now));
   }
   for (const version of fleet.blockedVersions) {
     const failures = [...fleet.groups.values()]
@@ -50,12 +50,11 @@ export function alertsIn(fleet: Fleet): Alert[] {
   return alerts;
 }
 
-function unknownNeeds(hosts: Iterable<FleetHost>): Alert[] {
+function unknownNeeds(hosts: Iterable<FleetHost>, now: number): Alert[] {
   const alerts: Alert[] = [];
   for (const { record } of hosts) {
     const { id: host, name = host, group, unknownNeed } = record;
-    // A source that never answers fails at its timeout.
-    if (unknownNeed === undefined || unknownNeed.why === unansweredText) continue;
+    if (unknownNeed === undefined || !needsPerson(unknownNeed, now)) continue;
     const { since, why: reason } = unknownNeed;
     alerts.push({ kind: 'cannot tell', group, host, name, since, reason });
   }

@@ -8,6 +8,7 @@ import { fleetBudget, fullBlock, groupBudget, zoneBudget } from './limit-blocks.
 import type { HostRecord, Order, PaceRecord, UnmetCondition } from './records.ts';
 import { orderText, versionOption } from './records.ts';
 import { type GroupPolicy, type PastLimits, policyDefaults } from './settings.ts';
+import { obstacleOf } from './unknown-need.ts';
 import type { Ignored } from './usage.ts';
 
 /** The inputs of a decision that are not in the records. */
@@ -299,6 +300,8 @@ export function hostBlocks(fleet: Fleet, host: FleetHost, now: number): Block[] 
   if (isUnproven(host)) {
     blocks.push({ kind: 'later', message: unprovenText(policy) });
   }
+  const obstacle = obstacleOf(record);
+  if (obstacle !== undefined) blocks.push({ kind: 'later', message: obstacle.why });
   const notBefore = notBeforeOf(host);
   if (notBefore !== undefined && notBefore > now) {
     const { gaveBack = 'it gave its slot back' } = record.request ?? {};

@@ -38,7 +38,7 @@ function blockFor(
   const block = (message: string): Block => lasting('canary', message);
   if (target === undefined) {
     return block(
-      `its next version is unknown, so it cannot wait for the group ${canary}: start its agent with --target-command; FleetLock reports no versions`,
+      `its next version is unknown, so it cannot wait for the group ${canary}: its agent finds no kernel, and needs --target-command; FleetLock reports no versions`,
     );
   }
   const group = fleet.groups.get(canary);

@@ -24,6 +24,7 @@ import {
   readPace,
   readUnmet,
 } from './shapes.ts';
+import { obstacleOf } from './unknown-need.ts';
 import { Usage } from './usage.ts';
 
 /**
@@ -280,7 +281,7 @@ export class Fleet {
   #isCandidate(host: FleetHost, group: FleetGroup): boolean {
     const { record, paused } = host;
     if (record.state !== 'waiting' || paused !== undefined || !isConnected(host)) return false;
-    if (isUnproven(host)) return false;
+    if (isUnproven(host) || obstacleOf(record) !== undefined) return false;
     if (isQuarantined(record, group.policy?.bootsMax)) return false;
     const { target } = record.request ?? {};
     if (target === undefined) return true;

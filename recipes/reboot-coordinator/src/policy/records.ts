@@ -74,6 +74,10 @@ export interface Grant {
   /** Set by the agent to ask for the verdict. `isRed`: whether the checks of the drained host fail. */
   readonly drained?: { readonly at: number; readonly isRed: boolean } | undefined;
   readonly verdict?: Verdict | undefined;
+  /** For a host without checks: the services that ran before the drain, and must run after the reboot. */
+  readonly services?: readonly string[] | undefined;
+  /** Set while the drain waits, at most until that time. */
+  readonly wait?: { readonly what: string; readonly until: number } | undefined;
 }
 
 export interface Failure {
@@ -81,6 +85,20 @@ export interface Failure {
   readonly reason: string;
   /** The version that failed. Too many failures block the version. */
   readonly version?: string | undefined;
+}
+
+/** A package manager is at work, has left packages half installed, or the boot has not finished. */
+export type ObstacleCause = 'installing' | 'half-installed' | 'booting';
+
+/** Why a host is not known to be patched, besides a request for a reboot. */
+export interface UnknownNeed {
+  readonly since: number;
+  readonly why: string;
+  /**
+   * `unanswered`: the sources still run. `outdated`: they ask for no reboot, although the host has a newer version installed.
+   * Missing if a source fails, and for agents before 1.2.
+   */
+  readonly cause?: ObstacleCause | 'unanswered' | 'outdated' | undefined;
 }
 
 /** A machine whose agent was refused, because it could be a clone of the host. */
@@ -92,6 +110,8 @@ export interface RefusedMachine {
   readonly bootId: string;
   readonly credential?: string | undefined;
   readonly hardware?: string | undefined;
+  /** Set for a clone, which runs beside the host: its own name, and when its agent last tried to register. */
+  readonly clone?: { readonly name: string; readonly seenAt: number } | undefined;
 }
 
 /** `hosts/<id>`. A host has one record, whatever its group. Each write compares the revision of the record. */
@@ -126,7 +146,7 @@ export interface HostRecord {
    * Set for a host that may still be drained although it has lost its slot, until the agent has undrained it.
    */
   readonly isDrained?: boolean | undefined;
-  /** When another machine with this id was refused. Removed when the agent of this host starts. */
+  /** When another machine with this id was refused. Removed when the agent of this host starts, unless a clone lives. */
   readonly refusedAt?: number | undefined;
   /**
    * The machines that were refused, the newest last, which an operator can confirm. Only valid if the newest was refused at
@@ -148,8 +168,7 @@ export interface HostRecord {
    * answer, too.
    */
   readonly askedIn?: string | undefined;
-  /** Set while the sources cannot tell whether the host needs a reboot. */
-  readonly unknownNeed?: { readonly since: number; readonly why: string } | undefined;
+  readonly unknownNeed?: UnknownNeed | undefined;
   /** For how long the host ran earlier versions, newest first. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** The failure of the last reboot. Removed by the next grant. */
@@ -169,6 +188,10 @@ export interface AliveRecord {
   readonly session?: string;
   /** Missing for agents before 1.1, which do not record that their sources fail. */
   readonly tellsFaults?: boolean;
+  /** Whether the agent can tell the version after a reboot. Missing for agents before 1.2. */
+  readonly knowsTarget?: boolean;
+  /** Whether the agent checks anything if its group has no checks. Missing for agents before 1.2. */
+  readonly hasChecks?: boolean;
 }
 
 /**

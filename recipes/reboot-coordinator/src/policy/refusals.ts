@@ -1,6 +1,13 @@
 import { PolicyError } from './fault.ts';
 import type { HostRecord, RefusedMachine } from './records.ts';
-import { type HostFacts, type Step, whyOther, without } from './slots.ts';
+import {
+  cloneAdvice,
+  cloneSilenceMs,
+  type HostFacts,
+  type Step,
+  whyOther,
+  without,
+} from './slots.ts';
 
 /** With more machines, the oldest is replaced, at most once an hour: each of them tries again every few seconds. */
 const machinesMax = 5;
@@ -31,28 +38,44 @@ export function refused(
   const why = whyOther(record, facts, bootedAt);
   const { bootId, credential, hardware } = facts;
   if (why === undefined || bootId === undefined) return undefined;
-  const machine: RefusedMachine = {
-    at,
-    why,
-    bootId,
-    credential,
-    hardware,
-  };
+  const reason = `another machine was refused: ${why}; ${replacementHint(record.id)}`;
+  return withRefused(record, { at, why, bootId, credential, hardware }, reason);
+}
+
+/** Records a machine whose agent runs at the same time as the agent of the host. */
+export function cloned(
+  record: HostRecord,
+  {
+    name,
+    ...facts
+  }: Pick<RefusedMachine, 'bootId' | 'credential' | 'hardware'> & { readonly name: string },
+  at: number,
+): Step | undefined {
+  const why = `it runs beside ${record.name ?? record.id}`;
+  const reason = `the machine ${name} has the id of ${record.name ?? record.id}, and both are alive; on ${name}, ${cloneAdvice}`;
+  return withRefused(record, { at, why, ...facts, clone: { name, seenAt: at } }, reason);
+}
+
+function withRefused(
+  record: HostRecord,
+  machine: RefusedMachine,
+  reason: string,
+): Step | undefined {
+  const { at, bootId, clone } = machine;
   const known = refusedMachines(record);
   const same = known.find((one) => isSame(record, one, machine));
   if (same !== undefined) {
-    if (same.bootId === bootId) return undefined;
-    const rebooted = { ...machine, at: same.at };
-    return {
-      record: { ...record, refused: known.map((one) => (one === same ? rebooted : one)) },
-    };
+    const isDue = clone !== undefined && at >= (same.clone?.seenAt ?? 0) + cloneSilenceMs / 3;
+    if (same.bootId === bootId && !isDue) return undefined;
+    const again = { clone: same.clone, ...machine, at: same.at };
+    return { record: { ...record, refused: known.map((one) => (one === same ? again : one)) } };
   }
   const isFull = known.length >= machinesMax;
   if (isFull && at < (record.refusedAt ?? 0) + replaceAfterMs) return undefined;
   return {
     record: { ...record, refusedAt: at, refused: [...known, machine].slice(-machinesMax) },
     kind: 'id in use twice',
-    reason: `another machine was refused: ${why}; ${replacementHint(record.id)}`,
+    reason,
   };
 }
 
@@ -93,7 +116,7 @@ export function machineToConfirm(record: HostRecord, bootId: string | undefined)
 /** Makes a refused machine the host, which keeps its slot, its state and its place in the queue. */
 export function confirmed(
   record: HostRecord,
-  { at: _, why, ...machine }: RefusedMachine,
+  { at: _, why, clone: __, ...machine }: RefusedMachine,
   reason: string,
 ): Step {
   const kept = without(record, ['credential', 'hardware', 'refusedAt', 'refused']);

@@ -89,6 +89,7 @@ const refusedMachine: Shape = {
   bootId: isText,
   credential: maybe(isText),
   hardware: maybe(isText),
+  clone: maybe(isLike({ name: isText, seenAt: isTime })),
 };
 
 const grant: Shape = {
@@ -99,6 +100,8 @@ const grant: Shape = {
   needsVerdict: maybe(isTrue),
   drained: maybe(isLike({ at: isTime, isRed: isTrue })),
   verdict: maybe(isLike({ at: isTime, whyNot: maybe(isText), suspects: maybe(isTexts) })),
+  services: maybe(isTexts),
+  wait: maybe(isLike({ what: isText, until: isTime })),
 };
 
 const host: Shape = {
@@ -120,7 +123,7 @@ const host: Shape = {
   unfitSince: maybe(isTime),
   provenIn: maybe(isText),
   askedIn: maybe(isText),
-  unknownNeed: maybe(isLike({ since: isTime, why: isText })),
+  unknownNeed: maybe(isLike({ since: isTime, why: isText, cause: maybe(isText) })),
   earlier: maybe(
     (value) => Array.isArray(value) && value.every(isLike({ version: isText, ms: isTime })),
   ),

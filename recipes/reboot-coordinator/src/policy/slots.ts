@@ -9,6 +9,7 @@ import type {
   HostState,
   Order,
   RebootRequest,
+  RefusedMachine,
   Verdict,
 } from './records.ts';
 import { orderText } from './records.ts';
@@ -41,6 +42,17 @@ export interface HostFacts {
   readonly bootedAt?: number | undefined;
 }
 
+/** systemd fills an empty /etc/machine-id from the file of D-Bus. */
+export const cloneAdvice =
+  'delete /etc/machine-id, /var/lib/dbus/machine-id and the state directory of its agent, and run systemd-machine-id-setup; or set --id';
+
+/** The agent of a clone tries to register every few minutes, and renews `seenAt` after a third of this time. */
+export const cloneSilenceMs = 15 * 60_000;
+
+export function isLivingClone({ clone }: RefusedMachine, now: number): boolean {
+  return clone !== undefined && now < clone.seenAt + cloneSilenceMs;
+}
+
 /** The clock of a host and the store's clock may differ by this much. */
 const clockErrorMs = 5_000;
 
@@ -60,7 +72,7 @@ export function registered(
   if (why !== undefined) {
     throw new PolicyError(
       `the id ${record.id} belongs to another machine: ${why}. If this machine is the host or its replacement, run ` +
-        `lockstep reboot confirm ${record.id}. A clone needs its own /etc/machine-id and --state-dir; the agent of a ` +
+        `lockstep reboot confirm ${record.id}. For a clone, ${cloneAdvice}. The agent of a ` +
         'host always needs the same --state-dir',
     );
   }
@@ -70,7 +82,10 @@ export function registered(
   ]);
   const placed = record.grant === undefined ? facts : { group: record.group, zone: record.zone };
   const { bootId = record.bootId, version = record.version, hardware = record.hardware } = facts;
-  const next = { ...kept, ...facts, ...placed, bootId, version, hardware };
+  const refused = record.refused?.filter((one) => isLivingClone(one, at) && one.bootId !== bootId);
+  const refusedAt = refused?.at(-1)?.at;
+  const clones = refusedAt === undefined ? {} : { refused, refusedAt };
+  const next = { ...kept, ...clones, ...facts, ...placed, bootId, version, hardware };
   const rebooted = record.bootId !== undefined && facts.bootId !== record.bootId;
   if (!rebooted || facts.bootId === undefined || isExpected(record)) {
     return { record: withRunning(next, at) };
@@ -163,12 +178,12 @@ export function requested(
 
 /**
  * Returns how many reboots have not helped. The need may vanish for some seconds after each boot, or its text may change.
- * So without a target, all reboots of the day count that brought no other version.
+ * So unless it has a new version ahead, all reboots of the day count that brought no other version.
  */
 function loopOf(record: HostRecord, request: RebootRequest): NonNullable<HostRecord['loop']> {
-  const cause = causeOf(request);
+  const cause = causeOf(record, request);
   const forCause = record.loop?.cause === cause ? record.loop.boots : 0;
-  const isCounted = request.target === undefined && !isByOrder(request);
+  const isCounted = newVersionOf(record, request) === undefined && !isByOrder(request);
   const today = isCounted ? (repeatsAt(record, request.at)?.boots ?? 0) : 0;
   return { cause, boots: Math.max(forCause, today) };
 }
@@ -207,22 +222,6 @@ export function isByOrder(request: RebootRequest | undefined): boolean {
   return request?.reason.startsWith(orderedBy) === true;
 }
 
-/** The reason for an unknown need while the sources still run. */
-export const unansweredText = 'its sources have not answered yet';
-
-/** Records why the sources cannot tell the need; undefined if they can. Returns undefined if nothing changes. */
-export function needKnown(
-  record: HostRecord,
-  why: string | undefined,
-  at: number,
-): Step | undefined {
-  const { unknownNeed: was, ...rest } = record;
-  const text = why?.slice(0, 500);
-  if (text === was?.why) return undefined;
-  if (text === undefined) return { record: rest };
-  return { record: { ...rest, unknownNeed: { since: was?.since ?? at, why: text } } };
-}
-
 /**
  * Keeps the host's place in the queue. Without `place`, the queue is sorted by the revision of the record, which this
  * write changes.
@@ -238,8 +237,12 @@ export function withPlace(was: HostRecord | undefined, revision: number, step: S
 }
 
 /** The cause by which repeated reboots of a host are counted. */
-export function causeOf({ target, reason }: RebootRequest): string {
-  return target ?? reason;
+export function causeOf(record: HostRecord, request: RebootRequest): string {
+  return newVersionOf(record, request) ?? request.reason;
+}
+
+function newVersionOf({ version }: HostRecord, { target }: RebootRequest): string | undefined {
+  return target === version ? undefined : target;
 }
 
 /** Records that the FleetLock client has disconnected. The host keeps its place in the queue. */
@@ -307,11 +310,24 @@ export interface GivenBackSlot {
   readonly suspects?: Verdict['suspects'];
 }
 
-/** @throws PolicyError when the host holds another slot, or `startBy` has passed. */
-export function draining(record: HostRecord, grantId: string, at: number): Step {
+/**
+ * @param services see {@link Grant.services}.
+ * @throws PolicyError when the host holds another slot, or `startBy` has passed.
+ */
+export function draining(
+  record: HostRecord,
+  grantId: string,
+  at: number,
+  services: readonly string[] = [],
+): Step {
   const grant = requireGrant(record, grantId, ['granted']);
   if (at > grant.startBy) throw new PolicyError('the deadline to begin draining has passed');
-  return { record: { ...record, state: 'draining', since: at }, kind: 'draining' };
+  const noted = services.length === 0 ? grant : { ...grant, services };
+  return { record: { ...record, state: 'draining', since: at, grant: noted }, kind: 'draining' };
+}
+
+export function withWait(record: HostRecord, wait: Grant['wait']): Step {
+  return { record: { ...record, grant: record.grant && { ...record.grant, wait } } };
 }
 
 /**

@@ -20,6 +20,10 @@ export interface HostStatus extends HostRecord {
   readonly isUnproven?: true | undefined;
   /** Set if the agent is too old to record that its sources fail. */
   readonly hidesFaults?: true | undefined;
+  /** Set if neither the agent nor the group has a check. */
+  readonly hasNoChecks?: true | undefined;
+  /** Whether the agent can tell the version after a reboot; undefined if the agent is away, or older than 1.2. */
+  readonly knowsTarget?: boolean | undefined;
   readonly paused?: Order | undefined;
   readonly isQuarantined: boolean;
   /** The position in the queue of the group, starting at 1. */
@@ -125,6 +129,8 @@ function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons): HostS
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
     ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
+    ...(alive?.hasChecks === false && !group.policy?.checks?.length ? { hasNoChecks: true } : {}),
+    ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, group.policy?.bootsMax),
     ...(position === undefined ? {} : { position }),

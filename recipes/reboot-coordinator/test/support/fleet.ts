@@ -13,7 +13,9 @@ import {
   type HostStatus,
   type MachineFacts,
   type Need,
+  type Obstacle,
   Operator,
+  type Services,
 } from '@lockstep/reboot-coordinator';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, type OwnProcess } from '../../../../test/support/contenders.ts';
@@ -32,6 +34,9 @@ export interface MachineHabits {
   undrains: () => Promise<HookResult> | HookResult;
   checks: () => CheckResult;
   isReady: () => CheckResult;
+  obstacle: Obstacle | undefined;
+  /** The services that run. A reboot leaves them as they are. */
+  services: readonly string[];
   /** The result of a reboot request. A refusal with `times` ends after so many requests. */
   reboots: 'does' | 'ignores' | { readonly refused: string; readonly times?: number };
   /** Returns the version that runs after a boot, for rollbacks. */
@@ -101,6 +106,8 @@ export class Machine implements Host, ObservedMachine {
       undrains: () => done,
       checks: () => ({ isGreen: true }),
       isReady: () => ({ isGreen: true }),
+      obstacle: undefined,
+      services: [],
       reboots: 'does',
       boots: undefined,
       hasHardwareId: true,
@@ -293,6 +300,19 @@ export class Machine implements Host, ObservedMachine {
     const { installed } = this.habits;
     if (installed === this.running) return { needed: 'no' };
     return { needed: 'yes', reason: `${installed} is installed`, target: installed };
+  }
+
+  async obstacle(): Promise<Obstacle | undefined> {
+    return this.habits.obstacle;
+  }
+
+  async services(): Promise<Services> {
+    return { names: this.habits.services };
+  }
+
+  async checkServices(names: readonly string[]): Promise<CheckResult> {
+    const dead = names.filter((name) => !this.habits.services.includes(name));
+    return dead.length === 0 ? { isGreen: true } : { isGreen: false, why: `dead: ${dead}` };
   }
 
   async drain(): Promise<HookResult> {

@@ -1,4 +1,5 @@
 import type { Client } from '@lockstep/client';
+import type { Services } from '../../agent/host.ts';
 import { Operator } from '../../coordinator/operator.ts';
 import { groupSettings } from '../../description/policy.ts';
 import type { HostFacts } from '../../policy/slots.ts';
@@ -58,7 +59,9 @@ export async function* previewAgent(
   const need = await host.needsReboot(never);
   const target = need.needed === 'yes' ? need.target : undefined;
   const then = target === undefined ? '' : `, and then runs ${target}`;
-  yield finding('needed', need, `${need.needed}${then}`);
+  const outdated = need.needed === 'no' && need.outdated ? [`not patched: ${need.outdated}`] : [];
+  yield finding('needed', need, `${need.needed}${then}`, ...outdated);
+  yield* machineFindings(host);
   const isLast = await host.isLast(never);
   if (options.host.lastCommand !== undefined) {
     yield finding('last', isLast, isLast ? 'it reboots after the others of its group' : 'no');
@@ -88,6 +91,16 @@ export async function* previewAgent(
   const reason = need.needed === 'yes' ? need.reason : 'dry run';
   const wish = { reason, isLast, target };
   yield slotFinding(await operator.preview({ facts, wish }), need.needed === 'yes');
+}
+
+async function* machineFindings(host: LinuxHost): AsyncGenerator<Finding, void> {
+  const next = await host.nextVersion(never);
+  const unknown =
+    next.targetFault ?? 'set --target-command, or no pause of a version stops this host';
+  yield finding('next', next, next.target ?? `unknown: ${unknown}`);
+  const obstacle = await host.obstacle(never);
+  if (obstacle !== undefined)
+    yield finding('obstacle', obstacle, `no reboot for now: ${obstacle.why}`);
 }
 
 function finding(name: string, value: unknown, ...lines: readonly string[]): Finding {
@@ -137,7 +150,7 @@ async function runText(line: string, { env }: LinuxHostOptions): Promise<string>
 async function* policyFindings(
   operator: Operator,
   host: LinuxHost,
-  { id, group }: AgentPreviewOptions,
+  { id, group, host: options }: AgentPreviewOptions,
 ): AsyncGenerator<Finding, void> {
   const policy = (await operator.groups()).get(group);
   const settings = policy === undefined ? [] : groupSettings(policy);
@@ -145,7 +158,20 @@ async function* policyFindings(
   yield finding('policy', policy ?? null, ...(rules.length === 0 ? ['not declared'] : rules));
   const extra = (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
   const checks = await host.check(extra, never);
-  yield finding('checks', checks, checks.isGreen ? 'green' : `red: ${checks.why}`);
+  const hasChecks = extra.length > 0 || (options.checks ?? []).length > 0;
+  if (!checks.isGreen || hasChecks) {
+    yield finding('checks', checks, checks.isGreen ? 'green' : `red: ${checks.why}`);
+    return;
+  }
+  const services = await host.services(never);
+  yield finding('checks', { ...checks, services }, servicesText(services));
+}
+
+function servicesText(services: Services): string {
+  if ('fault' in services) return `cannot tell which services run: ${services.fault}`;
+  return services.names.length === 0
+    ? 'no checks: nothing notices if an update breaks this host; add one with --check'
+    : `after a reboot, these services must run again: ${services.names.join(', ')}`;
 }
 
 function slotFinding(status: HostStatus, isNeeded: boolean): Finding {

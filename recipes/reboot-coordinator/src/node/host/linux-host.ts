@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { release } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  type Abilities,
   type CheckResult,
   type HookFacts,
   type HookResult,
@@ -11,11 +10,13 @@ import {
   type MachineFacts,
   type Need,
   type NextVersion,
+  type Obstacle,
+  type OnWait,
+  type Services,
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { isObject } from '../../policy/shapes.ts';
-import { belowRoot } from './below-root.ts';
 import {
   type Check,
   type CheckContext,
@@ -24,13 +25,17 @@ import {
   parseStoredCheck,
   runChecks,
 } from './checks.ts';
+import { hasPath } from './host-files.ts';
+import { whyInhibited } from './inhibitors.ts';
+import { type Kernels, olderKernelText, readKernels, runningKernel } from './kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { disabledService } from './own-service.ts';
+import { packageObstacle } from './packages.ts';
 import { findRivals } from './rivals.ts';
-import { durationText, oneLine } from './sentence.ts';
+import { durationText, namesText, oneLine } from './sentence.ts';
+import { checkServices, runningServices } from './services.ts';
 import {
   type CommandEnd,
-  type CommandOptions,
   failureOf,
   firstLine,
   hasAnswered,
@@ -39,6 +44,8 @@ import {
 } from './shell-command.ts';
 import { readSmallFile, writeSmallFile } from './small-file.ts';
 import { askAll, autoSources, type Source } from './sources.ts';
+import { hasSystemd, type SystemContext, whyBooting } from './systemd.ts';
+import { awaitUsers, loggedIn } from './users.ts';
 
 /** Options of a {@link LinuxHost}. Commands are run by `sh`. Times are in milliseconds, at most 24 days. */
 export interface LinuxHostOptions {
@@ -48,7 +55,10 @@ export interface LinuxHostOptions {
   readonly sourceTimeoutMs?: number | undefined;
   /** A command that prints the running version in the first line. Default: the kernel release. */
   readonly versionCommand?: string | undefined;
-  /** A command whose first line is the version that the host will run after the reboot. */
+  /**
+   * A command whose first line is the version that the host will run after the reboot. Default, unless there is a
+   * `versionCommand`: the kernel that the boot loader will start.
+   */
   readonly targetCommand?: string | undefined;
   /** A command that exits with 0 while the other hosts of the group must reboot before this one. */
   readonly lastCommand?: string | undefined;
@@ -58,7 +68,7 @@ export interface LinuxHostOptions {
   readonly hookTimeoutMs?: number | undefined;
   /** The time from SIGTERM to SIGKILL. Default 5 s. */
   readonly hookGraceMs?: number | undefined;
-  /** Health checks, in the format of `parseCheck`. */
+  /** Health checks, in the format of `parseCheck`. Without any, the services that ran before a reboot must run after it. */
   readonly checks?: readonly string[] | undefined;
   /** Checks that must be green before the undrain. */
   readonly readyChecks?: readonly string[] | undefined;
@@ -120,6 +130,7 @@ export class LinuxHost implements Host {
   readonly #log: (line: string) => void;
   #bootId: string | undefined;
   #isDrained = false;
+  #hasBooted = false;
 
   /** @throws {PolicyError} if a check, a command or a time is invalid. */
   constructor(options: LinuxHostOptions = {}) {
@@ -156,24 +167,72 @@ export class LinuxHost implements Host {
   /** Returns the running version; `unknownVersion` if the version command fails. */
   async version(): Promise<string> {
     const { versionCommand } = this.#options;
-    if (versionCommand === undefined) return release();
+    if (versionCommand === undefined) return runningKernel(this.#root);
     return (
       (await this.#runVersionCommand('version', versionCommand, never)).version ?? unknownVersion
     );
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
-    const context = { root: this.#root, env: this.#env, signal };
+    const context = this.#system(signal);
     const sources = this.#options.sources ?? (await autoSources(context));
     const timeoutMs = this.#times.sourceTimeoutMs;
     const need = await askAll(sources, { ...context, timeoutMs });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
-    return need.needed === 'yes' ? { ...need, ...(await this.nextVersion(signal)) } : need;
+    if (need.needed === 'yes') return { ...need, ...(await this.nextVersion(signal)) };
+    const kernels = need.needed === 'no' ? await this.#kernels() : undefined;
+    const outdated = kernels && olderKernelText(kernels);
+    return outdated === undefined ? need : { needed: 'no', outdated };
+  }
+
+  async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
+    const ofPackages = await packageObstacle(this.#root);
+    const why = ofPackages === undefined ? await this.#whyBooting(signal) : undefined;
+    return why === undefined ? ofPackages : { cause: 'booting', why };
+  }
+
+  async #whyBooting(signal: AbortSignal): Promise<string | undefined> {
+    const system = this.#system(signal);
+    if (this.#hasBooted || !(await hasSystemd(system))) return undefined;
+    const why = await whyBooting(system);
+    this.#hasBooted = why === undefined;
+    return why;
+  }
+
+  async #kernels(): Promise<Kernels | undefined> {
+    // Such a boot id changes without a reboot of this machine's kernel, as in a rehearsal.
+    if (this.#options.bootIdFile !== undefined && this.#root === '/') return undefined;
+    return readKernels(this.#root);
+  }
+
+  async #nextKernel(): Promise<string | undefined> {
+    return this.#options.versionCommand === undefined ? (await this.#kernels())?.next : undefined;
+  }
+
+  async abilities(): Promise<Abilities> {
+    const hasOwnChecks = this.#checks.length > 0;
+    return {
+      knowsTarget: (this.#options.targetCommand ?? (await this.#nextKernel())) !== undefined,
+      hasChecks: hasOwnChecks || (await hasSystemd(this.#system(never))),
+    };
+  }
+
+  async services(signal: AbortSignal): Promise<Services> {
+    const system = this.#system(signal);
+    if (this.#checks.length > 0 || !(await hasSystemd(system))) return { names: [] };
+    return runningServices(system);
+  }
+
+  checkServices(names: readonly string[], signal: AbortSignal): Promise<CheckResult> {
+    return checkServices(names, this.#system(signal));
   }
 
   async nextVersion(signal: AbortSignal): Promise<NextVersion> {
     const { targetCommand } = this.#options;
-    if (targetCommand === undefined) return {};
+    if (targetCommand === undefined) {
+      const target = await this.#nextKernel();
+      return target === undefined ? {} : { target };
+    }
     const { version, fault } = await this.#runVersionCommand('target', targetCommand, signal);
     return version === undefined ? { targetFault: fault } : { target: version };
   }
@@ -197,22 +256,34 @@ export class LinuxHost implements Host {
     return !isKnown || end.code === 0;
   }
 
-  async drain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
+  async drain(facts: HookFacts, signal: AbortSignal, onWait?: OnWait): Promise<HookResult> {
     const { rebootCommand, dryRun } = this.#options;
     const warning = await this.disabledService(signal);
     if (warning !== undefined) this.#log(warning);
     if (rebootCommand === undefined && dryRun !== true) {
-      const inhibitor = await blockingInhibitor(this.#systemOptions(signal));
-      if (inhibitor !== undefined) return inhibited(inhibitor);
-      const users = await warnUsers(this.#times.userGraceMs, this.#systemOptions(signal));
-      if (users.length > 0) this.#log(`logged-in users were warned: ${users.join('; ')}`);
+      const why = await whyInhibited(this.#system(signal));
+      if (why !== undefined) return { isDone: false, why };
+      await this.#awaitUsers(signal, onWait);
       if (signal.aborted) return { isDone: false, why: 'aborted' };
     }
     if (this.#options.drainCommand !== undefined) await this.#keepDrained(true);
     return this.#runHook('drain', this.#options.drainCommand, facts, signal);
   }
 
-  isReady(signal: AbortSignal): Promise<CheckResult> {
+  async #awaitUsers(signal: AbortSignal, onWait: OnWait | undefined): Promise<void> {
+    const options = { ...this.#hookOptions(signal), env: { ...this.#env, LC_ALL: 'C' } };
+    const users = await loggedIn(options);
+    if (users.length === 0) return;
+    const ms = this.#times.userGraceMs;
+    this.#log(`logged-in users were warned: ${users.join('; ')}`);
+    await onWait?.({ what: `logged-in users to leave (${namesText(users)})`, ms });
+    await awaitUsers(ms, options);
+    await onWait?.(undefined);
+  }
+
+  async isReady(signal: AbortSignal): Promise<CheckResult> {
+    const why = await this.#whyBooting(signal);
+    if (why !== undefined) return { isGreen: false, why };
     return runChecks(this.#readyChecks, this.#checkContext(signal));
   }
 
@@ -235,7 +306,8 @@ export class LinuxHost implements Host {
 
   async check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult> {
     const own = new Set(this.#checks.map(({ text }) => text));
-    const faults: string[] = [];
+    const booting = await this.#whyBooting(signal);
+    const faults = booting === undefined ? [] : [booting];
     // The policy may contain check kinds that this version of the agent does not support. Report those as red.
     const more = [...new Set(extra)].flatMap((text) => {
       if (own.has(text)) return [];
@@ -262,8 +334,8 @@ export class LinuxHost implements Host {
     if (dryRun) return this.#logDryRun('reboot', line, facts);
     this.#log(`reboot: ${line}`);
     // `systemctl --check-inhibitors=yes` would also refuse for each logged-in user.
-    const inhibitor = await blockingInhibitor(this.#systemOptions(signal));
-    if (inhibitor !== undefined) return inhibited(inhibitor);
+    const why = await whyInhibited(this.#system(signal));
+    if (why !== undefined) return { isDone: false, why };
     const env = {
       ...this.#environment('reboot', facts),
       // A soft reboot keeps the kernel and the boot id, so the host would not count as rebooted.
@@ -275,7 +347,7 @@ export class LinuxHost implements Host {
 
   /** Returns whether logind has scheduled a shutdown, as `shutdown -r +10` makes it do. */
   async isGoingDown(): Promise<boolean> {
-    return belowRoot(this.#root, '/run/systemd/shutdown/scheduled').then(existsSync, () => false);
+    return hasPath(this.#root, '/run/systemd/shutdown/scheduled');
   }
 
   async #keepReboot({ grant }: HookFacts): Promise<void> {
@@ -291,12 +363,12 @@ export class LinuxHost implements Host {
 
   /** Returns a warning for each other program that may reboot this host. */
   rivals(signal: AbortSignal = never): Promise<readonly string[]> {
-    return findRivals({ root: this.#root, env: this.#env, signal });
+    return findRivals(this.#system(signal));
   }
 
   /** Returns a warning if nothing starts this agent after a reboot, see `disabledService`. */
   disabledService(signal: AbortSignal = never): Promise<string | undefined> {
-    return disabledService({ root: this.#root, env: this.#env, signal }, process.pid);
+    return disabledService(this.#system(signal), process.pid);
   }
 
   async #runHook(
@@ -337,8 +409,8 @@ export class LinuxHost implements Host {
     return { env, timeoutMs: this.#times.checkTimeoutMs, signal, keyCheck };
   }
 
-  #systemOptions(signal: AbortSignal) {
-    return { ...this.#hookOptions(signal), env: { ...this.#env, LC_ALL: 'C' } };
+  #system(signal: AbortSignal): SystemContext {
+    return { root: this.#root, env: this.#env, signal };
   }
 
   #hookOptions(signal: AbortSignal) {
@@ -374,10 +446,6 @@ function isKilled({ code = 0, how }: CommandEnd): boolean {
   return how.startsWith('signal') || code > 128;
 }
 
-function inhibited(lock: string): HookResult {
-  return { isDone: false, why: `an inhibitor lock forbids the reboot: ${lock}` };
-}
-
 function systemctlFailure(end: CommandEnd): string {
   const instead = 'set a command that reboots this host with --reboot-command';
   if (end.how.startsWith('there is no program')) {
@@ -399,67 +467,6 @@ function checkedTimes(options: LinuxHostOptions): Times {
     times[name] = ms;
   }
   return times;
-}
-
-/** Returns the inhibitor lock that forbids a reboot, as `systemd-inhibit` prints it. */
-async function blockingInhibitor(options: CommandOptions): Promise<string | undefined> {
-  const list = ['systemd-inhibit', '--list', '--no-legend', '--no-pager'];
-  const { output } = await runProgram(list, options);
-  const blocking = output.split('\n').find((line) => /\bshutdown\b.*\bblock\s*$/.test(line));
-  return blocking === undefined ? undefined : oneLine(blocking.replaceAll(/\s+/g, ' '), 200);
-}
-
-/**
- * Sends a message to the users who are logged in, and waits for the grace time, or until all have left.
- * @returns the users at first, each with the terminal.
- */
-async function warnUsers(graceMs: number, options: CommandOptions): Promise<string[]> {
-  const users = await loggedIn(options);
-  if (users.length === 0) return users;
-  const message = `This host will reboot for an update in ${durationText(graceMs)}. Save your work and log out.`;
-  await runProgram(['wall', message], options);
-  const until = performance.now() + graceMs;
-  for (let left = graceMs; left > 0; left = until - performance.now()) {
-    const { signal } = options;
-    await sleep(Math.min(left, pollMs), undefined, { signal }).catch(() => {});
-    if (signal?.aborted || (await loggedIn(options)).length === 0) break;
-  }
-  return users;
-}
-
-const pollMs = 5_000;
-
-/**
- * Returns the users who are logged in. logind knows sessions without a terminal, and systems without utmp, where `who`
- * prints nothing; `who` knows logins without PAM, and systems without logind.
- */
-async function loggedIn(options: CommandOptions): Promise<string[]> {
-  const sessions = await logindSessions(options);
-  return sessions.length > 0 ? sessions : linesOf(await runProgram(['who'], options));
-}
-
-async function logindSessions(options: CommandOptions): Promise<string[]> {
-  const listed = linesOf(await runProgram(['loginctl', 'list-sessions', '--no-legend'], options));
-  if (listed.length === 0) return [];
-  const ids = listed.map((line) => line.split(' ')[0] ?? '');
-  // The columns of the list depend on the version of systemd.
-  const properties = ['Id', 'Name', 'TTY', 'Class', 'State'].map((name) => `--property=${name}`);
-  const shown = await runProgram(['loginctl', 'show-session', ...properties, ...ids], options);
-  // A session may have ended since. Then take all for users; the next poll tells.
-  if (shown.code !== 0) return listed;
-  return shown.output.split(/^(?=Id=)/m).flatMap((text) => {
-    const property = (name: string): string =>
-      new RegExp(`^${name}=(.*)$`, 'm').exec(text)?.[1] ?? '';
-    const isUser = !notUsers.test(property('Class')) && property('State') !== 'closing';
-    return isUser ? [oneLine(`${property('Name')} ${property('TTY')}`, 100)] : [];
-  });
-}
-
-/** Classes of sessions of service managers, cron jobs and login screens. */
-const notUsers = /^(manager|background|greeter|lock-screen|none)/;
-
-function linesOf({ output }: CommandEnd): string[] {
-  return output.split('\n').flatMap((line) => (line.trim() === '' ? [] : [oneLine(line, 100)]));
 }
 
 type LastReboot = NonNullable<MachineFacts['lastReboot']>;

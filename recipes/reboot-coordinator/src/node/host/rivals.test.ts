@@ -115,3 +115,23 @@ test('findRivals reports kured when its pod has log files', async (t) => {
   root.write('var/log/pods/kube-system_kured-5v9xk_0d1e/kured/0.log');
   assert.match(await rivalsOf(root), /kured/);
 });
+
+test('needrestart is reported if it restarts services by itself, as it does by default on Ubuntu 24.04', async (t) => {
+  const root = new FakeRoot(t);
+  const { signal } = new AbortController();
+  const isFound = async () =>
+    (await findRivals({ root: root.path, env: root.bareEnv, signal }))
+      .join()
+      .startsWith('needrestart');
+  const hook = (option: string) =>
+    `DPkg::Post-Invoke {"/usr/lib/needrestart/apt-pinvoke${option} || true"; };`;
+  root.write('etc/needrestart/needrestart.conf', "#$nrconf{restart} = 'a';\n");
+  root.write('etc/apt/apt.conf.d/99needrestart', hook(''));
+  assert.equal(await isFound(), false);
+  root.write('etc/apt/apt.conf.d/99needrestart', hook(' -m u'));
+  assert.equal(await isFound(), true);
+  root.write('etc/needrestart/conf.d/a.conf', "$nrconf{restart} = 'l';\n");
+  assert.equal(await isFound(), false);
+  root.write('etc/needrestart/conf.d/b.conf', '$nrconf{restart} = "a";\n');
+  assert.equal(await isFound(), true);
+});

@@ -1,24 +1,19 @@
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { namesIn, textOf } from './host-files.ts';
 import { runProgram } from './shell-command.ts';
-import { readSmallFile } from './small-file.ts';
+import type { SystemContext } from './systemd.ts';
 
-export interface RivalContext {
-  /** The directory below which system files are read. */
-  readonly root: string;
-  readonly env: NodeJS.ProcessEnv;
-  readonly signal: AbortSignal;
-}
+export interface RivalContext extends SystemContext {}
 
 const systemctlMs = 10_000;
 
 /**
- * Returns a warning for each other program that may reboot this host, with how to switch it off. Detects only the
+ * Returns a warning for each other program that may reboot this host or restart its services, with how to switch it off. Detects only the
  * common programs. Never rejects.
  */
 export async function findRivals(context: RivalContext): Promise<readonly string[]> {
   const found = await Promise.all([
     unattendedUpgrades(context),
+    needrestart(context),
     dnfAutomatic(context),
     locksmith(context),
     rebootmgr(context),
@@ -31,12 +26,12 @@ export async function findRivals(context: RivalContext): Promise<readonly string
 async function unattendedUpgrades({ root }: RivalContext): Promise<string | undefined> {
   const folder = 'etc/apt/apt.conf.d';
   // apt ignores files with other names, such as backup copies.
-  const parts = (await namesIn(join(root, folder))).filter((name) =>
+  const parts = (await namesIn(root, folder)).filter((name) =>
     /^[\w-]+$|^[\w-][\w.-]*\.conf$/.test(name),
   );
   let by: string | undefined;
   // apt reads the files in this order, and the last value applies.
-  for (const path of [...parts.sort().map((name) => `${folder}/${name}`), 'etc/apt/apt.conf']) {
+  for (const path of [...parts.map((name) => `${folder}/${name}`), 'etc/apt/apt.conf']) {
     for (const value of automaticReboots(await textOf(root, path))) {
       by = /^(1|yes|true|with|on|enable)$/i.test(value) ? path : undefined;
     }
@@ -50,6 +45,22 @@ function automaticReboots(text: string): string[] {
   const bare = text.replace(/("[^"\n]*")|\/\*[\s\S]*?\*\/|\/\/[^\n]*|#[^\n]*/g, '$1');
   const found = bare.matchAll(/(?:^|[\s{;:])Automatic-Reboot\s+"?(\w+)"?\s*;/gi);
   return [...found].map(([, value = '']) => value);
+}
+
+async function needrestart({ root }: RivalContext): Promise<string | undefined> {
+  const texts = [
+    await textOf(root, 'etc/needrestart/needrestart.conf'),
+    ...(await textsIn(root, 'etc/needrestart/conf.d', '.conf')),
+  ];
+  const modes = texts
+    .join('\n')
+    .matchAll(/^\s*\$nrconf\{['"]?restart['"]?\}\s*=\s*(?:q\(|['"])(\w)/gm);
+  // Since Ubuntu 24.04, this option of the hook makes "automatic" the default.
+  const hook = await textOf(root, 'etc/apt/apt.conf.d/99needrestart');
+  const mode = [...modes].at(-1)?.[1] ?? (/^[^#\n]*apt-pinvoke -m u/m.test(hook) ? 'a' : 'i');
+  return mode === 'a'
+    ? `needrestart restarts services after updates, on all hosts at once and without a slot: write $nrconf{restart} = 'l'; to /etc/needrestart/conf.d/lockstep.conf`
+    : undefined;
 }
 
 async function dnfAutomatic(context: RivalContext): Promise<string | undefined> {
@@ -101,7 +112,7 @@ async function zincati(context: RivalContext): Promise<string | undefined> {
 /** kured runs in a Kubernetes pod, so only its log files are visible on the host. */
 async function kured({ root }: RivalContext): Promise<string | undefined> {
   const folders = ['var/log/pods', 'var/log/containers'];
-  const names = (await Promise.all(folders.map((folder) => namesIn(join(root, folder))))).flat();
+  const names = (await Promise.all(folders.map((folder) => namesIn(root, folder)))).flat();
   const isFound = names.some((name) => /(^|_)kured-/.test(name));
   return isFound
     ? 'kured seems to run here (there are logs of its pod) and may reboot this host: delete its DaemonSet, or keep it off this node'
@@ -125,23 +136,15 @@ async function isEnabled(unit: string, context: RivalContext): Promise<boolean> 
 
 async function isLinked(unit: string, root: string): Promise<boolean> {
   for (const folder of ['etc/systemd/system', 'usr/lib/systemd/system']) {
-    const wants = (await namesIn(join(root, folder))).filter((name) => name.endsWith('.wants'));
-    const names = await Promise.all(wants.map((name) => namesIn(join(root, folder, name))));
+    const wants = (await namesIn(root, folder)).filter((name) => name.endsWith('.wants'));
+    const names = await Promise.all(wants.map((name) => namesIn(root, `${folder}/${name}`)));
     if (names.flat().includes(unit)) return true;
   }
   return false;
 }
 
-function namesIn(folder: string): Promise<string[]> {
-  return readdir(folder).catch(() => []);
-}
-
 /** Returns the texts of the files with this extension, sorted by their names. */
 async function textsIn(root: string, folder: string, extension: string): Promise<string[]> {
-  const names = (await namesIn(join(root, folder))).filter((name) => name.endsWith(extension));
-  return Promise.all(names.sort().map((name) => textOf(root, `${folder}/${name}`)));
-}
-
-async function textOf(root: string, path: string): Promise<string> {
-  return (await readSmallFile(join(root, path)).catch(() => undefined)) ?? '';
+  const names = (await namesIn(root, folder)).filter((name) => name.endsWith(extension));
+  return Promise.all(names.map((name) => textOf(root, `${folder}/${name}`)));
 }

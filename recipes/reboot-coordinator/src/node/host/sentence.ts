@@ -13,3 +13,9 @@ export function durationText(ms: number): string {
   if (ms >= 60_000 && ms % 60_000 === 0) return `${ms / 60_000} min`;
   return ms >= 1_000 && ms % 100 === 0 ? `${ms / 1_000} s` : `${ms} ms`;
 }
+
+/** Lists the first five names: `a, b, c, d, e and 2 more`. */
+export function namesText(names: readonly string[]): string {
+  const shown = oneLine(names.slice(0, 5).join(', '), 300);
+  return names.length > 5 ? `${shown} and ${names.length - 5} more` : shown;
+}

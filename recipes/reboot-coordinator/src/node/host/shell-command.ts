@@ -1,3 +1,5 @@
+import { access, constants } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type Exit, exitText, killedMsMax, ProcessGroup } from '@lockstep/client/internal/node';
 import { durationText, oneLine } from './sentence.ts';
@@ -9,6 +11,8 @@ export interface CommandOptions {
   /** The time from SIGTERM to SIGKILL, in milliseconds. Default 5 s. */
   readonly graceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** How much of standard output to keep. Default 4 KiB. */
+  readonly outputBytesMax?: number | undefined;
 }
 
 export interface CommandEnd {
@@ -19,7 +23,7 @@ export interface CommandEnd {
   readonly code: number | undefined;
   /** "exit code 3", "signal SIGKILL", "timeout after 10 min", "aborted", `there is no program "x"`. */
   readonly how: string;
-  /** The first 4 KiB of standard output. */
+  /** The beginning of standard output. */
   readonly output: string;
   /** The last 4 KiB of standard error. */
   readonly errors: string;
@@ -42,13 +46,13 @@ export function runShell(line: string, options: CommandOptions): Promise<Command
  */
 export async function runProgram(
   words: readonly string[],
-  { env, timeoutMs, graceMs = graceMsDefault, signal }: CommandOptions,
+  { env, timeoutMs, graceMs = graceMsDefault, signal, outputBytesMax }: CommandOptions,
 ): Promise<CommandEnd> {
   if (signal?.aborted)
     return { code: undefined, how: 'aborted', output: '', errors: '', lastWords: '' };
   const group = new ProcessGroup(words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   const { child, exited } = group;
-  const output = new CapturedOutput(child?.stdout);
+  const output = new CapturedOutput(child?.stdout, outputBytesMax);
   const errors = new CapturedOutput(child?.stderr);
   const closed = new Promise<void>((resolve) =>
     child ? child.once('close', () => resolve()) : resolve(),
@@ -91,6 +95,14 @@ export function firstLine({ output }: CommandEnd): string | undefined {
   return line === undefined ? undefined : oneLine(line, 200);
 }
 
+export async function isOnPath(program: string, env: NodeJS.ProcessEnv): Promise<boolean> {
+  const folders = (env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
+  const found = await Promise.allSettled(
+    folders.map((folder) => access(join(folder, program), constants.X_OK)),
+  );
+  return found.some(({ status }) => status === 'fulfilled');
+}
+
 function howOf(file: string, exit: Exit): string {
   return exit.error?.code === 'ENOENT' ? `there is no program "${file}"` : exitText(file, exit);
 }
@@ -126,12 +138,14 @@ async function waitAtMost(promise: Promise<unknown>, ms: number): Promise<void> 
 
 const bytesMax = 4096;
 
-/** Keeps only the first and the last 4 KiB of a stream, so that memory use is limited. */
+/** Keeps only the beginning and the last 4 KiB of a stream, so that memory use is limited. */
 class CapturedOutput {
   #head: Buffer = Buffer.alloc(0);
   #tail: Buffer = Buffer.alloc(0);
+  readonly #headBytesMax: number;
 
-  constructor(stream: Readable | null | undefined) {
+  constructor(stream: Readable | null | undefined, headBytesMax = bytesMax) {
+    this.#headBytesMax = headBytesMax;
     stream?.on('data', (chunk: Buffer) => this.#add(chunk));
     stream?.on('error', () => {}); // The output up to the error is kept.
   }
@@ -145,9 +159,8 @@ class CapturedOutput {
   }
 
   #add(chunk: Buffer): void {
-    if (this.#head.length < bytesMax) {
-      this.#head = Buffer.concat([this.#head, chunk.subarray(0, bytesMax - this.#head.length)]);
-    }
+    const room = this.#headBytesMax - this.#head.length;
+    if (room > 0) this.#head = Buffer.concat([this.#head, chunk.subarray(0, room)]);
     // Copy the bytes: a view would keep the whole chunk in memory.
     this.#tail = Buffer.concat([this.#tail, chunk.subarray(-bytesMax)]);
     if (this.#tail.length > bytesMax) this.#tail = Buffer.from(this.#tail.subarray(-bytesMax));

@@ -2,14 +2,15 @@ import { constants } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-const bytesMax = 64 * 1024;
-
 /**
- * Returns the first 64 KiB of a file; undefined if the file does not exist.
+ * Returns the beginning of a file, by default 64 KiB; undefined if the file does not exist.
  *
  * @throws {Error} if the path cannot be read or is not a regular file.
  */
-export async function readSmallFile(path: string): Promise<string | undefined> {
+export async function readSmallFile(
+  path: string,
+  bytesMax = 64 * 1024,
+): Promise<string | undefined> {
   // Without O_NONBLOCK, opening a named pipe would wait for a writer.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((error) => {
     if (error.code === 'ENOENT') return undefined;
@@ -18,7 +19,7 @@ export async function readSmallFile(path: string): Promise<string | undefined> {
   if (file === undefined) return undefined;
   try {
     if (!(await file.stat()).isFile()) throw new Error(`${path} is not a regular file`);
-    const buffer = Buffer.alloc(bytesMax);
+    const buffer = Buffer.allocUnsafe(bytesMax);
     const { bytesRead } = await file.read(buffer, 0, bytesMax, 0);
     return buffer.toString('utf8', 0, bytesRead);
   } finally {

@@ -1,10 +1,18 @@
-import { access, constants } from 'node:fs/promises';
-import { delimiter, isAbsolute, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
 import type { Need } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { belowRoot } from './below-root.ts';
+import { hasPath, textOf } from './host-files.ts';
 import { oneLine } from './sentence.ts';
-import { type CommandEnd, failureOf, firstLine, runProgram, runShell } from './shell-command.ts';
+import {
+  type CommandEnd,
+  failureOf,
+  firstLine,
+  isOnPath,
+  runProgram,
+  runShell,
+} from './shell-command.ts';
 import { readSmallFile } from './small-file.ts';
 
 export interface SourceContext {
@@ -70,6 +78,9 @@ export const needsRestartingSource: Source = {
   async ask(context) {
     const env = { ...context.env, LC_ALL: 'C' };
     const name = 'needs-restarting';
+    if (!(await isOnPath(name, env))) {
+      return unknown(`${name}: there is no program "${name}": install yum-utils, or set --source`);
+    }
     let end = await runProgram([name, '-q', '-r'], { ...context, env });
     // The programs of SUSE and of yum have no -q, and exit with 2 for an unknown option.
     if (end.code === 2) end = await runProgram([name, '-r'], { ...context, env });
@@ -138,7 +149,7 @@ export function parseSource(text: string): Source {
 }
 
 /**
- * Returns the default sources: the files of Debian and SUSE, which are cheap to check on any host, and the installed
+ * Returns the default sources: the files of Debian and SUSE, which are cheap to check on any host, and the
  * tool of the package manager.
  */
 export async function autoSources({
@@ -146,9 +157,13 @@ export async function autoSources({
   env,
 }: Pick<SourceContext, 'root' | 'env'>): Promise<readonly Source[]> {
   const files = [debianSource, suseSource];
-  if (await exists(join(root, 'run/ostree-booted'))) return [...files, rpmOstreeSource];
-  const isInstalled = await isOnPath('needs-restarting', env);
-  return isInstalled ? [...files, needsRestartingSource] : files;
+  if (await hasPath(root, '/run/ostree-booted')) return [...files, rpmOstreeSource];
+  // These systems write neither file, so without the program nothing would ever ask for a reboot.
+  const isLikeRhel = /^ID(?:_LIKE)?=.*\b(?:rhel|fedora)\b/m.test(
+    await textOf(root, '/etc/os-release'),
+  );
+  const isUsed = isLikeRhel || (await isOnPath('needs-restarting', env));
+  return isUsed ? [...files, needsRestartingSource] : files;
 }
 
 /** Runs all sources concurrently. `yes` takes precedence over `unknown`, and `unknown` over `no`. */
@@ -195,7 +210,7 @@ async function firstExisting(root: string, paths: readonly string[]): Promise<Fo
       return { need: unknown(`cannot read ${path}: ${(error as Error).message}`) };
     }
   }
-  return { need: (await exists(root)) ? no : unknown(`there is no directory ${root}`) };
+  return { need: existsSync(root) ? no : unknown(`there is no directory ${root}`) };
 }
 
 const packagesShown = 10;
@@ -208,19 +223,4 @@ async function packagesOf(root: string, path: string): Promise<string> {
   const more = names.length - packagesShown;
   const shown = oneLine(names.slice(0, packagesShown).join(', '), 400);
   return more > 0 ? `${shown} and ${more} more` : shown;
-}
-
-async function isOnPath(program: string, env: NodeJS.ProcessEnv): Promise<boolean> {
-  const folders = (env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
-  const found = await Promise.all(
-    folders.map((folder) => exists(join(folder, program), constants.X_OK)),
-  );
-  return found.includes(true);
-}
-
-function exists(path: string, mode: number = constants.F_OK): Promise<boolean> {
-  return access(path, mode).then(
-    () => true,
-    () => false,
-  );
 }

@@ -5,6 +5,7 @@ import { isQuarantined } from '../../policy/fleet-host.ts';
 import { hostStates } from '../../policy/records.ts';
 import { policyDefaults } from '../../policy/settings.ts';
 import { standstillOf } from '../../policy/standstill.ts';
+import { needsPerson } from '../../policy/unknown-need.ts';
 import type { FleetLockAnswered } from './fleetlock-handler.ts';
 
 /** The values of the metrics. Metrics without a value are omitted. */
@@ -174,10 +175,12 @@ function addSilenceMetrics(page: Page, fleet: Fleet, what: Circumstances): void 
   const groups = [...fleet.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   page.gauge(
     'hosts_cannot_tell',
-    'Hosts whose sources cannot tell whether a reboot is needed.',
+    'Hosts that cannot tell whether they need a reboot, or ask for none although they run an older kernel.',
     groups.map(({ name, hosts }) => [
       `group="${escaped(name)}"`,
-      [...hosts.values()].filter(({ record }) => record.unknownNeed !== undefined).length,
+      [...hosts.values()].filter(
+        ({ record: { unknownNeed: need } }) => need && needsPerson(need, what.now),
+      ).length,
     ]),
   );
   page.gauge(

@@ -1,0 +1,123 @@
+import { pause } from '@lockstep/client';
+import type { HostRecord } from '../policy/records.ts';
+import { readOrder } from '../policy/shapes.ts';
+import { isByOrder, orderedReason, requested, withdrawn } from '../policy/slots.ts';
+import { type Doubt, doubted, unanswered } from '../policy/unknown-need.ts';
+import { orInvalid } from '../store/fleet-store.ts';
+import { type AgentContext, orderOf } from './context.ts';
+import type { Need, Obstacle } from './host.ts';
+
+/** How long the first answer of the sources may take before the need counts as unknown. */
+const firstAnswerMs = 1_000;
+
+/** What a poll has found. With an obstacle, the answers of the sources may be out of date in a moment. */
+type Finding = Need | ({ readonly needed: 'not now'; readonly isOrdered: boolean } & Obstacle);
+
+export interface UpdateHooks {
+  /** Logs a sentence, unless it was the last one. */
+  report(sentence: string): void;
+  /** Brings the rest of the record up to date. */
+  beforeRequest(isNeeded: boolean): Promise<void>;
+}
+
+/** Asks the host whether it needs a reboot, and keeps the request in its record up to date. */
+export class RequestUpdates {
+  #hasAnswer = false;
+
+  async run(own: HostRecord, context: AgentContext, hooks: UpdateHooks): Promise<void> {
+    const { record, until, store, settings, retryPause } = context;
+    const found = await this.#awaitFinding(own, context);
+    if (until.aborted) return;
+    if (found.needed === 'unknown' || found.needed === 'not now') {
+      const isObstacle = found.needed === 'not now';
+      await noteDoubt(isObstacle ? found : { why: found.why }, context);
+      // With an order, the need would not be unknown.
+      const isOrdered = isObstacle && found.isOrdered;
+      if (!isOrdered && isByOrder(record.latest?.request)) {
+        await record.change(({ record: now }) =>
+          now && isByOrder(now.request) ? withdrawn(now, store.clock.now()) : undefined,
+        );
+      }
+      const what = isObstacle ? 'no reboot for now' : 'cannot determine whether a reboot is needed';
+      return hooks.report(`${what}: ${found.why}`);
+    }
+    await hooks.beforeRequest(found.needed === 'yes');
+    const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
+    const outdated = found.needed === 'no' ? found.outdated : undefined;
+    // The host must never look patched in between: a new doubt is written before the request ends, and an old one ends last.
+    if (outdated !== undefined) await noteDoubt({ cause: 'outdated', why: outdated }, context);
+    const next = await record.change(({ record: now }) => {
+      if (now === undefined || now.grant !== undefined) return undefined;
+      const at = store.clock.now();
+      if (found.needed === 'no') return withdrawn(now, at);
+      return retryPause.applyTo(now, requested(now, { ...found, isLast }, at));
+    });
+    if (outdated !== undefined) return hooks.report(`not patched: ${outdated}`);
+    if (record.latest?.unknownNeed !== undefined) await noteDoubt(undefined, context);
+    if (next?.record.state === 'waiting' && own.state !== 'waiting') {
+      hooks.report(`reboot needed: ${next.record.request?.reason ?? ''}; waiting for a slot`);
+    }
+    if (next?.record.state === 'idle' && own.state === 'waiting') {
+      hooks.report('reboot no longer needed');
+    }
+  }
+
+  /** Asks the host. While its answer is late, the host must not count as patched. */
+  async #awaitFinding(own: HostRecord, context: AgentContext): Promise<Finding> {
+    const { record, until, store, settings } = context;
+    const answered = new AbortController();
+    const over = AbortSignal.any([answered.signal, until]);
+    const noting = async (): Promise<void> => {
+      const patienceMs = this.#hasAnswer ? Math.max(settings.pollMs, firstAnswerMs) : firstAnswerMs;
+      await pause(store.client.clock, patienceMs, over);
+      if (over.aborted) return;
+      await record.change(({ record: now }) =>
+        now === undefined || (now.unknownNeed ?? now.request) !== undefined
+          ? undefined
+          : doubted(now, unanswered, store.clock.now()),
+      );
+    };
+    const [found, noted] = await Promise.allSettled([
+      find(own, context).finally(() => answered.abort()),
+      noting(),
+    ]);
+    if (found.status === 'rejected') throw found.reason;
+    if (noted.status === 'rejected') throw noted.reason;
+    this.#hasAnswer = true;
+    return found.value;
+  }
+}
+
+async function find(own: HostRecord, context: AgentContext): Promise<Finding> {
+  const { store, settings, until } = context;
+  const order = await store.client.get(store.keys.now(own.id), { signal: until });
+  const isOrdered = order !== undefined;
+  const need = await settings.host.needsReboot(until);
+  // After the sources, because a package asks for the reboot before its installation has ended.
+  const obstacle = await obstacleFor(own, context);
+  if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
+  if (order === undefined || need.needed === 'yes') return need;
+  const reason = orderedReason(orInvalid(() => readOrder(order.value)));
+  // An ordered host boots into the installed version, too, which may be paused or untried.
+  return { needed: 'yes', reason, ...(await settings.host.nextVersion(until)) };
+}
+
+/**
+ * Returns what on the host speaks against a reboot now. An operator's order for this very host overrides all but a running
+ * installation, because a reboot may be the repair.
+ */
+export async function obstacleFor(
+  { id }: HostRecord,
+  context: AgentContext,
+): Promise<Obstacle | undefined> {
+  const obstacle = await context.settings.host.obstacle(context.until);
+  if (obstacle === undefined || obstacle.cause === 'installing') return obstacle;
+  return (await orderOf(id, context)) === undefined ? obstacle : undefined;
+}
+
+export async function noteDoubt(
+  doubt: Doubt | undefined,
+  { record, store }: AgentContext,
+): Promise<void> {
+  await record.change(({ record: now }) => now && doubted(now, doubt, store.clock.now()));
+}

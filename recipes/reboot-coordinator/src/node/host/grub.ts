@@ -1,0 +1,109 @@
+/** Finds the kernel that GRUB will start, from the files that `grub-mkconfig` and `grub-set-default` write. */
+import { hasPath, namesIn, textOf } from './host-files.ts';
+import { compareKernels } from './kernel-versions.ts';
+
+interface MenuItem {
+  /** The title and the id, by which `default` may name the item. */
+  readonly names: readonly string[];
+  /** The items of a submenu. */
+  readonly items: MenuItem[];
+  kernel?: string | undefined;
+}
+
+const configBytesMax = 4 * 1024 * 1024;
+
+/** Returns undefined if GRUB has not started this boot, or its default entry names no version of a kernel. */
+export async function grubKernel(root: string): Promise<string | undefined> {
+  const commandLine = await textOf(root, '/proc/cmdline');
+  if (commandLine !== '' && !commandLine.includes('BOOT_IMAGE=')) return undefined;
+  const config = await readConfig(root);
+  const environment =
+    (await textOf(root, '/boot/grub/grubenv')) || (await textOf(root, '/boot/grub2/grubenv'));
+  const variable = (name: string): string =>
+    new RegExp(`^${name}=(.*)$`, 'm').exec(environment)?.[1] ?? '';
+  const configured = defaultIn(config).replace(/\$\{?(\w+)\}?/g, (_, name) => variable(name));
+  let items = menuIn(config, await readBootEntries(root));
+  let item: MenuItem | undefined;
+  for (const name of (variable('next_entry') || configured).split('>')) {
+    // GRUB starts the first entry if the default does not exist.
+    item = items.find(({ names }, at) => name === String(at) || names.includes(name)) ?? items[0];
+    if (item === undefined || item.items.length === 0) break;
+    items = item.items;
+  }
+  return (item?.items[0] ?? item)?.kernel;
+}
+
+async function readConfig(root: string): Promise<string> {
+  // RHEL 8 keeps the file on the EFI partition, and has this link to it.
+  const ofEfi = (await hasPath(root, '/sys/firmware/efi')) ? ['/etc/grub2-efi.cfg'] : [];
+  for (const path of [...ofEfi, '/boot/grub/grub.cfg', '/boot/grub2/grub.cfg']) {
+    const text = await textOf(root, path, configBytesMax);
+    if (text !== '') return text;
+  }
+  return '';
+}
+
+/**
+ * Returns the value of `default` in an ordinary boot. The header of the file sets it first, unless there is a `next_entry`.
+ * Later assignments count unless they are conditional: those handle failed boots.
+ */
+function defaultIn(config: string): string {
+  let value: string | undefined;
+  let depth = 0;
+  for (const line of config.split('\n')) {
+    const [command, ...words] = wordsOf(line);
+    if (command === 'if' && words.at(-1) !== 'fi') depth++;
+    if (command === 'fi') depth--;
+    const [, assigned] = /^default=(.*)/.exec((command === 'set' ? words[0] : command) ?? '') ?? [];
+    if (assigned === undefined || assigned.includes('next_entry')) continue;
+    if (value === undefined || depth === 0) value = assigned;
+  }
+  return value ?? '0';
+}
+
+function menuIn(config: string, bootEntries: readonly MenuItem[]): MenuItem[] {
+  const menu: MenuItem = { names: [], items: [] };
+  // The blocks that contain the line, the innermost last. Functions are blocks too.
+  const open = [menu];
+  for (const line of config.split('\n')) {
+    const [command = '', ...words] = wordsOf(line);
+    const inner = open.at(-1) ?? menu;
+    if (words.at(-1) === '{') {
+      const idAt = words.findIndex((word) => word === '--id' || word === '$menuentry_id_option');
+      const names = words.filter((_, at) => at === 0 || at === idAt + 1);
+      const item: MenuItem = { names, items: [] };
+      if (command === 'menuentry' || command === 'submenu') inner.items.push(item);
+      open.push(item);
+    } else if (command === '}') open.pop();
+    else if (command === 'blscfg') inner.items.push(...bootEntries);
+    else if (/^linux(?:16|efi)?$/.test(command)) inner.kernel ??= kernelIn(words[0] ?? '');
+  }
+  return menu.items;
+}
+
+/** Returns the entries of the Boot Loader Specification, which RHEL uses, in the order of the menu: the newest first. */
+async function readBootEntries(root: string): Promise<MenuItem[]> {
+  const folder = '/boot/loader/entries';
+  const files = (await namesIn(root, folder)).filter((name) => name.endsWith('.conf'));
+  const entries = await Promise.all(
+    files.map(async (file) => {
+      const text = await textOf(root, `${folder}/${file}`);
+      const field = (name: string): string =>
+        new RegExp(`^${name}\\s+(.*?)\\s*$`, 'm').exec(text)?.[1] ?? '';
+      const names = [file.replace(/\.conf$/, ''), field('title'), field('id')].filter(Boolean);
+      return { names, items: [], kernel: kernelIn(field('linux')) };
+    }),
+  );
+  return entries.sort((a, b) => compareKernels(b.kernel ?? '', a.kernel ?? ''));
+}
+
+/** Returns `6.1.0-57-amd64` for `/boot/vmlinuz-6.1.0-57-amd64`. */
+export function kernelIn(path: string): string | undefined {
+  return /(?:^|\/)vmlinu[xz]-(\d[^/\s]*?)(?:\.efi\.signed)?$/.exec(path)?.[1];
+}
+
+/** Splits a line of GRUB's script into words, and removes their quotes. */
+function wordsOf(line: string): string[] {
+  const words = line.match(/(?:'[^']*'|"[^"]*"|\\.|[^\s'"\\;])+/g) ?? [];
+  return words.map((word) => word.replace(/'([^']*)'|"([^"]*)"|\\(.)/g, '$1$2$3'));
+}

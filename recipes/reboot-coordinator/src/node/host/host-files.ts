@@ -1,0 +1,29 @@
+/** Reads the files of a host whose root directory may be mounted elsewhere. A file that cannot be read counts as missing. */
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { belowRoot } from './below-root.ts';
+import { readSmallFile } from './small-file.ts';
+
+export function hasPath(root: string, path: string): Promise<boolean> {
+  return belowRoot(root, path).then(existsSync, () => false);
+}
+
+/** Returns the sorted names in a folder. */
+export async function namesIn(root: string, folder: string): Promise<string[]> {
+  const read = (path: string): Promise<string[]> => readdir(path);
+  return (
+    await belowRoot(root, folder)
+      .then(read)
+      .catch(() => [])
+  ).sort();
+}
+
+/** Returns the text of a file; the empty text if the file is missing. */
+export async function textOf(root: string, path: string, bytesMax?: number): Promise<string> {
+  const read = (found: string): Promise<string | undefined> => readSmallFile(found, bytesMax);
+  return (
+    (await belowRoot(root, path)
+      .then(read)
+      .catch(() => undefined)) ?? ''
+  );
+}

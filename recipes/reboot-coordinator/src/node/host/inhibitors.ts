@@ -1,0 +1,51 @@
+/** Inhibitor locks, with which programs ask logind to prevent a shutdown. systemd lets root pass them. */
+import { hasPath } from './host-files.ts';
+import { oneLine } from './sentence.ts';
+import { ask, type SystemContext, showUnits } from './systemd.ts';
+
+interface Inhibitor {
+  /** The operations that the lock prevents, separated by colons. */
+  readonly what: string;
+  readonly mode: string;
+  readonly text: string;
+}
+
+/** Returns why inhibitor locks forbid a reboot, or may do so; undefined if none does. */
+export async function whyInhibited(context: SystemContext): Promise<string | undefined> {
+  // systemd 239, which RHEL 8 has, knows no --no-legend.
+  const listed = await ask(['systemd-inhibit', '--list'], context);
+  if ('fault' in listed) {
+    if (!(await canHaveInhibitors(context))) return undefined;
+    return `cannot tell whether an inhibitor lock forbids the reboot (${listed.fault}): start systemd-logind.service, or set --reboot-command`;
+  }
+  const inhibitors = [...paragraphsIn(listed.value), ...rowsIn(listed.value)];
+  // Since systemd 257, `block-weak` is the mode that `block` was before.
+  const found = inhibitors.find(
+    ({ what, mode }) => /\bshutdown\b/.test(what) && /^block/.test(mode),
+  );
+  return found && `an inhibitor lock forbids the reboot: ${oneLine(found.text, 200)}`;
+}
+
+/** Programs take the locks over D-Bus, which a minimal system may lack. */
+async function canHaveInhibitors(context: SystemContext): Promise<boolean> {
+  if (!(await hasPath(context.root, '/run/systemd/system'))) return false;
+  const bus = await showUnits(['dbus.socket'], ['LoadState'], context);
+  return 'fault' in bus || bus.value[0]?.LoadState !== 'not-found';
+}
+
+/** Parses the list of systemd 239 and earlier, which has four lines for each lock. */
+function paragraphsIn(list: string): Inhibitor[] {
+  const found = list.matchAll(/^ *Who: .*\n *What: (.*)\n[\s\S]*?^ *Mode: (.*)$/gm);
+  return [...found].map(([text, what = '', mode = '']) => ({ what, mode, text }));
+}
+
+/** Parses the table of later versions. If a row does not fit its columns, any word of the row counts as an operation. */
+function rowsIn(list: string): Inhibitor[] {
+  const [head = ''] = /^WHO .*$/m.exec(list) ?? [];
+  const column = head.indexOf(' WHAT ');
+  return [...list.matchAll(/^.* (block|block-weak) *$/gm)].map(([text, mode = '']) => {
+    const isAligned = column > 0 && text.lastIndexOf(mode) === head.indexOf('MODE');
+    const what = isAligned ? (/^ (\S+)/.exec(text.slice(column))?.[1] ?? text) : text;
+    return { what, mode, text };
+  });
+}

@@ -1,0 +1,44 @@
+import { release } from 'node:os';
+import { grubKernel, kernelIn } from './grub.ts';
+import { hasPath, namesIn, textOf } from './host-files.ts';
+import { compareKernels, flavourOf } from './kernel-versions.ts';
+
+export interface Kernels {
+  readonly running: string;
+  /** The newest installed kernel of the running flavour. */
+  readonly newest: string;
+  /** The kernel that the boot loader will start, or else the newest. */
+  readonly next: string;
+}
+
+/** A container runs the kernel of another system, whatever it has installed. */
+const containerMarks = ['/run/systemd/container', '/run/.containerenv', '/.dockerenv'];
+
+/** Files that packages and people leave beside a kernel. */
+const copyEnding = /(?:\.(?:old|bak|orig|sig|hmac|dpkg-\w+|rpm\w+)|~)$/;
+
+export async function runningKernel(root: string): Promise<string> {
+  return (await textOf(root, '/proc/sys/kernel/osrelease')).trim() || release();
+}
+
+/** Returns undefined if the host does not boot a kernel from its `/boot`, as a container does not. */
+export async function readKernels(root: string): Promise<Kernels | undefined> {
+  for (const mark of containerMarks) if (await hasPath(root, mark)) return undefined;
+  const running = await runningKernel(root);
+  const installed = (await namesIn(root, '/boot'))
+    .flatMap((name) => (copyEnding.test(name) ? [] : (kernelIn(name) ?? [])))
+    .sort(compareKernels);
+  const newest = installed.findLast((kernel) => flavourOf(kernel) === flavourOf(running));
+  if (newest === undefined) return undefined;
+  const chosen = await grubKernel(root);
+  return { running, newest, next: installed.find((kernel) => kernel === chosen) ?? newest };
+}
+
+/** Returns why the host does not run its newest kernel, and what to do; undefined if it does. */
+export function olderKernelText({ running, newest, next }: Kernels): string | undefined {
+  if (compareKernels(running, newest) >= 0) return undefined;
+  const fact = `it runs the kernel ${running}, although ${newest} is installed`;
+  return compareKernels(next, running) > 0
+    ? `${fact}, and no source asks for a reboot: lockstep reboot now HOST`
+    : `${fact}, because its boot loader is set to start ${next}: change that setting, or remove ${newest}`;
+}

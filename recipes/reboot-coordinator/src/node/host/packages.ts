@@ -1,0 +1,93 @@
+/** Finds out whether dpkg or rpm is at work, or was interrupted. Takes no lock, so that no installation fails because of it. */
+import type { BigIntStats } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
+import type { Obstacle } from '../../agent/host.ts';
+import { belowRoot } from './below-root.ts';
+import { namesIn, textOf } from './host-files.ts';
+import { namesText, oneLine } from './sentence.ts';
+
+/** The files that these programs lock while they change packages. apt holds the first one between its runs of dpkg, too. */
+const lockFiles = [
+  { program: 'dpkg', path: '/var/lib/dpkg/lock-frontend' },
+  { program: 'dpkg', path: '/var/lib/dpkg/lock' },
+  { program: 'unattended-upgrades', path: '/run/unattended-upgrades.lock' },
+  { program: 'rpm', path: '/var/lib/rpm/.rpm.lock' },
+  { program: 'rpm', path: '/usr/lib/sysimage/rpm/.rpm.lock' },
+] as const;
+
+/** The states of dpkg(1) between "not installed" and "installed". */
+const unfinishedPackage =
+  /^Package: (.*)\n(?:.+\n)*?Status: \S+ \S+ (?:half-installed|unpacked|half-configured|triggers-\w+)$/gm;
+
+export async function packageObstacle(root: string): Promise<Obstacle | undefined> {
+  const installing = await installation(root);
+  if (installing !== undefined) return installing;
+  const why = await whyUnfinished(root);
+  if (why === undefined) return undefined;
+  // An installation may have begun meanwhile.
+  return (await installation(root)) ?? { cause: 'half-installed', why };
+}
+
+async function installation(root: string): Promise<Obstacle | undefined> {
+  // A container that has the files of the host may lack the host's /proc.
+  const locks = await belowRoot(root, '/proc/locks')
+    .then((path) => readFile(path, 'utf8'))
+    .catch(() => readFile('/proc/locks', 'utf8'))
+    .catch(() => '');
+  for (const { program, path } of lockFiles) {
+    const file = await statOf(root, path);
+    const pid = file && (await holderOf(file, locks, root));
+    if (pid === undefined) continue;
+    const name = oneLine(await textOf(root, `/proc/${pid}/comm`), 50) || 'a process';
+    return { cause: 'installing', why: `${program} is at work: ${name} (${pid}) holds ${path}` };
+  }
+  return undefined;
+}
+
+/** Returns the id of the process that has locked a file for writing. @param locks the text of proc_locks(5). */
+async function holderOf(
+  file: BigIntStats,
+  locks: string,
+  root: string,
+): Promise<string | undefined> {
+  const rows = locks.matchAll(/^\d+: \w+ +\w+ +WRITE +(-?\d+) (\w+):(\w+):(\d+) /gm);
+  for (const [, pid = '', major, minor, inode] of rows) {
+    if (inode !== String(file.ino)) continue;
+    if (deviceNumber(BigInt(`0x${major}`), BigInt(`0x${minor}`)) === file.dev) return pid;
+    // On Btrfs and overlays, the list names another device than the file does.
+    for (const descriptor of await namesIn(root, `/proc/${pid}/fd`)) {
+      const folder = await belowRoot(root, `/proc/${pid}/fd`);
+      const open = await stat(`${folder}/${descriptor}`, { bigint: true }).catch(() => undefined);
+      if (open?.dev === file.dev && open.ino === file.ino) return pid;
+    }
+  }
+  return undefined;
+}
+
+/** Encodes a device as `stat` does on Linux. */
+function deviceNumber(major: bigint, minor: bigint): bigint {
+  return (minor & 0xffn) | (major << 8n) | ((minor >> 8n) << 20n);
+}
+
+function statOf(root: string, path: string): Promise<BigIntStats | undefined> {
+  return belowRoot(root, path)
+    .then((found) => stat(found, { bigint: true }))
+    .catch(() => undefined);
+}
+
+async function whyUnfinished(root: string): Promise<string | undefined> {
+  const advice = 'run "dpkg --configure -a"';
+  // dpkg journals its steps in these files, and merges them into its database when it ends.
+  const journal = await namesIn(root, '/var/lib/dpkg/updates');
+  if (journal.some((name) => /^\d+$/.test(name))) return `dpkg was interrupted: ${advice}`;
+  let database: string;
+  try {
+    database = await readFile(await belowRoot(root, '/var/lib/dpkg/status'), 'utf8');
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    return code === 'ENOENT' ? undefined : `the database of dpkg cannot be read: ${message}`;
+  }
+  const names = [...database.matchAll(unfinishedPackage)].map(([, name = '']) => name);
+  if (names.length === 0) return undefined;
+  return `dpkg has not finished the installation of ${namesText(names)}: ${advice}`;
+}

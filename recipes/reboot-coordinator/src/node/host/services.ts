@@ -1,0 +1,95 @@
+/** The check of a host that has no other: the services that ran before the reboot run after it. */
+import type { CheckResult, Services } from '../../agent/host.ts';
+import { namesText } from './sentence.ts';
+import { type SystemContext, showUnits, type Unit } from './systemd.ts';
+
+const properties = [
+  'Id',
+  'LoadState',
+  'UnitFileState',
+  'WantedBy',
+  'RequiredBy',
+  'ActiveState',
+  'SubState',
+  'Result',
+  'Type',
+  'Restart',
+  'TriggeredBy',
+  'BusName',
+  'NRestarts',
+  'ActiveEnterTimestampMonotonic',
+  'ExecMainCode',
+  'ConditionResult',
+  'ConditionTimestampMonotonic',
+];
+
+/** A service that systemd has restarted counts as running after this time. Otherwise a loop of crashes would pass. */
+const settleMs = 15_000;
+/** The value of `ExecMainCode` for a process that has exited by itself. */
+const exited = '1';
+
+/** Returns the services that run, and that systemd starts at each boot. */
+export async function runningServices(context: SystemContext): Promise<Services> {
+  const units = await showUnits(['*.service'], properties, context);
+  if ('fault' in units) return units;
+  if (units.value.length === 0) return { fault: 'systemctl show: it lists no service' };
+  const running = units.value.filter((unit) => unit.SubState === 'running' && startsAtBoot(unit));
+  return { names: running.flatMap((unit) => unit.Id ?? []).sort() };
+}
+
+export async function checkServices(
+  names: readonly string[],
+  context: SystemContext,
+): Promise<CheckResult> {
+  const units = await showUnits(names, properties, context);
+  if ('fault' in units || units.value.length === 0) {
+    const fault = 'fault' in units ? units.fault : 'systemctl show prints nothing';
+    return { isGreen: false, why: `cannot tell whether the services run: ${fault}` };
+  }
+  // An update may have removed a service, and an operator may have disabled it.
+  const faults = units.value.filter(isEnabled).flatMap((unit) => faultOf(unit) ?? []);
+  if (faults.length === 0) return { isGreen: true };
+  const advice = 'start it, or disable it if it need not run';
+  return {
+    isGreen: false,
+    why: `what ran before the reboot does not run: ${namesText(faults)}; ${advice}`,
+  };
+}
+
+/** Generators enable the services of init scripts, containers and PostgreSQL's clusters anew at each boot. */
+function isEnabled({ LoadState: load, UnitFileState: state = '' }: Unit): boolean {
+  return load !== 'not-found' && ['enabled', 'enabled-runtime', 'generated'].includes(state);
+}
+
+function startsAtBoot(unit: Unit): boolean {
+  return isEnabled(unit) && Boolean(unit.WantedBy || unit.RequiredBy);
+}
+
+function faultOf(unit: Unit): string | undefined {
+  const { Id: name, ActiveState: state, SubState: step } = unit;
+  if (step === 'running' || state === 'reloading') {
+    return hasJustRestarted(unit) ? `${name} (restarted ${unit.NRestarts} times)` : undefined;
+  }
+  if (hasEndedByItself(unit)) return undefined;
+  return `${name} (${state === 'failed' ? state : step})`;
+}
+
+function hasJustRestarted(unit: Unit): boolean {
+  // systemd counts microseconds on the same clock.
+  const nowMs = Number(process.hrtime.bigint() / 1_000_000n);
+  const activeMs = nowMs - Number(unit.ActiveEnterTimestampMonotonic) / 1_000;
+  return Number(unit.NRestarts) > 0 && activeMs < settleMs;
+}
+
+/**
+ * Returns whether a service has done its work, or found none. A daemon that ends is dead, also with exit code 0, unless
+ * a socket, a timer or the bus starts it again on demand.
+ */
+function hasEndedByItself(unit: Unit): boolean {
+  const isOver = unit.SubState === 'dead' || unit.SubState === 'exited';
+  if (!isOver || unit.Result !== 'success') return false;
+  const isSkipped = unit.ConditionResult === 'no' && Number(unit.ConditionTimestampMonotonic) > 0;
+  if (unit.ExecMainCode !== exited && !isSkipped) return false;
+  const isDaemon = /^(forking|notify)/.test(unit.Type ?? '') || unit.Restart !== 'no';
+  return !isDaemon || Boolean(unit.TriggeredBy || unit.BusName);
+}

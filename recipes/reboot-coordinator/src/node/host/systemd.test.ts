@@ -1,0 +1,181 @@
+/** What a host learns from systemd: its boot, its services and its inhibitor locks. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
+import { LinuxHost, type LinuxHostOptions } from './linux-host.ts';
+
+const signal = new AbortController().signal;
+const facts = { id: 'a', group: 'web', grant: '1', reason: 'a kernel' };
+
+const daemon = {
+  Id: 'web.service',
+  LoadState: 'loaded',
+  UnitFileState: 'enabled',
+  WantedBy: 'multi-user.target',
+  ActiveState: 'active',
+  SubState: 'running',
+  Result: 'success',
+  Type: 'simple',
+  Restart: 'no',
+  NRestarts: '0',
+  ExecMainCode: '0',
+  ConditionResult: 'yes',
+  ConditionTimestampMonotonic: '5',
+};
+
+function systemd(t: TestContext, options: LinuxHostOptions = {}) {
+  const root = new FakeRoot(t);
+  root.write('run/systemd/system/.keep');
+  root.write('list-jobs');
+  root.program('systemctl', `cat "${root.path}/$1"`);
+  const show = (...units: object[]) => {
+    const lines = (unit: object) =>
+      Object.entries({ ...daemon, ...unit }).map((pair) => `${pair.join('=')}\n`);
+    root.write('show', units.map((unit) => lines(unit).join('')).join('\n'));
+  };
+  return { root, show, host: new LinuxHost({ root: root.path, env: root.env, ...options }) };
+}
+
+test('a host notes the services that run and start at boot, however many there are', async (t) => {
+  const { show, host } = systemd(t);
+  show(
+    ...Array.from({ length: 200 }, (_, at) => ({
+      Id: `static-${at}.service`,
+      UnitFileState: 'static',
+    })),
+    {},
+    { Id: 'postgresql@15-main.service', UnitFileState: 'enabled-runtime' },
+    { Id: 'by-hand.service', UnitFileState: 'disabled' },
+    { Id: 'on-demand.service', WantedBy: '' },
+    { Id: 'once.service', SubState: 'exited' },
+    { Id: 'broken.service', ActiveState: 'failed', SubState: 'failed' },
+  );
+  assert.deepEqual(await host.services(signal), {
+    names: ['postgresql@15-main.service', 'web.service'],
+  });
+});
+
+const dead = { ActiveState: 'inactive', SubState: 'dead' };
+const ended = { ...dead, ExecMainCode: '1' };
+for (const [what, unit, isGreen] of [
+  ['runs', {}, true],
+  ['has failed', { ActiveState: 'failed', SubState: 'failed', Result: 'exit-code' }, false],
+  ['still starts', { ActiveState: 'activating', SubState: 'start' }, false],
+  [
+    'was never started',
+    { ...dead, ConditionResult: 'no', ConditionTimestampMonotonic: '0' },
+    false,
+  ],
+  ['was killed', { ...dead, ExecMainCode: '2' }, false],
+  ['has a broken unit file', { ...dead, LoadState: 'bad-setting' }, false],
+  ['has done its work', ended, true],
+  ['was skipped by its condition', { ...dead, ConditionResult: 'no' }, true],
+  ['is a daemon that has exited with 0', { ...ended, Type: 'forking' }, false],
+  ['should restart, and has exited with 0', { ...ended, Restart: 'on-failure' }, false],
+  ['is idle, and has a socket', { ...ended, Type: 'notify', TriggeredBy: 'web.socket' }, true],
+  ['was removed', { ...dead, LoadState: 'not-found', UnitFileState: '' }, true],
+  ['was masked by its removal', { ...dead, LoadState: 'masked', UnitFileState: 'masked' }, true],
+  ['was disabled', { ...dead, UnitFileState: 'disabled' }, true],
+  ['was renamed', { Id: 'www.service' }, true],
+  ['was restarted long ago', { NRestarts: '2', ActiveEnterTimestampMonotonic: '-20000000' }, true],
+  ['has just been restarted', { NRestarts: '2', ActiveEnterTimestampMonotonic: '9e15' }, false],
+] as const) {
+  test(`after the reboot, a service that ${what} is ${isGreen ? 'green' : 'red'}`, async (t) => {
+    const { show, host } = systemd(t);
+    show(unit);
+    const result = await host.checkServices(['web.service'], signal);
+    assert.equal(result.isGreen, isGreen);
+    if (!result.isGreen) assert.match(result.why, /does not run: web\.service \(/);
+  });
+}
+
+test('a systemd that fails or lists nothing proves nothing', async (t) => {
+  for (const script of ['echo "Failed to connect to bus" >&2; exit 1', 'true']) {
+    const { root, host } = systemd(t);
+    root.program('systemctl', script);
+    assert.ok('fault' in (await host.services(signal)));
+    assert.match(Object(await host.checkServices(['web.service'], signal)).why, /^cannot tell/);
+  }
+});
+
+test('a host with checks of its own notes no services, and a host without systemd has no checks', async (t) => {
+  const { root, show, host } = systemd(t, { checks: ['command:true'] });
+  show({});
+  assert.deepEqual(await host.services(signal), { names: [] });
+  assert.equal(
+    (await new LinuxHost({ root: root.path, env: root.env }).abilities()).hasChecks,
+    true,
+  );
+  const plain = new LinuxHost({ root: new FakeRoot(t).path, env: root.env });
+  assert.deepEqual(await plain.services(signal), { names: [] });
+  assert.equal((await plain.abilities()).hasChecks, false);
+});
+
+test('until the boot has finished, a host is red, is not ready, and names the job', async (t) => {
+  const { root, host } = systemd(t, { checks: ['command:true'] });
+  root.write(
+    'list-jobs',
+    '  1 graphical.target start waiting\n  2 multi-user.target start waiting\n 97 provision.service start running\n',
+  );
+  const why = 'the boot has not finished: systemd still starts provision.service';
+  assert.deepEqual(await host.check([], signal), { isGreen: false, why });
+  assert.deepEqual(await host.isReady(signal), { isGreen: false, why });
+  assert.deepEqual(await host.obstacle(signal), { cause: 'booting', why });
+  root.write('list-jobs', '310 backup.service start running\n');
+  assert.deepEqual(await host.check([], signal), { isGreen: true });
+  assert.equal(await host.obstacle(signal), undefined);
+});
+
+const table = (what: string, why: string, mode: string) =>
+  [
+    'WHO    UID USER PID COMM  WHAT           WHY                MODE',
+    `backup 0   root 748 sleep ${what.padEnd(14)} ${why.padEnd(18)} ${mode}`,
+    '\n1 inhibitors listed.\n',
+  ].join('\n');
+const paragraph = (what: string, mode: string) =>
+  `     Who: backup (UID 0/root, PID 748/rsync)\n    What: ${what}\n     Why: nightly\n    Mode: ${mode}\n\n`;
+
+for (const [what, list, isDone] of [
+  ['no lock', 'No inhibitors.\n', true],
+  ['a lock', table('shutdown:sleep', 'nightly', 'block'), false],
+  ['a weak lock', table('shutdown', 'nightly', 'block-weak'), false],
+  ['a delay', table('shutdown', 'nightly', 'delay'), true],
+  [
+    'a lock of sleep whose reason says "shutdown"',
+    table('sleep', 'no shutdown yet', 'block'),
+    true,
+  ],
+  [
+    'a lock after 4 KiB of others',
+    paragraph('sleep', 'delay').repeat(99) + paragraph('shutdown', 'block'),
+    false,
+  ],
+  [
+    'other locks of systemd 239',
+    paragraph('shutdown', 'delay') + paragraph('sleep', 'block'),
+    true,
+  ],
+] as const) {
+  test(`with ${what}, a host ${isDone ? 'reboots' : 'does not reboot'}`, async (t) => {
+    const { root, host } = systemd(t);
+    root.write('reboot');
+    root.write('inhibitors', list);
+    root.program('systemd-inhibit', `[ "$*" = --list ] && cat ${root.path}/inhibitors`);
+    const result = await host.reboot(facts, signal);
+    assert.equal(result.isDone, isDone);
+    if (!result.isDone) assert.match(result.why, /^an inhibitor lock forbids the reboot: .*backup/);
+  });
+}
+
+test('a logind that does not answer stops the drain and the reboot, unless the host has no D-Bus', async (t) => {
+  const { root, show, host } = systemd(t);
+  root.write('reboot');
+  show({ Id: 'dbus.socket' });
+  root.program('systemd-inhibit', 'echo "Connection timed out" >&2; exit 1');
+  for (const result of [await host.drain(facts, signal), await host.reboot(facts, signal)]) {
+    assert.match(Object(result).why, /^cannot tell whether an inhibitor lock .*timed out/);
+  }
+  assert.ok(!root.callsOf('systemctl').includes('reboot'));
+  show({ Id: 'dbus.socket', LoadState: 'not-found' });
+  assert.deepEqual(await host.reboot(facts, signal), { isDone: true });
+});

@@ -1,0 +1,67 @@
+/** Questions to the service manager of a host. */
+import { hasPath } from './host-files.ts';
+import { namesText } from './sentence.ts';
+import { failureOf, isOnPath, runProgram } from './shell-command.ts';
+
+export interface SystemContext {
+  /** The directory below which system files are read. */
+  readonly root: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly signal: AbortSignal;
+}
+
+/** An answer of a program, or why there is none. */
+export type Answer<Value> = { readonly value: Value } | { readonly fault: string };
+
+export type Unit = Readonly<Record<string, string | undefined>>;
+
+/** Longer than the 25 s after which a call over D-Bus fails with its own reason. */
+const timeoutMs = 30_000;
+const outputBytesMax = 4 * 1024 * 1024;
+
+/** Returns whether systemd runs the host, and the agent has its programs. An agent in a container may lack them. */
+export async function hasSystemd({ root, env }: Omit<SystemContext, 'signal'>): Promise<boolean> {
+  return (await hasPath(root, '/run/systemd/system')) && (await isOnPath('systemctl', env));
+}
+
+/** Runs a program of systemd. Returns its whole output, without colours or shortened columns. */
+export async function ask(
+  words: readonly string[],
+  { env, signal }: SystemContext,
+): Promise<Answer<string>> {
+  const plain = { ...env, LC_ALL: 'C', SYSTEMD_COLORS: '0', SYSTEMD_PAGER: '', COLUMNS: '2000' };
+  const end = await runProgram(words, { env: plain, signal, timeoutMs, outputBytesMax });
+  if (end.code === 0) return { value: end.output };
+  return { fault: `${words.slice(0, 2).join(' ')}: ${failureOf(end)}` };
+}
+
+/** Returns properties of the units with these names or patterns. */
+export async function showUnits(
+  names: readonly string[],
+  properties: readonly string[],
+  context: SystemContext,
+): Promise<Answer<readonly Unit[]>> {
+  const words = ['systemctl', 'show', `--property=${properties.join()}`, '--', ...names];
+  const shown = await ask(words, context);
+  if ('fault' in shown) return shown;
+  const blocks = shown.value.split('\n\n').filter((block) => block.trim() !== '');
+  const unitIn = (block: string): Unit =>
+    Object.fromEntries([...block.matchAll(/^(\w+)=(.*)$/gm)].map(([, ...property]) => property));
+  return { value: blocks.map(unitIn) };
+}
+
+/** A boot has finished when systemd has reached these targets, or given them up. */
+const bootTargets = ['multi-user.target', 'boot-complete.target'];
+
+/** Returns why the boot does not count as finished; undefined if it has finished. */
+export async function whyBooting(context: SystemContext): Promise<string | undefined> {
+  const listed = await ask(['systemctl', 'list-jobs', '--no-legend', '--full'], context);
+  if ('fault' in listed) return `cannot tell whether the boot has finished: ${listed.fault}`;
+  const jobs = [...listed.value.matchAll(/^\s*\d+\s+(\S+)\s+start\s+(\w+)/gm)].map(
+    ([, unit = '', state]) => ({ unit, state }),
+  );
+  const target = jobs.find(({ unit }) => bootTargets.includes(unit));
+  if (target === undefined) return undefined;
+  const running = jobs.filter(({ state }) => state === 'running').map(({ unit }) => unit);
+  return `the boot has not finished: systemd still starts ${namesText(running) || target.unit}`;
+}

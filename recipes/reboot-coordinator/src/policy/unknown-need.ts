@@ -1,0 +1,59 @@
+/** The reasons for which a host is not known to be patched, and what follows from each. */
+import type { HostRecord, UnknownNeed } from './records.ts';
+import type { Step } from './slots.ts';
+
+export type Doubt = Omit<UnknownNeed, 'since'>;
+
+interface Rule {
+  /** Whether the host gets no slot meanwhile. */
+  readonly holdsBack: boolean;
+  /** For how long it is ordinary, so that nobody is told. */
+  readonly quietMs: number;
+}
+
+const hourMs = 3_600_000;
+
+const rules: Readonly<Record<NonNullable<Doubt['cause']>, Rule>> = {
+  // A source that never answers fails at its timeout.
+  unanswered: { holdsBack: false, quietMs: Number.POSITIVE_INFINITY },
+  installing: { holdsBack: true, quietMs: hourMs },
+  booting: { holdsBack: true, quietMs: hourMs },
+  'half-installed': { holdsBack: true, quietMs: 0 },
+  outdated: { holdsBack: false, quietMs: 0 },
+};
+
+/** The rule for a source that fails, and for causes of later versions. */
+const ruleDefault: Rule = { holdsBack: false, quietMs: 0 };
+
+export const unanswered: Doubt = { cause: 'unanswered', why: 'its sources have not answered yet' };
+
+function ruleOf({ cause, why }: Doubt): Rule {
+  // Version 1.1 writes no cause.
+  if (cause === undefined) return why === unanswered.why ? rules.unanswered : ruleDefault;
+  return Object.hasOwn(rules, cause) ? rules[cause] : ruleDefault;
+}
+
+/** Returns what keeps a host from getting a slot; undefined if nothing on the host does. */
+export function obstacleOf({ unknownNeed }: HostRecord): UnknownNeed | undefined {
+  return unknownNeed !== undefined && ruleOf(unknownNeed).holdsBack ? unknownNeed : undefined;
+}
+
+/** Returns whether a person should look at the host. */
+export function needsPerson(need: UnknownNeed, now: number): boolean {
+  return Math.max(0, now - need.since) >= ruleOf(need).quietMs;
+}
+
+/** Records a doubt, or with undefined that there is none. Returns undefined if nothing changes. */
+export function doubted(
+  record: HostRecord,
+  doubt: Doubt | undefined,
+  at: number,
+): Step | undefined {
+  const { unknownNeed: was, ...rest } = record;
+  if (doubt === undefined) return was && { record: rest };
+  const { cause } = doubt;
+  const why = doubt.why.slice(0, 500);
+  const isSameCause = was !== undefined && was.cause === cause;
+  if (isSameCause && was.why === why) return undefined;
+  return { record: { ...rest, unknownNeed: { since: isSameCause ? was.since : at, why, cause } } };
+}
