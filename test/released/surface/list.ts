@@ -1,5 +1,5 @@
 /**
- * Prints the public surface of this version, one fact per line. `--write` replaces the list of the released version.
+ * Prints the public surface of this version, one fact per line. `--write` replaces the list of the latest release.
  */
 import { writeFileSync } from 'node:fs';
 import { subjects, surfaceFile } from './surface.ts';
