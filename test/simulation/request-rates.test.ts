@@ -4,7 +4,7 @@ import { MemberStore } from '../../server/src/member/store.ts';
 import { MemberService } from '../../server/src/service/member-service.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
 
-test('[W-87] each member knows the request rates of the others, except of released versions', () => {
+test('[W-87] each member knows the request rates of the others, except of early 0.1 (f5000ef)', () => {
   const cluster = simulatedCluster(3);
   const { time, hosts } = cluster;
   const services = hosts.map(({ member }) => {
@@ -15,7 +15,7 @@ test('[W-87] each member knows the request rates of the others, except of releas
   const [one, two] = services;
   assert.ok(one !== undefined && two !== undefined);
   const sample = one.startRequestHistory();
-  // The third member does not send its requests, as a released version.
+  // The third member does not send its requests, as a member of early 0.1.
   two.startRequestHistory();
   time.advance(2_000);
   sample();

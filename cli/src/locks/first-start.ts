@@ -32,7 +32,7 @@ export class FirstStart {
     limit: StartLimit,
   ) {
     this.#client = client;
-    // Released versions wait for leased keys directly below the name of a lock, such as `jobs/nightly.once` for `jobs`.
+    // Early 0.1 (f5000ef) waits for leased keys directly below the name of a lock, such as `jobs/nightly.once` for `jobs`.
     this.#key = `${name}.once/start`;
     this.#identity = identity;
     this.#limit = limit;

@@ -17,7 +17,7 @@ const queuesWith = (...keys: readonly string[]): LockQueues => {
   return queues;
 };
 
-test('finds locks and elections of all kinds, and of released versions', () => {
+test('finds locks and elections of all kinds, and of early 0.1 (f5000ef)', () => {
   const queues = queuesWith(
     'a/ff.mutex-1',
     'b/permits/ff.semaphore-1',

@@ -58,7 +58,7 @@ export class LockQueues {
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, entries]) => {
         const kinds = new Set(entries.values());
-        // Candidates of released versions have no kind, but their records have.
+        // Candidates of early 0.1 (f5000ef) have no kind, but their records have.
         if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
         if (kinds.has('job')) kinds.delete('election');
         return [...kinds].map((kind) => ({ name, kind }));

@@ -19,7 +19,7 @@ export interface PeerReading {
   /** Messages that were dropped because the link was down or its queue was full. */
   readonly sendFailures: number;
   readonly roundTripSeconds: HistogramReading;
-  /** As received with the last ping. Undefined for released versions. */
+  /** As received with the last ping. Undefined for a member of early 0.1 (f5000ef). */
   readonly requests: RequestTotals | undefined;
 }
 

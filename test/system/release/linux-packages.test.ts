@@ -64,7 +64,7 @@ describe('packages for Linux', { skip: noDebian }, () => {
     );
   });
 
-  test('the settings files are those of the released version', () => {
+  test('the settings files are those of 1.0 and 1.1', () => {
     // Each host edits them. If a package has another version of an edited file, dpkg asks which one to keep, and an upgrade
     // without a terminal fails, such as that of a drain command.
     const released = {

@@ -67,7 +67,7 @@ class JobContest {
         for (const monitor of this.monitors) monitor.closed(process);
       },
       finish: async (replica) => {
-        // Closing the client also stops the jobs. The released version has no `stop`.
+        // Closing the client also stops the jobs. Version 0.1 has no `stop`.
         if (random.oneIn(2) || !this.#isPresent) return;
         await Promise.all((this.#jobs.get(replica) ?? []).map((job) => job.stop()));
       },

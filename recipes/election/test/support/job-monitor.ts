@@ -140,7 +140,7 @@ export class JobMonitor {
 
   /** Compares the state in the store with the last run. */
   checkState(run: ObservedRun, { lastRun, nextAt }: JobStatus): void {
-    // Leaders of the released version do not record all of it.
+    // Leaders of 0.1 do not record all of it.
     if (run.process.version !== present) return;
     const { everyMs, isCron, name } = this.rules;
     const what = `the state of run ${run.number} of ${name}`;

@@ -20,7 +20,7 @@ export interface ObservedMachine {
 }
 
 export interface ObservedFleet<Machine extends ObservedMachine> {
-  /** Whether agents of the released version run, which count a host as up as soon as they are connected. */
+  /** Whether processes of a release run. Agents of 0.1 count a host as up as soon as they are connected. */
   readonly isMixed: boolean;
   readonly machines: () => readonly Machine[];
 }
@@ -178,7 +178,7 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     const was = what?.kind === 'host' ? this.recorded.hosts.get(what.host) : undefined;
     this.recorded.apply(key, value, this.wallMs);
     if (what?.kind === 'host') this.#see(what.host, was, this.recorded.hosts.get(what.host));
-    // The released coordinator ends the pause of a host that it removes.
+    // A coordinator of 0.1 ends the pause of a host that it removes.
     if (what?.kind === 'hostPause' && value === undefined && this.#observed.isMixed)
       this.#paused.delete(what.host);
   }
@@ -240,7 +240,7 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     const isOut = this.#machinesOf(id).some(({ isInService }) => !isInService);
     for (const limit of this.recorded.limitsOf(record, this.wallMs)) {
       const { scope, hosts, downMax } = limit;
-      // Released coordinators do not know this rule.
+      // Coordinators of 0.1 do not know this rule.
       const slowed = this.checksRaises && !this.#observed.isMixed ? limit.slowed : undefined;
       const ids = hosts.map((host) => host.id);
       const holders = ids.filter((one) => this.#held.has(one)).length;

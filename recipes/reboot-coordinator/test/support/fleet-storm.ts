@@ -302,7 +302,7 @@ class Storm {
   async #healClocks(): Promise<void> {
     const { cluster, monitor, isMixed } = this.#fleet;
     cluster.jumpWallClock(monitor.wallMs - cluster.clock.wall());
-    // A released coordinator with a wrong clock stays elected.
+    // A coordinator of 0.1 with a wrong clock stays elected.
     if (isMixed) for (const { clock } of this.#machines) clock.aheadMs = 0;
     else if (this.#chance.oneIn(2)) await setWrongClockOfCoordinator(this.#scene);
   }

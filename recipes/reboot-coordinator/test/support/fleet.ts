@@ -376,7 +376,7 @@ export class TestFleet {
   checkConditions = (_: readonly string[]): string | undefined => this.unmet;
   /** Whether each agent is also a candidate for the coordinator, as "lockstep reboot agent" is. */
   readonly hostsCoordinate: boolean;
-  /** Whether processes of the released version run. */
+  /** Whether processes of any release run. */
   readonly isMixed: boolean;
   readonly #versions: readonly Version[];
   #started = 0;

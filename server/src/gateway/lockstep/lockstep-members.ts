@@ -61,7 +61,7 @@ export class LockstepMembers {
     });
   }
 
-  /** Undefined until a member has reported the history; released members do not. */
+  /** Undefined until a member has reported the history; members of early 0.1 (f5000ef) do not. */
   get history(): History | undefined {
     const { historyId: id = '', formerClusterIds = [] } = this.#heartbeat ?? {};
     return id === '' && formerClusterIds.length === 0

@@ -341,7 +341,7 @@ test('the client of a released gateway belongs to the first user who writes with
     gatewayFor(store, 'bob').run('kv.put', put('a'), { once: once(2) }),
     code('client_expired'),
   );
-  // Released gateways do not look at the user, also after they have deleted receipts.
+  // Gateways of 0.1 do not look at the user, also after they have deleted receipts.
   await first.run('kv.put', put('a'), { once: once(2) });
   for (let sequence = 3; sequence <= 100; sequence++)
     await first.run('kv.put', put('a'), { once: once(sequence, sequence) });

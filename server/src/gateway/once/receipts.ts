@@ -3,7 +3,7 @@
  *
  * - `<prefix><client id>`: the client's `ackedBelow`. It exists as long as the client does.
  * - `<prefix><client id>/<sequence>`: the receipt of a write that ran. Its revision is that of the write.
- * - `<prefix><client id>/user`: the name of the user who registered the client. Released gateways neither write nor read
+ * - `<prefix><client id>/user`: the name of the user who registered the client. Gateways of 0.1 neither write nor read
  *   it, so their clients belong to the first user who writes through another gateway.
  */
 

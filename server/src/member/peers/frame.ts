@@ -168,7 +168,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writer.number(frame.number).text(frame.text);
       break;
     case 'ping':
-      // Released versions ignore the rest.
+      // Early 0.1 (f5000ef) ignores the rest.
       if (frame.requests !== undefined) writeTotals(writer, frame.requests);
       break;
     case 'inquiry':

@@ -124,7 +124,7 @@ export class WatchStreamResponse {
     await this.#watches.create(params, caller, ({ startRevision }) => {
       isWatching = true;
       const { clusterId, historyId = '' } = this.#api.heartbeat();
-      // Released clients expect a number, and do not use `initial`.
+      // Clients of early 0.1 (f5000ef) expect a number, and do not use `initial`.
       this.#idSuffix = this.#initial ? `-${clusterId}-${historyId}` : '';
       // The id lets a client resume here if the connection breaks before the first event.
       this.#write(`: watching from ${startRevision}\n${this.#id(startRevision - 1)}\n`);
