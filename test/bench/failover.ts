@@ -1,9 +1,10 @@
 /** Measures for how long writes stop when the leader is killed or frozen, and when all members restart in turn. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
-import { releasedCommand } from '../released/command.ts';
-import { released } from '../released/version.ts';
+import { commandOf } from '../released/build.ts';
+import { versionOf } from '../released/version.ts';
 import { type System, startCluster } from './clusters.ts';
+import { comparedRelease } from './compared-release.ts';
 import { etcd } from './etcd.ts';
 import { lockstep } from './lockstep.ts';
 import type { Cluster, Endpoint, MeasuredSystem } from './model.ts';
@@ -34,7 +35,7 @@ const cases: readonly Case[] = [
 export async function benchFailover(options: Options): Promise<string> {
   const systems = Object.entries({
     etcd: etcd(options.etcd),
-    released: lockstep([], releasedCommand),
+    released: lockstep([], options.released ? await commandOf(comparedRelease) : undefined),
     lockstep: lockstep([]),
   }).filter(([name]) => isMeasured(name as MeasuredSystem, options));
   const rows: string[][] = [];
@@ -70,7 +71,7 @@ async function measure(
   const addresses = endpoints.map(({ host, port }) => `${host}:${port}`);
   const client =
     by === 'library'
-      ? new (isReleased ? released.client.Client : Client)({
+      ? new (isReleased ? (await versionOf(comparedRelease)).client.Client : Client)({
           endpoints: addresses,
           callTimeoutMs: goneMsMax,
         })

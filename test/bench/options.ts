@@ -22,7 +22,7 @@ export const usage = `npm run bench -- [options]
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
   --etcd PATH            the etcd program to measure (default: etcd)
-  --released             also measure the released version of Lockstep, with its own client for locks
+  --released             also measure Lockstep 1.0, with its own client for locks
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)

@@ -4,8 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { arch, cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { releasedCommand } from '../released/command.ts';
+import { commandOf } from '../released/build.ts';
 import { type System, startCluster } from './clusters.ts';
+import { comparedRelease } from './compared-release.ts';
 import { etcd } from './etcd.ts';
 import { benchFailover } from './failover.ts';
 import { asOneCluster, startWithGateway } from './gateway.ts';
@@ -78,10 +79,11 @@ async function startMeasured(
     const made = { withTls: tls, nodeArguments };
     return asOneCluster(await startWithGateway(etcd(program), members, dataRoot, made));
   }
+  const command = system === 'released' ? await commandOf(comparedRelease) : undefined;
   const systems: Readonly<Record<typeof system, System>> = {
     etcd: etcd(program),
     lockstep: lockstep(nodeArguments),
-    released: lockstep(nodeArguments, releasedCommand),
+    released: lockstep(nodeArguments, command),
   };
   return startCluster(systems[system], members, dataRoot, tls);
 }

@@ -1,11 +1,11 @@
 /** Generated files are exempt from the rules below. */
 export function isGenerated(file: string): boolean {
-  return file.startsWith('server/src/etcd/gen/') || /^test\/released\/\w+\.mjs$/.test(file);
+  return file.startsWith('server/src/etcd/gen/');
 }
 
 /** Names that tools or conventions prescribe. */
 const conventional =
-  /^(README|ARCHITECTURE|FLEETLOCK|INSTALL|CONTRIBUTING|SECURITY)\.md$|^(LICENSE|Dockerfile)$|^\.(gitattributes|gitignore|npmrc|ci)$|^tsconfig\.base\.json$/;
+  /^(README|ARCHITECTURE|FLEETLOCK|INSTALL|CONTRIBUTING|SECURITY)\.md$|^(LICENSE|Dockerfile)$|^\.(gitignore|npmrc|ci)$|^tsconfig\.base\.json$/;
 
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.test)?(\.[a-z]+)?$/;
 

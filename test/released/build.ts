@@ -1,18 +1,17 @@
-/**
- * Bundles a version of Lockstep, the `lockstep` command and the libraries, from a commit into one file:
- *
- *     npm run released:build -- a5d7deb
- */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** Bundles the `lockstep` command and the libraries of a released version from its sources, without the compiler. */
+import { existsSync, readFileSync } from 'node:fs';
+import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
-import { alias } from '../../packaging/bundle.js';
+import { cached } from './cache.ts';
+import { checkoutRecipe, extract, install } from './checkout.ts';
+import { idOf } from './history.ts';
+import type { Release } from './releases.ts';
+
+const commandFile = 'lockstep.mjs';
 
 /** Exports each library as a namespace, and runs the command if the file is started as a program. */
-const entry = `
+const commandEntry = `
   import { realpathSync } from 'node:fs';
   import { fileURLToPath } from 'node:url';
   import { runProcess } from './cli/src/main.ts';
@@ -30,36 +29,82 @@ const entry = `
   if (program && realpathSync(program) === fileURLToPath(import.meta.url)) await runProcess();
 `;
 
+/** Since 1.1, a member checks schemas in a thread. */
+const schemaThread = 'server/src/service/schemas/schema-thread.ts';
+const threadFile = 'schema-thread.mjs';
+
+/** A member finds the code of its threads through the name of its package. */
+const manifest = {
+  name: '@lockstep/server',
+  exports: { '.': `./${commandFile}`, './internal': `./${threadFile}` },
+};
+
 /** Bundled CommonJS packages load Node's modules with `require`. */
 const banner = `import { createRequire as requireFrom } from 'node:module';
 const require = requireFrom(import.meta.url);`;
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const [commit] = process.argv.slice(2);
-if (commit === undefined) throw new Error('pass a commit: npm run released:build -- COMMIT');
-const id = execFileSync('git', ['rev-parse', '--short=7', commit], { cwd: root }).toString().trim();
-const tree = mkdtempSync(join(tmpdir(), 'lockstep-version-'));
-try {
-  const sources = execFileSync('git', ['archive', id], { cwd: root, maxBuffer: 2 ** 30 });
-  execFileSync('tar', ['-x', '-C', tree], { input: sources });
-  execFileSync('npm', ['ci'], { cwd: tree, stdio: ['ignore', 'ignore', 'inherit'] });
-  const outfile = fileURLToPath(new URL(`${id}.mjs`, import.meta.url));
-  await build({
+/** No bundle contains these workspaces, so their dependencies are not installed. */
+const unused = /^(console|test|examples\/.*)$/;
+
+/**
+ * Returns the file with the command and the libraries of a release. The first call on a machine builds the file.
+ *
+ * @throws {Error} if the history lacks the commit; see `noHistory`.
+ */
+export async function commandOf(release: Release): Promise<string> {
+  const id = idOf(release);
+  const recipe = readFileSync(new URL(import.meta.url), 'utf8');
+  const esbuild: string = createRequire(import.meta.url)('esbuild/package.json').version;
+  const folder = await cached({
+    name: `command-${release}`,
+    inputs: [id, recipe, checkoutRecipe, esbuild],
+    make: (draft) => build(release, draft),
+  });
+  return join(folder, commandFile);
+}
+
+async function build(release: Release, folder: string): Promise<void> {
+  const tree = join(folder, 'sources');
+  await mkdir(tree);
+  await extract(idOf(release), tree);
+  const workspaces: readonly string[] = JSON.parse(
+    readFileSync(join(tree, 'package.json'), 'utf8'),
+  ).workspaces;
+  const used = workspaces.filter((name) => !unused.test(name));
+  await install(tree, ['--omit=dev', ...used.map((name) => `--workspace=${name}`)]);
+
+  await bundle(release, tree, commandEntry, join(folder, commandFile));
+  if (existsSync(join(tree, schemaThread))) {
+    const entry = `export { answerSchemaJobs } from './${schemaThread}';`;
+    await bundle(release, tree, entry, join(folder, threadFile));
+  }
+  // The thread that hashes passwords loads this package.
+  const bcrypt = 'node_modules/bcryptjs';
+  await cp(join(tree, bcrypt), join(folder, bcrypt), { recursive: true });
+  await writeFile(join(folder, 'package.json'), JSON.stringify(manifest));
+  await rm(tree, { recursive: true });
+}
+
+async function bundle(
+  release: Release,
+  tree: string,
+  entry: string,
+  outfile: string,
+): Promise<void> {
+  const esbuild = await import('esbuild');
+  await esbuild.build({
     stdin: { contents: entry, resolveDir: tree, loader: 'js' },
     absWorkingDir: tree,
     outfile,
     bundle: true,
-    alias,
+    conditions: [release === 'f5000ef' ? 'source' : 'lockstep-source'],
+    // The entry for CommonJS of this package loads its parts in a way that a bundle cannot follow.
+    alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     platform: 'node',
     format: 'esm',
     target: 'node20',
-    minifySyntax: true,
     minifyWhitespace: true,
-    legalComments: 'eof',
     banner: { js: banner },
-    logLevel: 'warning',
+    logLevel: 'silent',
   });
-  console.log(`${outfile}: ${Math.round(statSync(outfile).size / 1024)} kB`);
-} finally {
-  rmSync(tree, { recursive: true, force: true });
 }

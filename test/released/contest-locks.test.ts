@@ -7,39 +7,51 @@ import {
   contendForSeveral,
 } from '../../recipes/locks/test/support/lock-contests.ts';
 import { contendInService } from '../../recipes/locks/test/support/lock-service.ts';
-import { allVersions } from './all-versions.ts';
-import { versionOf } from './version.ts';
+import { present } from '../support/versions.ts';
+import { releases } from './releases.ts';
+import { withVersions } from './with-versions.ts';
 
-const size = { contenders: 6, rounds: 2, versions: allVersions };
+await withVersions(releases, (released) => {
+  const size = { contenders: 6, rounds: 2, versions: [present, ...released] };
 
-test('a mutex has one holder when processes of all versions compete', async (t) => {
-  const { entries } = await contendForMutex(t, 1, size);
-  assert.ok(entries > 20, `${entries} writes`);
+  test('a mutex has one holder when processes of all versions compete', async (t) => {
+    const { entries } = await contendForMutex(t, 1, size);
+    assert.ok(entries > 20, `${entries} writes`);
+  });
+
+  test('a writer excludes others when readers and writers of all versions compete', async (t) => {
+    const { shared, entries } = await contendForRwLock(t, 2, size);
+    assert.ok(shared > 5, `${shared} of ${entries} shared`);
+  });
+
+  test('a semaphore keeps its limit when processes of all versions compete and resize it', async (t) => {
+    const { shared, entries } = await contendForPermits(t, 3, { ...size, contenders: 4 });
+    assert.ok(shared > 5, `${shared} of ${entries} shared`);
+  });
+
+  test('each of several locks has one holder when processes of all versions acquire them together', async (t) => {
+    const { entries } = await contendForSeveral(t, 5, size);
+    assert.ok(entries > 10, `${entries} acquisitions of the least used lock`);
+  });
 });
 
-test('a writer excludes others when readers and writers of all versions compete', async (t) => {
-  const { shared, entries } = await contendForRwLock(t, 2, size);
-  assert.ok(shared > 5, `${shared} of ${entries} shared`);
+await withVersions(['75970e6'], (versions) => {
+  test('the checks of locks find that work of version 0.1 gets false errors', async (t) => {
+    const isFound = /ReentryError: .*, but it does not hold this lock/;
+    await assert.rejects(contendInService(t, 3, { versions }), isFound);
+  });
 });
 
-test('a semaphore keeps its limit when processes of all versions compete and resize it', async (t) => {
-  const { shared, entries } = await contendForPermits(t, 3, { ...size, contenders: 4 });
-  assert.ok(shared > 5, `${shared} of ${entries} shared`);
+await withVersions(['a5d7deb'], (versions) => {
+  test('the checks of locks find the costly waits of version 1.0, and the locks that its close gives away', async (t) => {
+    await assert.rejects(contendInService(t, 8, { versions }), /made \d+ calls for \d+ waits/);
+    await assert.rejects(contendInService(t, 53, { versions }), /gave away/);
+  });
 });
 
-test('each of several locks has one holder when processes of all versions acquire them together', async (t) => {
-  const { entries } = await contendForSeveral(t, 5, size);
-  assert.ok(entries > 10, `${entries} acquisitions of the least used lock`);
-});
-
-test('the checks of locks find that work of version 0.1 gets false errors', async (t) => {
-  const versions = [await versionOf('75970e6')];
-  const isFound = /ReentryError: .*, but it does not hold this lock/;
-  await assert.rejects(contendInService(t, 3, { versions }), isFound);
-});
-
-test('the checks of locks find the costly waits of version 1.0, and the locks that its close gives away', async (t) => {
-  const versions = [await versionOf('a5d7deb')];
-  await assert.rejects(contendInService(t, 8, { versions }), /made \d+ calls for \d+ waits/);
-  await assert.rejects(contendInService(t, 53, { versions }), /gave away/);
+await withVersions(['085b682'], ([released]) => {
+  test('a service keeps the promises of its locks when replicas of 1.1 and this version compete', async (t) => {
+    const { finished } = await contendInService(t, 8, { versions: [present, released] });
+    assert.ok(finished > 20, `${finished} requests`);
+  });
 });

@@ -1,14 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { pause } from '@lockstep/client';
 import { hostLines, patchReport } from '@lockstep/reboot-coordinator/description';
+import {
+  nearEndOfDrain,
+  reasonsOf,
+  startDatabases,
+} from '../../recipes/reboot-coordinator/test/support/databases.ts';
 import {
   type Machine,
   startFleet,
   type TestFleet,
 } from '../../recipes/reboot-coordinator/test/support/fleet.ts';
-import { clientOf, type Version, versionAt } from '../support/versions.ts';
-import { allVersions, eitherWay } from './all-versions.ts';
-import { versionOf } from './version.ts';
+import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
+import { waitingFleet } from '../../recipes/reboot-coordinator/test/support/waiting-fleet.ts';
+import { Random } from '../../server/src/core/base/random.ts';
+import { clientOf, present, type Version, versionAt } from '../support/versions.ts';
+import { eitherWay } from './contests/pairs.ts';
+import { releases } from './releases.ts';
+import { withVersions } from './with-versions.ts';
 
 const options = { group: 'web', pollMs: 1_000, ttl: 60 };
 const policy = { limit: { count: 1 }, soakMs: 1_000 };
@@ -40,69 +50,7 @@ function keepOut({ id, habits }: Machine, out: string[]): void {
   };
 }
 
-test('a group reboots one host at a time when agents and coordinators of all versions compete', async (t) => {
-  const fleet = await startFleet(t, { versions: allVersions });
-  fleet.addCoordinator();
-  await fleet.group('web', policy);
-  const out: string[] = [];
-  let most = 0;
-  for (let at = 0; at < 4; at++) {
-    const machine = addHost(fleet, `web-${at}`, versionAt(allVersions, at), out);
-    machine.habits.goesDown = () => {
-      most = Math.max(most, out.length);
-      // The update also replaces the agent's version.
-      machine.agentVersion = versionAt(allVersions, at + 1);
-    };
-  }
-  await fleet.until(
-    ({ hosts }) =>
-      hosts.length === 4 &&
-      hosts.every(({ version, grant }) => version === 'v2' && grant === undefined),
-  );
-  assert.equal(most, 1, `${most} hosts were out of service at once`);
-});
-
-test('a limit that nobody has confirmed counts as 1 for a coordinator of 1.0, too', async (t) => {
-  const fleet = await startFleet(t);
-  await fleet.group('web', policy);
-  const old = await versionOf('a5d7deb');
-  const machines = ['a', 'b', 'c'].map((id) => fleet.add(id, options, old));
-  await fleet.pass(10_000);
-  const { unknown } = patchReport(await fleet.status());
-  assert.equal(unknown.length, 3, 'these agents would not report a broken source');
-  await fleet.run(fleet.operator.setGroup('web', { limit: { count: 20 } }, { holdBackMs: 5_000 }));
-  await fleet.pass(10_000);
-  for (const { habits } of machines) habits.installed = 'v2';
-  await fleet.until(({ hosts }) => hosts.every(({ version, grant }) => version === 'v2' && !grant));
-  assert.equal(fleet.monitor.most.get('web'), 1);
-});
-
-test('a machine with an agent of 0.1.0 is refused, and cannot be confirmed', async (t) => {
-  const fleet = await startFleet(t);
-  await fleet.group('web', { limit: { count: 1 } });
-  const first = fleet.add('web-1', { group: 'web', credential: 'one' });
-  await fleet.until(({ hosts }) => hosts[0]?.isAlive === true);
-  first.remove();
-  const clone = fleet.twin('web-1', { group: 'web', credential: 'two' });
-  await fleet.until(({ hosts }) => hosts.some(({ refused = [] }) => refused.length === 1));
-  await fleet.pass(3_600_000);
-  clone.killAgent();
-  clone.agentVersion = await versionOf('75970e6');
-  clone.startAgent();
-  await fleet.until(({ hosts: [host] }) => host?.refusedAt !== host?.refused?.[0]?.at);
-  await assert.rejects(
-    fleet.run(fleet.operator.confirm('web-1')),
-    /is of version 0\.1\.0, which does not describe its machine/,
-  );
-  assert.match(hostLines(await fleet.host('web-1'), 0).join('\n'), /another machine was refused/);
-  clone.killAgent();
-  clone.agentVersion = undefined;
-  clone.startAgent();
-  await fleet.until(({ hosts: [host] }) => host?.refusedAt === host?.refused?.[0]?.at);
-  await fleet.run(fleet.operator.confirm('web-1'));
-});
-
-for (const [first, second] of eitherWay) {
+function testSlots(first: Version, second: Version): void {
   const way = `from the ${first.name} to the ${second.name} version`;
 
   test(`a reboot slot passes ${way} when the agent that holds it is disconnected`, async (t) => {
@@ -172,3 +120,142 @@ for (const [first, second] of eitherWay) {
     await fleet.until(() => agent.running === 'v2', 30_000);
   });
 }
+
+await withVersions(releases, (released) => {
+  const allVersions = [present, ...released];
+  for (const [first, second] of released.flatMap(eitherWay)) testSlots(first, second);
+
+  test('a group reboots one host at a time when agents and coordinators of all versions compete', async (t) => {
+    const fleet = await startFleet(t, { versions: allVersions });
+    fleet.addCoordinator();
+    await fleet.group('web', policy);
+    const out: string[] = [];
+    let most = 0;
+    for (let at = 0; at < allVersions.length; at++) {
+      const machine = addHost(fleet, `web-${at}`, versionAt(allVersions, at), out);
+      machine.habits.goesDown = () => {
+        most = Math.max(most, out.length);
+        // The update also replaces the agent's version.
+        machine.agentVersion = versionAt(allVersions, at + 1);
+      };
+    }
+    await fleet.until(
+      ({ hosts }) =>
+        hosts.length === allVersions.length &&
+        hosts.every(({ version, grant }) => version === 'v2' && grant === undefined),
+    );
+    assert.equal(most, 1, `${most} hosts were out of service at once`);
+  });
+});
+
+await withVersions(['75970e6'], ([early]) => {
+  test('a machine with an agent of 0.1.0 is refused, and cannot be confirmed', async (t) => {
+    const fleet = await startFleet(t);
+    await fleet.group('web', { limit: { count: 1 } });
+    const first = fleet.add('web-1', { group: 'web', credential: 'one' });
+    await fleet.until(({ hosts }) => hosts[0]?.isAlive === true);
+    first.remove();
+    const clone = fleet.twin('web-1', { group: 'web', credential: 'two' });
+    await fleet.until(({ hosts }) => hosts.some(({ refused = [] }) => refused.length === 1));
+    await fleet.pass(3_600_000);
+    clone.killAgent();
+    clone.agentVersion = early;
+    clone.startAgent();
+    await fleet.until(({ hosts: [host] }) => host?.refusedAt !== host?.refused?.[0]?.at);
+    await assert.rejects(
+      fleet.run(fleet.operator.confirm('web-1')),
+      /is of version 0\.1\.0, which does not describe its machine/,
+    );
+    assert.match(hostLines(await fleet.host('web-1'), 0).join('\n'), /another machine was refused/);
+    clone.killAgent();
+    clone.agentVersion = undefined;
+    clone.startAgent();
+    await fleet.until(({ hosts: [host] }) => host?.refusedAt === host?.refused?.[0]?.at);
+    await fleet.run(fleet.operator.confirm('web-1'));
+  });
+});
+
+await withVersions(['a5d7deb'], ([old]) => {
+  test('a limit that nobody has confirmed counts as 1 for a coordinator of 1.0, too', async (t) => {
+    const fleet = await startFleet(t);
+    await fleet.group('web', policy);
+    const machines = ['a', 'b', 'c'].map((id) => fleet.add(id, options, old));
+    await fleet.pass(10_000);
+    const { unknown } = patchReport(await fleet.status());
+    assert.equal(unknown.length, 3, 'these agents would not report a broken source');
+    await fleet.run(
+      fleet.operator.setGroup('web', { limit: { count: 20 } }, { holdBackMs: 5_000 }),
+    );
+    await fleet.pass(10_000);
+    for (const { habits } of machines) habits.installed = 'v2';
+    await fleet.until(({ hosts }) =>
+      hosts.every(({ version, grant }) => version === 'v2' && !grant),
+    );
+    assert.equal(fleet.monitor.most.get('web'), 1);
+  });
+
+  test('status names a coordinator of an earlier version, which ignores newer settings', async (t) => {
+    const fleet = await waitingFleet(t);
+    const client = clientOf(fleet.cluster, old);
+    const over = new AbortController();
+    const { signal } = over;
+    const running = old.rebootCoordinator.coordinate(client, { signal, identity: 'old-1' });
+    await fleet.inState('web-1', 'done', 150_000);
+    assert.match((await fleet.status()).warnings?.join() ?? '', /^old-1 runs an earlier version/);
+    over.abort();
+    await fleet.run(running);
+    await fleet.run(client.close());
+  });
+
+  test('a slot from a coordinator of 1.0 is decided again if the coordinator is upgraded during the drain', async (t) => {
+    const fleet = await startFleet(t, { hostsCoordinate: true });
+    await fleet.group('db', { limit: { count: 1 } });
+    const coordinating = fleet.add('old', { group: 'db' }, old);
+    await fleet.pass(10_000);
+    const first = fleet.add('db-1', { group: 'db' });
+    first.habits.drains = () => pause(fleet.cluster.clock, 120_000).then(() => ({ isDone: true }));
+    first.habits.installed = 'v2';
+    await fleet.inState('db-1', 'draining');
+    assert.equal((await fleet.host('db-1')).grant?.needsVerdict, undefined);
+    coordinating.remove();
+    await fleet.pass(300_000);
+    assert.equal(first.boots, 1);
+  });
+
+  test('an agent of 1.0 answers the question for its checks', async (t) => {
+    const { fleet, machines } = await startDatabases(t);
+    const [first, second] = machines;
+    second.killAgent();
+    second.agentVersion = old;
+    second.startAgent();
+    await nearEndOfDrain(fleet, first);
+    second.turnRed('refused');
+    await fleet.inState('db-1', 'waiting');
+    second.turnRed(undefined);
+    await fleet.inState('db-1', 'done');
+    assert.match((await reasonsOf(fleet, 'given back')).join(), /down: db-2$/);
+  });
+});
+
+await withVersions(['085b682'], ([released]) => {
+  for (const [first, second] of eitherWay(released)) {
+    test(`an agent of the ${first.name} version undrains when a coordinator of the ${second.name} version refuses after the drain`, async (t) => {
+      const { fleet, machines, drained } = await startDatabases(t, {}, { versions: [first] });
+      fleet.killCoordinator(0);
+      fleet.addCoordinator(undefined, second);
+      const [one, other] = machines;
+      await nearEndOfDrain(fleet, one);
+      other.turnRed('refused');
+      await fleet.inState('db-1', 'waiting');
+      assert.deepEqual([one.running, drained.size], ['v1', 0]);
+      assert.match((await reasonsOf(fleet, 'given back')).join(), /down: db-2$/);
+      other.turnRed(undefined);
+      await fleet.inState('db-1', 'done');
+    });
+  }
+
+  test('a fleet under faults keeps its rules with agents and coordinators of 1.1 and this version', async () => {
+    const { grants } = await storm(4, new Random(4), [present, released]);
+    assert.ok(grants > 0);
+  });
+});

@@ -10,10 +10,11 @@ import {
   type HostState,
   Operator,
 } from '@lockstep/reboot-coordinator';
+import { patchReport } from '@lockstep/reboot-coordinator/description';
 import { Notifier, notifiedKinds } from '@lockstep/reboot-coordinator/node';
-import { releases, releasesSince } from './command.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
-import { webhook } from './data/stored-values.ts';
+import { rolloutHosts, webhook } from './data/stored-values.ts';
+import { releases, releasesSince } from './releases.ts';
 
 async function inState(operator: Operator, id: string, state: HostState): Promise<void> {
   for await (const { hosts } of operator.observe({ signal: new AbortController().signal })) {
@@ -205,6 +206,83 @@ for (const release of releasesSince('a5d7deb')) {
         }
       };
       await Promise.race([isConnected(), running]);
+    });
+  });
+}
+
+for (const release of releasesSince('085b682')) {
+  describe(`a rollout stored by ${release}`, () => {
+    const [, draining, ...waiting] = rolloutHosts;
+
+    test('the status has the state of each host, the verdict after a drain and the unconfirmed limit', async (t) => {
+      const { client } = await openMember(t, release);
+      const { hosts, groups } = await new Operator(client, { by: 'tester' }).status();
+      const stored = rolloutHosts.map((id) => hosts.find((host) => host.id === id));
+      assert.deepEqual(
+        stored.map((host) => host?.state),
+        ['done', 'draining', 'waiting', 'waiting'],
+      );
+      const { drained, verdict } = stored[1]?.grant ?? {};
+      assert.equal(drained?.isRed, false);
+      assert.match(verdict?.whyNot ?? '', /^the fleet is paused by operator/);
+      assert.equal(groups.find(({ name }) => name === 'rollout')?.policy?.unconfirmedCount, 20);
+    });
+
+    test(
+      'the order for the group reboots the remaining hosts, one at a time because the limit is not confirmed',
+      limit,
+      async (t) => {
+        const { client, signal } = await openMember(t, release);
+        const operator = new Operator(client, { by: 'tester' });
+        await operator.resume('fleet');
+        new Coordinator(client, { checkConditions }).run(signal).catch(() => {});
+        const steps: string[] = [];
+        const runHost = async (id: string, boots: number): Promise<void> => {
+          const down = new AbortController();
+          const host: Host = {
+            ...rebooted,
+            bootId: async () => `boot-${boots}`,
+            version: async () => 'v1',
+            reboot: async () => {
+              steps.push(`${id} goes down`);
+              setImmediate(() => down.abort());
+              return done;
+            },
+            undrain: async () => {
+              if (boots > 1) steps.push(`${id} is back`);
+              return done;
+            },
+          };
+          const agent = new Agent(client, {
+            id,
+            group: 'rollout',
+            host,
+            pollMs: 100,
+            checkEveryMs: 50,
+          });
+          await agent.run(AbortSignal.any([signal, down.signal]));
+          if (!signal.aborted) await runHost(id, boots + 1);
+        };
+        const remaining = [draining, ...waiting];
+        const running = rolloutHosts.map((id, at) => runHost(id, at === 0 ? 2 : 1));
+        const areDone = Promise.all(remaining.map((id) => inState(operator, id, 'done')));
+        await Promise.race([areDone, ...running]);
+        const order = steps.filter((_, at) => at % 2 === 0).map((step) => step.split(' ')[0]);
+        assert.deepEqual(order.toSorted(), remaining);
+        assert.deepEqual(
+          steps,
+          order.flatMap((id) => [`${id} goes down`, `${id} is back`]),
+        );
+      },
+    );
+
+    test('the report of patches names a host that cannot tell its need, and a group that stands still', async (t) => {
+      const { client } = await openMember(t, release);
+      const operator = new Operator(client, { by: 'tester' });
+      await operator.resume('fleet');
+      const { unknown, standstills } = patchReport(await operator.status());
+      assert.match(unknown.find(({ id }) => id === 'unsure')?.why ?? '', /the mirror is down/);
+      assert.match(standstills.find(({ group }) => group === 'stuck')?.why ?? '', /^stuck-2/);
     });
   });
 }

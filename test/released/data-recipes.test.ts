@@ -1,12 +1,14 @@
 /** Tests that the recipes of this version work with records that a released version stored. */
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { describe, test } from 'node:test';
 import { Counter, Session } from '@lockstep/client';
 import { Election, inspectJob, MissedRunError, PeriodicJob } from '@lockstep/election';
 import { LimitMismatchError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, DoubleBarrier, Group } from '@lockstep/rendezvous';
-import { releases, releasesSince } from './command.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
+import { retriedJob } from './data/stored-values.ts';
+import { releases, releasesSince } from './releases.ts';
 
 /** Without a timeout, a test would wait forever for a missing record. */
 const limit = { timeout: 20_000 };
@@ -116,4 +118,47 @@ for (const release of releasesSince('a5d7deb')) {
       assert.deepEqual(numbers, [2]);
     },
   );
+}
+
+for (const release of releasesSince('085b682')) {
+  describe(`jobs of ${release}`, () => {
+    test('a stored pause holds the next leader until the job is resumed', limit, async (t) => {
+      const { client, signal } = await openMember(t, release);
+      const { pause } = await inspectJob(client, 'jobs/paused');
+      assert.deepEqual([pause?.by, pause?.ignoredBy], ['ann', []]);
+      await endLeases(client);
+      const runs = new EventEmitter();
+      const job = new PeriodicJob(client, 'jobs/paused', {
+        everyMs: 1,
+        task: (_, { number }) => void runs.emit('run', number),
+      });
+      job.run({ signal }).catch((error) => runs.emit('error', error));
+      for (const expected of [2, 3]) {
+        const [{ number }] = await Promise.all([job.runNow(), once(runs, 'run')]);
+        assert.equal(number, expected, 'no scheduled run starts during the pause');
+      }
+      const [[number], wasPaused] = await Promise.all([once(runs, 'run'), job.resume()]);
+      assert.deepEqual([number, wasPaused], [4, true]);
+      await job.stop();
+    });
+
+    test('the next leader makes the retry that was pending', limit, async (t) => {
+      const { client, signal } = await openMember(t, release, retriedJob.retryDelayMs);
+      const { lastRun } = await inspectJob(client, 'jobs/retried');
+      assert.deepEqual(
+        [lastRun?.state, lastRun?.error, lastRun?.attempt],
+        ['failed', 'no mail', 2],
+      );
+      await endLeases(client);
+      const retry = await new Promise((resolve, onError) => {
+        new PeriodicJob(client, 'jobs/retried', {
+          ...retriedJob,
+          task: (_, { number, attempt, scheduledAt }) => resolve([number, attempt, scheduledAt]),
+        })
+          .run({ signal, onError })
+          .catch(onError);
+      });
+      assert.deepEqual(retry, [1, 3, lastRun?.scheduledAt]);
+    });
+  });
 }

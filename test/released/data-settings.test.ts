@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, KeyHistory } from '@lockstep/client';
-import { releasesSince } from './command.ts';
 import {
   command,
   compareAnswers,
@@ -15,7 +14,8 @@ import {
   temporaryDirectory,
   tokenOfRoot,
 } from './data/stored-member.ts';
-import { documents, users } from './data/stored-values.ts';
+import { documents, erased, users } from './data/stored-values.ts';
+import { releasesSince } from './releases.ts';
 
 for (const release of releasesSince('a5d7deb')) {
   describe(`settings of ${release}`, () => {
@@ -62,6 +62,63 @@ for (const release of releasesSince('a5d7deb')) {
         '5440 writer',
         '5441 writer',
       ]);
+    });
+  });
+}
+
+for (const release of releasesSince('085b682')) {
+  describe(`settings of ${release}`, () => {
+    test('values of imported folders keep their types, also after a change to digits', async (t) => {
+      await using member = await startStored(storedDirectory(t, release, 'settings'));
+      const token = await tokenOfRoot(member.clientAddress);
+      const exported = async (prefix: string, format: string): Promise<string> => {
+        const file = join(temporaryDirectory(t), 'copy');
+        const args = [
+          'export',
+          prefix,
+          file,
+          '--format',
+          format,
+          '--output',
+          'simple',
+          '--token',
+          token,
+        ];
+        const { exitCode, stderr } = await command(member.clientAddress, ...args);
+        assert.equal(exitCode, 0, stderr);
+        return readFileSync(file, 'utf8');
+      };
+      assert.equal(
+        await exported('typed/yaml/', 'yaml'),
+        'mode: 0644\nquoted: "0644"\nanswer: no\npin: "1234"\nport: 8080\n',
+      );
+      const env = JSON.parse(await exported('typed/env/', 'json'));
+      assert.deepEqual(env, { TOKEN: '42', WORKERS: '4' });
+    });
+
+    test('an erased value stays erased in a data directory and in a snapshot', async (t) => {
+      const restored = await restoreStored(t, release, 'settings-snapshot');
+      for (const dataDir of [storedDirectory(t, release, 'settings'), restored.dataDir]) {
+        await using member = await startStored(dataDir);
+        const auth = { name: 'root', password: users.root };
+        await using client = new Client({ endpoints: member.clientAddress, auth });
+        const { events } = await new KeyHistory(client).changes(erased.key);
+        assert.deepEqual(
+          events.map(({ kv }) => kv.value),
+          ['a new password'],
+        );
+      }
+    });
+
+    test('the data has cluster version 6, so a member that is held at 5 refuses it', async (t) => {
+      const starting = startStored(storedDirectory(t, release, 'settings'), {
+        name: 'a',
+        clusterVersionMax: 5,
+      });
+      await assert.rejects(
+        starting.then((member) => member.stop()),
+        /is at version 6/,
+      );
     });
   });
 }

@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { releases } from './command.ts';
 import { differencesOfCall } from './data/answers.ts';
 import { holdPort } from './data/port-lock.ts';
 import {
@@ -19,6 +18,7 @@ import {
   tokenOfRoot,
 } from './data/stored-member.ts';
 import { clusterLockPort, peerAddresses, users } from './data/stored-values.ts';
+import { releases } from './releases.ts';
 
 for (const release of releases) {
   describe(`data of ${release}`, () => {

@@ -1,6 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import type { Version } from '../support/versions.ts';
-import { commandOf, latestRelease, type Release } from './command.ts';
+import { commandOf } from './build.ts';
+import type { Release } from './releases.ts';
 
 /** This version has all exports of the released versions, so its types are valid for all. */
 export interface Libraries {
@@ -16,12 +17,10 @@ export interface Libraries {
   readonly rendezvous: typeof import('@lockstep/rendezvous');
 }
 
-export function librariesOf(release: Release): Promise<Libraries> {
-  return import(pathToFileURL(commandOf(release)).href);
-}
+export type ReleasedVersion = Version & Libraries & { readonly name: Release };
 
-export async function versionOf(release: Release): Promise<Version> {
-  return { name: release, ...(await librariesOf(release)) };
+/** Returns the libraries of a release. The first call on a machine builds them. */
+export async function versionOf(release: Release): Promise<ReleasedVersion> {
+  const libraries: Libraries = await import(pathToFileURL(await commandOf(release)).href);
+  return { name: release, ...libraries };
 }
-
-export const released: Libraries = await librariesOf(latestRelease);

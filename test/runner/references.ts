@@ -6,9 +6,6 @@ import { type Token, tokens } from '../lint/tokens.ts';
 
 const program = /\.[cm]?[jt]sx?$/;
 
-/** The bundled programs of released versions refer to no file of the project. */
-const released = /^test\/released\/\w+\.mjs$/;
-
 /** Who imports this file reads all files of the project. */
 const tree = 'test/runner/tree.ts';
 
@@ -84,8 +81,7 @@ export class References {
   #usesOf(file: string): Uses {
     const known = this.#uses.get(file);
     if (known !== undefined) return known;
-    const isProgram = program.test(file) && !released.test(file);
-    const all = isProgram && this.#files.includes(file) ? tokens(read(file)) : [];
+    const all = program.test(file) && this.#files.includes(file) ? tokens(read(file)) : [];
     const uses = { imports: this.#importsIn(file, all), names: this.#namesIn(file, all) };
     this.#uses.set(file, uses);
     return uses;

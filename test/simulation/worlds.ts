@@ -10,7 +10,8 @@ import { contendInService } from '../../recipes/locks/test/support/lock-service.
 import { badDays } from '../../recipes/reboot-coordinator/test/support/application/bad-days.ts';
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { Random } from '../../server/src/core/base/random.ts';
-import { bothVersions } from '../released/both-versions.ts';
+import { latestRelease } from '../released/releases.ts';
+import { versionOf } from '../released/version.ts';
 import type { Ends } from '../support/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
@@ -34,7 +35,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
       }
       const contests = [contendForMutex, contendForRwLock, contendForPermits, contendForSeveral];
       const contest = contests[half % contests.length] ?? contendForMutex;
-      const { entries, shared } = await contest(ends, half, { versions: versionsOf(half) });
+      const { entries, shared } = await contest(ends, half, { versions: await versionsOf(half) });
       return { 'locks taken': entries, 'shared locks taken': shared };
     }),
   elections: (seed) =>
@@ -45,7 +46,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
         return { 'runs of jobs': runs, 'missed runs': missed, 'interrupted runs': interrupted };
       }
       const { terms, transfers } = await contendForLeadership(ends, half, half % 3 !== 0, {
-        versions: versionsOf(half),
+        versions: await versionsOf(half),
       });
       return { terms, 'leadership transfers': transfers };
     }),
@@ -57,14 +58,21 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     return Object.fromEntries(reached);
   },
   fleet: async (seed) => {
-    const { grants, revisions, reached } = await storm(seed, new Random(seed), versionsOf(seed));
+    const { grants, revisions, reached } = await storm(
+      seed,
+      new Random(seed),
+      await versionsOf(seed),
+    );
     return { ...Object.fromEntries(reached), grants, revisions };
   },
 };
 
-/** Half of the seeds also have processes of the released version. */
-function versionsOf(seed: number): readonly Version[] {
-  return Math.floor(seed / 4) % 2 === 0 ? [present] : bothVersions;
+/** A quarter of the seeds also have processes of the latest release, and another quarter those of 1.0. */
+async function versionsOf(seed: number): Promise<readonly Version[]> {
+  const release = ([undefined, latestRelease, undefined, 'a5d7deb'] as const)[
+    Math.floor(seed / 4) % 4
+  ];
+  return release === undefined ? [present] : [present, await versionOf(release)];
 }
 
 /** Runs the clean-up functions in reverse order, even after an error. */

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commandOf } from '../released/command.ts';
+import { commandOf } from '../released/build.ts';
+import { noHistory } from '../released/history.ts';
 import { until } from '../support/processes.ts';
 import { MemberProcess, planMembers, RealCluster } from '../support/real-cluster.ts';
 
-test('one member with --cluster-version-max keeps the cluster version, so that members can be downgraded', async (t) => {
+test('one member with --cluster-version-max keeps the cluster version, so that members can be downgraded', {
+  skip: noHistory,
+}, async (t) => {
+  const earliest = await commandOf('f5000ef');
   const plans = await planMembers(3);
   const [first, ...others] = plans;
   assert.ok(first !== undefined);
@@ -26,7 +30,7 @@ test('one member with --cluster-version-max keeps the cluster version, so that m
   await reaches(3);
   // This release refuses to start with cluster version 4.
   await c.stop();
-  c.start(commandOf('f5000ef'));
+  c.start(earliest);
   await c.ready();
   await c.stop();
   c.start();

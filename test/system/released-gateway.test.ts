@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
-import { commandOf, type Release, releasesSince } from '../released/command.ts';
+import { commandOf } from '../released/build.ts';
 import { differencesOfCall } from '../released/data/answers.ts';
 import { unpack } from '../released/data/archive.ts';
 import {
@@ -16,6 +16,8 @@ import {
   tokenOfRoot,
 } from '../released/data/stored-member.ts';
 import { users } from '../released/data/stored-values.ts';
+import { noHistory } from '../released/history.ts';
+import { type Release, releasesSince } from '../released/releases.ts';
 import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
 import { GatewayProcess, gatewaysTo } from '../support/gateways.ts';
 import { freePorts } from '../support/ports.ts';
@@ -90,10 +92,12 @@ for (const release of releasesSince('75970e6')) {
       for (const lock of locks) assert.ok((await lock.tryAcquire()) !== undefined, lock.name);
     });
 
-    test('a write that is repeated at a gateway of the other version runs once', async (t) => {
+    test('a write that is repeated at a gateway of the other version runs once', {
+      skip: noHistory,
+    }, async (t) => {
+      const command = await commandOf(release);
       const upstream = [await startEtcd(t)];
       const [port] = await freePorts(1);
-      const command = commandOf(release);
       const earlier = new GatewayProcess(`127.0.0.1:${port}`, upstream, [], { command });
       t.after(() => earlier.kill());
       earlier.start();

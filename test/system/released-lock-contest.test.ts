@@ -5,8 +5,10 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
-import { releasedCommand } from '../released/command.ts';
-import { released } from '../released/version.ts';
+import { commandOf } from '../released/build.ts';
+import { noHistory } from '../released/history.ts';
+import { latestRelease } from '../released/releases.ts';
+import { type Libraries, versionOf } from '../released/version.ts';
 import { noEtcd } from '../support/etcd-process.ts';
 import { Program, temporaryDirectory, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
@@ -14,9 +16,10 @@ import { startCluster } from '../support/real-cluster.ts';
 const kinds = ['new', 'released', 'etcdctl'];
 
 test('new clients, released ones and etcdctl get one lock in order while the members are upgraded', {
-  skip: noEtcd,
+  skip: noEtcd || noHistory,
 }, async (t) => {
-  const cluster = await startCluster(t, 3, [], releasedCommand);
+  const released = await versionOf(latestRelease);
+  const cluster = await startCluster(t, 3, [], await commandOf(latestRelease));
   const file = join(temporaryDirectory(), 'holders');
   writeFileSync(file, '');
   const lines = () => readFileSync(file, 'utf8').split('\n').slice(0, -1);
@@ -27,7 +30,7 @@ test('new clients, released ones and etcdctl get one lock in order while the mem
 
   const inNode = async (
     kind: string,
-    libraries: Pick<typeof released, 'client' | 'locks'>,
+    libraries: Pick<Libraries, 'client' | 'locks'>,
     endpoints: string[],
   ) => {
     await using own = new libraries.client.Client({ endpoints, callTimeoutMs: 30_000 });

@@ -1,4 +1,4 @@
-import { latestRelease } from '../released/command.ts';
+import { latestRelease } from '../released/releases.ts';
 import { testUpgradeFrom } from './released-upgrade.ts';
 
 await testUpgradeFrom(latestRelease);

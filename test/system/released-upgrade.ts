@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as client from '@lockstep/client';
-import { commandOf, type Release } from '../released/command.ts';
-import { librariesOf } from '../released/version.ts';
+import { commandOf } from '../released/build.ts';
+import { noHistory } from '../released/history.ts';
+import type { Release } from '../released/releases.ts';
+import { versionOf } from '../released/version.ts';
 import { startLockstepGateways } from '../support/gateways.ts';
 import { until } from '../support/processes.ts';
 import {
@@ -17,8 +19,12 @@ import { startLoad } from './faults/load.ts';
 
 /** Tests that members of a release can be upgraded to this version, also beside it and under load. */
 export async function testUpgradeFrom(release: Release): Promise<void> {
-  const command = commandOf(release);
-  const { client: earlier } = await librariesOf(release);
+  if (noHistory) {
+    test(`members are upgraded from ${release}`, { skip: noHistory });
+    return;
+  }
+  const command = await commandOf(release);
+  const { client: earlier } = await versionOf(release);
 
   test(`members are upgraded from ${release} one by one under load, and can be downgraded while the cluster version allows it`, async (t) => {
     const cluster = await startCluster(t, 3, smallFiles, command);

@@ -15,10 +15,8 @@ import {
   type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { versionOf } from '../../../test/released/version.ts';
 import { startCluster } from '../../../test/support/contenders.ts';
 import { reportReplacedStore } from '../../../test/support/replaced-store.ts';
-import { clientOf } from '../../../test/support/versions.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 
 const minuteMs = 60_000;
@@ -188,32 +186,6 @@ test('a paused job starts only requested runs on all replicas, and reports the t
   );
   for (const { message } of service.errors) assert.match(message, /missed: the job was paused$/);
   await assert.rejects(pauseJob(client, 'jbo'), /there is no job "jbo"/);
-});
-
-test('a pause names the replicas of version 1.0, and holds a job with a period', async (t) => {
-  const cluster = await startCluster(t, 1);
-  const old = await versionOf('a5d7deb');
-  let runs = 0;
-  const options = { everyMs: 1_000, task: () => void runs++ };
-  const job = new PeriodicJob(cluster.client(), 'job', options);
-  const running = job.run();
-  await cluster.advance(500);
-  const other = new old.election.PeriodicJob(clientOf(cluster, old), 'job', {
-    ...options,
-    identity: 'web-2',
-  });
-  const waiting = other.run();
-  await cluster.advance(100);
-  assert.deepEqual(
-    (await job.pause()).ignoredBy.map(({ identity }) => identity),
-    ['web-2'],
-  );
-  await cluster.advance(minuteMs);
-  assert.equal(runs, 1);
-  await job.resume();
-  await cluster.advance(100);
-  assert.equal(runs, 2);
-  await Promise.all([other.stop(), waiting, job.stop(), running]);
 });
 
 const outages = [

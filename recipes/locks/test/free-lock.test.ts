@@ -11,9 +11,7 @@ import {
   RwLock,
   Semaphore,
 } from '@lockstep/locks';
-import { versionOf } from '../../../test/released/version.ts';
 import { startCluster } from '../../../test/support/contenders.ts';
-import { clientOf } from '../../../test/support/versions.ts';
 
 const kinds = {
   mutex: [
@@ -75,16 +73,4 @@ test('a holder whose lease expires after it was told does not count as stopped',
   const freeing = freeLock(operator, holder, { onTold: () => (wasTold = true) });
   assert.equal(await cluster.advanceUntil(freeing, 9_000), 'removed');
   assert.ok(wasTold);
-});
-
-test('a holder of version 1.0 is removed at once, which it notices', async (t) => {
-  const cluster = await startCluster(t, 1);
-  const old = await versionOf('a5d7deb');
-  const lock = await new old.locks.Mutex(clientOf(cluster, old), 'a').acquire();
-  const client = cluster.client();
-  assert.equal(
-    await freeLock(client, (await inspectMutex(client, 'a')).holder ?? assert.fail()),
-    'removed',
-  );
-  await cluster.advanceUntil(() => lock.lost.aborted, 1_000);
 });

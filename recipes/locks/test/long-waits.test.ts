@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { type Client, pause } from '@lockstep/client';
 import { DeadlockError, type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Run } from '@lockstep/locks/queueing';
+import { noHistory } from '../../../test/released/history.ts';
 import { versionOf } from '../../../test/released/version.ts';
 import { startCluster } from '../../../test/support/contenders.ts';
 import { NodeProcess } from '../../../test/support/node-process.ts';
@@ -57,7 +58,9 @@ test('a client has one search at a time, and none for a wait that has ended', as
 });
 
 for (const release of [undefined, 'a5d7deb'] as const) {
-  test(`exactly one task of a circle of four gets a DeadlockError${release ? ', also with processes of 1.0' : ''}`, async (t) => {
+  test(`exactly one task of a circle of four gets a DeadlockError${release ? ', also with processes of 1.0' : ''}`, {
+    skip: release !== undefined && noHistory,
+  }, async (t) => {
     warningsOf(t);
     const cluster = await startCluster(t, 1);
     const versions = [present, release === undefined ? present : await versionOf(release)];

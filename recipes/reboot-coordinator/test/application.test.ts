@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { noHistory } from '../../../test/released/history.ts';
 import { versionOf } from '../../../test/released/version.ts';
 import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
@@ -17,7 +18,9 @@ for (const seed of seedsToRun(seeds)) {
   });
 }
 
-test('with the same seeds, version 1.0 breaks each rule but that of progress', async () => {
+test('with the same seeds, version 1.0 breaks each rule but that of progress', {
+  skip: noHistory,
+}, async () => {
   const released = [await versionOf('a5d7deb')];
   const broken = new Set();
   for (const seed of seeds) {

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type ClosedError, DeniedError, Maintenance } from '@lockstep/client';
 import { Election } from '@lockstep/election';
-import { versionOf } from '../../../test/released/version.ts';
-import { clientOf } from '../../../test/support/versions.ts';
 import { historySentence } from '../src/description/history.ts';
 import { coordinate } from '../src/index.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
+import { waitingFleet } from './support/waiting-fleet.ts';
 
 const hourMs = 3_600_000;
 
@@ -40,19 +39,6 @@ function addCandidate(
   return (ms) => {
     error = ms;
   };
-}
-
-/** Starts a host that waits for a window that is always open, without a coordinator. */
-async function waitingFleet(t: TestContext): Promise<TestFleet> {
-  const fleet = await startFleet(t);
-  fleet.killCoordinator(0);
-  await fleet.group('web', { limit: { count: 1 }, windows: ['daily 00:00-24:00'] });
-  const [machine] = fleet.addGroup('web', 1);
-  assert.ok(machine);
-  await fleet.pass(30_000);
-  machine.habits.installed = 'v2';
-  await fleet.inState('web-1', 'waiting');
-  return fleet;
 }
 
 test('a coordinator with a wrong clock hands over to a candidate with a right one', async (t) => {
@@ -92,20 +78,6 @@ test('if all clocks differ from that of the store, one candidate stays elected',
   assert.equal((await fleet.status()).warnings?.length, 3);
   await fleet.group('web', { limit: { count: 1 }, windows: [] });
   await fleet.inState('web-1', 'done', 150_000);
-});
-
-test('status names a coordinator of an earlier version, which ignores newer settings', async (t) => {
-  const fleet = await waitingFleet(t);
-  const released = await versionOf('a5d7deb');
-  const client = clientOf(fleet.cluster, released);
-  const over = new AbortController();
-  const { signal } = over;
-  const running = released.rebootCoordinator.coordinate(client, { signal, identity: 'old-1' });
-  await fleet.inState('web-1', 'done', 150_000);
-  assert.match((await fleet.status()).warnings?.join() ?? '', /^old-1 runs an earlier version/);
-  over.abort();
-  await fleet.run(running);
-  await fleet.run(client.close());
 });
 
 test('of many agents only a few stand, and a server takes over from them', async (t) => {

@@ -1,54 +1,10 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { pause } from '@lockstep/client';
-import { versionOf } from '../../../test/released/version.ts';
-import type { GroupPolicy } from '../src/index.ts';
-import { type FleetOptions, type Machine, startFleet, type TestFleet } from './support/fleet.ts';
+import { nearEndOfDrain, reasonsOf, startDatabases } from './support/databases.ts';
+import type { Machine, TestFleet } from './support/fleet.ts';
 
-const drainMs = 20_000;
 const red = { isGreen: false, why: 'a database is missing' } as const;
-
-/** Starts three databases whose drain takes some time. */
-async function startDatabases(
-  t: TestContext,
-  policy: Partial<GroupPolicy> = {},
-  options?: FleetOptions,
-) {
-  const fleet = await startFleet(t, options);
-  await fleet.group('db', { limit: { count: 1 }, ...policy });
-  const machines = fleet.addGroup('db', 3, { pollMs: 60_000, ttl: 60 }) as [
-    Machine,
-    Machine,
-    Machine,
-  ];
-  const drained = new Set<Machine>();
-  for (const machine of machines) {
-    machine.habits.drains = async () => {
-      drained.add(machine);
-      await pause(fleet.cluster.clock, drainMs);
-      return { isDone: true };
-    };
-    machine.habits.undrains = () => {
-      drained.delete(machine);
-      return { isDone: true };
-    };
-  }
-  await fleet.pass(10_000);
-  return { fleet, machines, drained };
-}
-
-/** Resolves a second before the drain of the first database ends. */
-async function nearEndOfDrain(fleet: TestFleet, first: Machine): Promise<void> {
-  first.habits.installed = 'v2';
-  await fleet.inState('db-1', 'draining');
-  await fleet.pass(drainMs - 1_500);
-}
-
-async function reasonsOf(fleet: TestFleet, kind: string): Promise<string[]> {
-  return (await fleet.history())
-    .filter((row) => row.kind === kind)
-    .map(({ reason = '' }) => reason);
-}
 
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
   'the service of a neighbour dies': [/down: db-2$/, (_, other) => other.turnRed('refused')],
@@ -78,21 +34,6 @@ for (const [what, [reason, happen]] of Object.entries(troubles)) {
     assert.match((await reasonsOf(fleet, 'given back')).join('\n'), reason);
   });
 }
-
-test('a slot from a coordinator of 1.0 is decided again if the coordinator is upgraded during the drain', async (t) => {
-  const fleet = await startFleet(t, { hostsCoordinate: true });
-  await fleet.group('db', { limit: { count: 1 } });
-  const old = fleet.add('old', { group: 'db' }, await versionOf('a5d7deb'));
-  await fleet.pass(10_000);
-  const first = fleet.add('db-1', { group: 'db' });
-  first.habits.drains = () => pause(fleet.cluster.clock, 120_000).then(() => ({ isDone: true }));
-  first.habits.installed = 'v2';
-  await fleet.inState('db-1', 'draining');
-  assert.equal((await fleet.host('db-1')).grant?.needsVerdict, undefined);
-  old.remove();
-  await fleet.pass(300_000);
-  assert.equal(first.boots, 1);
-});
 
 test('a host undrains and waits if its canary turns red during its drain', async (t) => {
   const { fleet, machines } = await startDatabases(t);
@@ -159,20 +100,6 @@ test('a neighbour that is red through the drain must still be alive', async (t) 
   second.remove();
   await fleet.pass(300_000);
   assert.deepEqual([first.boots, (await reasonsOf(fleet, 'given back')).length], [1, 2]);
-});
-
-test('an agent of 1.0 answers the question for its checks', async (t) => {
-  const { fleet, machines } = await startDatabases(t);
-  const [first, second] = machines;
-  second.killAgent();
-  second.agentVersion = await versionOf('a5d7deb');
-  second.startAgent();
-  await nearEndOfDrain(fleet, first);
-  second.turnRed('refused');
-  await fleet.inState('db-1', 'waiting');
-  second.turnRed(undefined);
-  await fleet.inState('db-1', 'done');
-  assert.match((await reasonsOf(fleet, 'given back')).join(), /down: db-2$/);
 });
 
 test('no host is drained while a neighbour has died unnoticed', async (t) => {

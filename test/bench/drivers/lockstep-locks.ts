@@ -1,5 +1,7 @@
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
+import { versionOf } from '../../released/version.ts';
+import { comparedRelease } from '../compared-release.ts';
 import type { LockClient, LockClientOptions } from './lock-client.ts';
 
 interface Libraries {
@@ -8,9 +10,7 @@ interface Libraries {
 }
 
 export async function openReleasedLocks(options: LockClientOptions): Promise<LockClient> {
-  // Loaded here, because other drivers do not need the released version.
-  const { released } = await import('../../released/version.ts');
-  return openLockstepLocks(options, released);
+  return openLockstepLocks(options, await versionOf(comparedRelease));
 }
 
 /** Uses the client library as an application does: one session, and a mutex for each name. */

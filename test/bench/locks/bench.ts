@@ -1,5 +1,6 @@
-import { releasedCommand } from '../../released/command.ts';
+import { commandOf } from '../../released/build.ts';
 import { type System, startCluster } from '../clusters.ts';
+import { comparedRelease } from '../compared-release.ts';
 import { etcd } from '../etcd.ts';
 import { goHandOver, goLocks } from '../go-locks.ts';
 import { lockstep } from '../lockstep.ts';
@@ -135,10 +136,11 @@ class LocksBench {
     members: number,
     measure: (cluster: Cluster) => Promise<void>,
   ): Promise<void> {
+    const command = system === 'released' ? await commandOf(comparedRelease) : undefined;
     const systems: Readonly<Record<CandidateSystem, System>> = {
       etcd: etcd(this.#options.etcd),
       lockstep: lockstep([]),
-      released: lockstep([], releasedCommand),
+      released: lockstep([], command),
     };
     try {
       const cluster = await startCluster(systems[system], members, this.#options.dataRoot);

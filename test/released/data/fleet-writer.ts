@@ -1,5 +1,5 @@
 import { until } from '../../support/processes.ts';
-import { released } from '../version.ts';
+import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
 
 const { Agent, Operator } = released.rebootCoordinator;

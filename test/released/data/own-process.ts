@@ -1,7 +1,7 @@
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { released } from '../version.ts';
+import { released } from './latest.ts';
 
-/** A client of the released version. `crash` cuts its connection, so that its leases remain as after a crash. */
+/** A client of the latest release. `crash` cuts its connection, so that its leases remain as after a crash. */
 export interface OwnProcess {
   readonly client: InstanceType<typeof released.client.Client>;
   crash(): void;

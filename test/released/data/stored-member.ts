@@ -8,7 +8,7 @@ import { type RunningMember, type StartOptions, startMember } from '@lockstep/se
 import { restoreBackup } from '@lockstep/server/backup';
 import { systemClock } from '../../../client/src/clock.ts';
 import { lockstep, startLockstep } from '../../support/command.ts';
-import type { Release } from '../command.ts';
+import type { Release } from '../releases.ts';
 import { type Answer, commandLine, differences, documentsIn, type Expected } from './answers.ts';
 import { unpack } from './archive.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';

@@ -43,5 +43,32 @@ export const documents = {
   },
 } as const;
 
+/** Since 1.1: files whose values keep a type that their text does not show. `changes` are written after the import. */
+export const typedDocuments = {
+  'typed/yaml/': {
+    file: 'typed.yaml',
+    text: 'mode: 0644\nquoted: "0644"\nanswer: no\npin: secret\nport: 80\n',
+    changes: { pin: '1234', port: '8080' },
+  },
+  'typed/env/': {
+    file: 'typed.env',
+    text: 'TOKEN=abc\nWORKERS=4\n',
+    changes: { TOKEN: '42' },
+  },
+} as const;
+
+/** Since 1.1: a key whose first value was erased. */
+export const erased = { key: 'secrets/db', value: 'a leaked password' } as const;
+
+/** Since 1.1: the hosts of a group that reboots, in their order. */
+export const rolloutHosts = ['rollout-1', 'rollout-2', 'rollout-3', 'rollout-4'] as const;
+
+/** Since 1.1: the options of a job that has failed twice and waits for its last retry. */
+export const retriedJob = {
+  everyMs: 30 * 24 * 3_600_000,
+  retries: 2,
+  retryDelayMs: 20 * 24 * 3_600_000,
+} as const;
+
 /** The URL of a webhook whose messages are still pending. */
 export const webhook = 'https://hooks.example/reboots';

@@ -1,6 +1,5 @@
 import { planMembers, RealCluster } from '../../support/real-cluster.ts';
-import { releasedCommand as command } from '../command.ts';
-import { released } from '../version.ts';
+import { releasedCommand as command, released } from './latest.ts';
 import { longTtl } from './own-process.ts';
 import { lastKey, peerAddresses } from './stored-values.ts';
 

@@ -15,9 +15,10 @@ import { GatewayProcess } from '../../support/gateways.ts';
 import { freePorts } from '../../support/ports.ts';
 import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
-import { releasedCommand as command, latestRelease } from '../command.ts';
+import { latestRelease } from '../releases.ts';
 import { type Answer, commandLine, documentsIn, type Expected } from './answers.ts';
 import { pack } from './archive.ts';
+import { releasedCommand as command } from './latest.ts';
 import { OwnProcesses } from './own-process.ts';
 import {
   clusterQuestions,

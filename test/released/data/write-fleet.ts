@@ -1,8 +1,9 @@
 import { until } from '../../support/processes.ts';
-import { released } from '../version.ts';
 import { FleetWriter, host, never, noNeed, red } from './fleet-writer.ts';
+import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
 import { webhook } from './stored-values.ts';
+import { beginRollout, writeAlerts } from './write-rollout.ts';
 import { backupIsIdle, writeRules, writeRulesOfOperators } from './write-rules.ts';
 
 const { Coordinator, FleetLock, Operator, historyKinds, hostStates } = released.rebootCoordinator;
@@ -76,8 +77,11 @@ export async function writeFleet(processes: OwnProcesses): Promise<void> {
 
   const leaving = await fleet.agent('leaving', 'idle', noNeed, { decommissionOnStop: true });
   await writeRules(fleet);
+  await writeAlerts(fleet);
+  const endDrain = await beginRollout(fleet);
   over.abort();
   await coordinator;
+  await endDrain();
   await leaving.stop();
   await writeOrders(operator);
   await writeRulesOfOperators(fleet);

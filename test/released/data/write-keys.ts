@@ -1,6 +1,6 @@
 import { http } from '../../support/processes.ts';
-import { released } from '../version.ts';
 import type { OnceCall } from './answers.ts';
+import { released } from './latest.ts';
 import { longTtl } from './own-process.ts';
 import { compactRevision } from './stored-values.ts';
 

@@ -1,8 +1,9 @@
 import { until } from '../../support/processes.ts';
-import { released } from '../version.ts';
+import { released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
+import { retriedJob } from './stored-values.ts';
 
-const { Election, PeriodicJob } = released.election;
+const { Election, PeriodicJob, pauseJob } = released.election;
 const { Mutex, RwLock, Semaphore } = released.locks;
 const { Barrier, Countdown, DoubleBarrier, Group } = released.rendezvous;
 
@@ -75,7 +76,7 @@ export async function writeElections(processes: OwnProcesses): Promise<void> {
   await term.transferTo('host-2');
 }
 
-/** Writes jobs whose last run has succeeded, has failed and is still running. */
+/** Writes jobs whose last run has succeeded, has failed and is still running, a pending retry and a pause. */
 export async function writeJobs(processes: OwnProcesses): Promise<void> {
   const { client } = await processes.start();
   const start = (
@@ -105,6 +106,21 @@ export async function writeJobs(processes: OwnProcesses): Promise<void> {
   for (const [state, job] of Object.entries(jobs)) {
     await until(`a job has ${state}`, async () => (await job.status()).lastRun?.state === state);
   }
+
+  const retried = start('jobs/retried', retriedJob, () => Promise.reject(new Error('no mail')));
+  const waitsAfter = (attempts: number): Promise<boolean> =>
+    until(`a job waits for a retry after ${attempts} attempts`, async () => {
+      const { attempt = 1, retryAt } = (await retried.status()).lastRun ?? {};
+      return attempt === attempts && retryAt !== undefined;
+    });
+  await waitsAfter(1);
+  // A request starts the pending retry at once.
+  await retried.runNow();
+  await waitsAfter(2);
+
+  const paused = start('jobs/paused', period, async () => {});
+  await until('a job has run', async () => (await paused.status()).lastRun?.state === 'succeeded');
+  await pauseJob(client, 'jobs/paused', { by: 'ann' });
 }
 
 export async function writeRendezvous(processes: OwnProcesses): Promise<void> {

@@ -1,12 +1,11 @@
-/** Writes what people who change settings leave: imported documents, a schema, and changes with authors in the archive. */
+/** Writes what people who change settings leave: imported documents, a schema, changes with authors, and erased values. */
 import assert from 'node:assert/strict';
 import { write } from '../../support/installed-package.ts';
 import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
-import { releasedCommand as command } from '../command.ts';
-import { released } from '../version.ts';
-import { documents, users } from './stored-values.ts';
+import { releasedCommand as command, released } from './latest.ts';
+import { documents, erased, typedDocuments, users } from './stored-values.ts';
 
-const { Auth, Client, CompactedError } = released.client;
+const { Auth, Client, CompactedError, KeyHistory } = released.client;
 
 /** With these flags, the member soon moves earlier values to the archive. */
 export const compactsSoon = [
@@ -43,6 +42,16 @@ export async function writeSettings(endpoints: string): Promise<void> {
   await as('root', 'schema', 'set', 'app/', 'schema.json');
 
   await using client = new Client({ endpoints, auth: { name: 'root', password: users.root } });
+  for (const [prefix, { file, text, changes }] of Object.entries(typedDocuments)) {
+    write(directory, { [file]: text });
+    await as('root', 'import', file, prefix, '--yes');
+    for (const [name, value] of Object.entries(changes)) await client.put(prefix + name, value);
+  }
+  const erase = async (key: string): Promise<void> => {
+    await client.put(key, erased.value);
+    await client.put(key, 'a new password');
+    await new KeyHistory(client).erase(key);
+  };
   const archive = async (): Promise<void> => {
     const { revision } = (await client.range('app/version')).header;
     for (let count = 0; count < 5; count++) await client.put('later', String(count));
@@ -57,6 +66,7 @@ export async function writeSettings(endpoints: string): Promise<void> {
   await as('writer', 'put', 'app/trial', 'deleted before the snapshot');
   await as('root', 'del', 'app/trial');
   await archive();
+  await erase(erased.key);
   // Fills a log segment, which causes a snapshot.
   await client.put('large', 'large value '.repeat(20_000));
   await as('writer', 'put', 'app/db/port', '5434');

@@ -1,4 +1,4 @@
-import { released } from '../version.ts';
+import { released } from './latest.ts';
 import { users } from './stored-values.ts';
 
 const { Auth, Client } = released.client;

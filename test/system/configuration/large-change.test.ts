@@ -2,17 +2,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '@lockstep/client';
 import { limits } from '@lockstep/client/protocol';
-import { releasedCommand } from '../../released/command.ts';
+import { commandOf } from '../../released/build.ts';
+import { noHistory } from '../../released/history.ts';
 import { planMembers, RealCluster } from '../../support/real-cluster.ts';
 import { Folders } from './folders.ts';
 
 const documentOf = (count: number, value: string): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, value]));
 
-test('a change of 10,000 keys is one revision, also for the members of version 1.0 in the cluster', async (t) => {
+test('a change of 10,000 keys is one revision, also for the members of version 1.0 in the cluster', {
+  skip: noHistory,
+}, async (t) => {
+  const command = await commandOf('a5d7deb');
   const plans = await planMembers(3, []);
   const cluster = new RealCluster(
-    plans.map((plan, at) => (at === 0 ? plan : { ...plan, command: releasedCommand })),
+    plans.map((plan, at) => (at === 0 ? plan : { ...plan, command })),
   );
   t.after(() => cluster.kill());
   await cluster.start();

@@ -1,4 +1,4 @@
-import { latestRelease, releases } from '../../released/command.ts';
+import { earlierReleases } from '../../released/releases.ts';
 import { testUpgradeFrom } from '../released-upgrade.ts';
 
-for (const release of releases) if (release !== latestRelease) await testUpgradeFrom(release);
+for (const release of earlierReleases) await testUpgradeFrom(release);

@@ -1,12 +1,14 @@
-/** Members, services and reboot agents are upgraded from the latest release, while all of them work. */
+/** Members, services and reboot agents are upgraded from 1.0 and from each later release, while all of them work. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
-import { releasedCommand } from '../../released/command.ts';
-import { released } from '../../released/version.ts';
+import { commandOf } from '../../released/build.ts';
+import { releasesSince } from '../../released/releases.ts';
+import type { Libraries, ReleasedVersion } from '../../released/version.ts';
+import { withVersions } from '../../released/with-versions.ts';
 import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { present } from '../../support/versions.ts';
@@ -24,7 +26,7 @@ class Work {
 
 /** Counts under a lock, writes new keys, and runs a job each second. Returns a function that stops the service. */
 function startService(
-  libraries: Pick<typeof released, 'client' | 'locks' | 'election'>,
+  libraries: Pick<Libraries, 'client' | 'locks' | 'election'>,
   endpoints: readonly string[],
   work: Work,
 ): () => Promise<void> {
@@ -64,7 +66,7 @@ function startService(
 /** A host that needs a reboot again after each one. Its hooks append to a file that all hosts share. */
 class Host {
   /** The program of the agent at its next start. */
-  command: string | undefined = releasedCommand;
+  command: string | undefined;
   readonly #args: readonly string[];
   readonly #directory = temporaryDirectory();
   #agent: Program | undefined;
@@ -72,7 +74,8 @@ class Host {
   #isOver = false;
   readonly #running: Promise<void>;
 
-  constructor(name: string, endpoints: readonly string[], steps: string) {
+  constructor(name: string, endpoints: readonly string[], steps: string, command: string) {
+    this.command = command;
     const note = (step: string) => `echo ${step} ${name} >> ${steps}`;
     this.#args = [
       ...['reboot', 'agent', '--endpoints', endpoints.join(), '--group', 'web'],
@@ -122,17 +125,22 @@ class Host {
   }
 }
 
-async function upgrade(t: TestContext, first: 'members' | 'clients'): Promise<void> {
-  const cluster = await startCluster(t, 3, [], releasedCommand);
+async function upgrade(
+  t: TestContext,
+  released: ReleasedVersion,
+  first: 'members' | 'clients',
+): Promise<void> {
+  const command = await commandOf(released.name);
+  const cluster = await startCluster(t, 3, [], command);
   const { endpoints } = cluster;
   const group = ['web', '--limit', '1', '--soak', '1s', '--boots-max', '100'];
-  const options = { command: releasedCommand, variables: { LOCKSTEP_ENDPOINTS: endpoints.join() } };
+  const options = { command, variables: { LOCKSTEP_ENDPOINTS: endpoints.join() } };
   assert.equal((await lockstep(['reboot', 'groups', 'set', ...group], options)).code, 0);
   const file = join(temporaryDirectory(), 'steps');
   writeFileSync(file, '');
   const steps = () => readFileSync(file, 'utf8').split('\n').slice(0, -1);
   const reboots = () => steps().filter((step) => step.startsWith('reboot')).length;
-  const hosts = ['web-1', 'web-2', 'web-3'].map((name) => new Host(name, endpoints, file));
+  const hosts = ['web-1', 'web-2', 'web-3'].map((name) => new Host(name, endpoints, file, command));
   const work = new Work();
   const stops = hosts.map(() => startService(released, endpoints, work));
   const stopAll = () =>
@@ -209,7 +217,11 @@ function mostHostsOut(steps: readonly string[]): number {
   return most;
 }
 
-for (const first of ['members', 'clients'] as const) {
-  const name = `an upgrade that begins with the ${first} loses no write, lock, run of a job or reboot slot`;
-  test(name, { timeout: 600_000 }, (t) => upgrade(t, first));
-}
+await withVersions(releasesSince('a5d7deb'), (versions) => {
+  for (const released of versions) {
+    for (const first of ['members', 'clients'] as const) {
+      const name = `an upgrade from ${released.name} that begins with the ${first} loses no write, lock, run of a job or reboot slot`;
+      test(name, { timeout: 600_000 }, (t) => upgrade(t, released, first));
+    }
+  }
+});

@@ -1,17 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { contendForLeadership } from '../../recipes/election/test/support/election-contest.ts';
-import { Observer } from '../../recipes/election/test/support/elections.ts';
-import { gaps, join, type Start } from '../../recipes/election/test/support/periodic-jobs.ts';
-import { allVersions, eitherWay, startBoth } from './all-versions.ts';
+import { Observer } from '../../../recipes/election/test/support/elections.ts';
+import { gaps, join, type Start } from '../../../recipes/election/test/support/periodic-jobs.ts';
+import type { Version } from '../../support/versions.ts';
+import { startBoth } from './pairs.ts';
 
-test('an election has one leader when candidates of all versions compete', async (t) => {
-  const size = { steps: 12, versions: allVersions };
-  const { terms, transfers } = await contendForLeadership(t, 1, true, size);
-  assert.ok(terms > 2 && transfers > 0, `${terms} terms, ${transfers} handed over`);
-});
-
-for (const [first, second] of eitherWay) {
+export function testElections(first: Version, second: Version): void {
   const way = `from the ${first.name} to the ${second.name} version`;
   const both = 'both versions lead';
 

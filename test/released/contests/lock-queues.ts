@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { Session } from '@lockstep/client';
 import type { Lockable, LockHolder } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { present, type Version } from '../support/versions.ts';
-import { earlierVersions, eitherWay, startBoth } from './all-versions.ts';
+import { present, type Version } from '../../support/versions.ts';
+import { startBoth } from './pairs.ts';
 
 /** Locks with at most one holder at a time. */
 const kinds: Readonly<Record<string, (locks: Version['locks'], session: Session) => Lockable>> = {
@@ -27,7 +27,7 @@ async function isAcquired(cluster: TestCluster, acquiring: Promise<unknown>): Pr
   return hasAcquired;
 }
 
-for (const earlier of earlierVersions) {
+export function testLockNames(earlier: Version): void {
   test(`the ${earlier.name} version does not wait for a lock whose name has one more slash`, async (t) => {
     const [, one, two] = await startBoth(t, present, earlier);
     await new present.locks.Mutex(one.session, 'a/').acquire();
@@ -40,7 +40,7 @@ for (const earlier of earlierVersions) {
   });
 }
 
-for (const [first, second] of eitherWay) {
+export function testLockQueues(first: Version, second: Version): void {
   const way = `from the ${first.name} to the ${second.name} version`;
   const both = 'both versions have the lock';
 

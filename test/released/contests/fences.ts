@@ -2,15 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as redis from '@lockstep/redis';
 import IORedisMock from 'ioredis-mock';
-import { place } from '../../recipes/redis/test/support/redis.ts';
-import { releases } from './command.ts';
-import { librariesOf } from './version.ts';
+import { place } from '../../../recipes/redis/test/support/redis.ts';
+import type { ReleasedVersion } from '../version.ts';
 
 const mock = { name: 'mock', isServer: false, connect: () => new IORedisMock() };
 const holder = (token: number): redis.TokenHolder => ({ token, assertHeld: () => {} });
 
-for (const release of releases) {
-  const { redis: earlier } = await librariesOf(release);
+export function testFences({ name: release, redis: earlier }: ReleasedVersion): void {
   for (const [stale, next, way] of [
     [earlier, redis, `${release} is refused after a write of this version`],
     [redis, earlier, `this version is refused after a write of ${release}`],

@@ -1,0 +1,50 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { cached } from './cache.ts';
+import { idOf, root } from './history.ts';
+
+const execute = promisify(execFile);
+
+/** The text of this file, as an input of what it makes. */
+export const checkoutRecipe: string = readFileSync(new URL(import.meta.url), 'utf8');
+
+/**
+ * Returns a folder with the files of a commit and all dependencies of its lock file. Nothing is built there. All test
+ * runs share the folder, so a test that builds in it takes a copy.
+ *
+ * @throws {Error} if the history lacks the commit; see `noHistory`.
+ */
+export async function releasedCheckout(commit: string): Promise<string> {
+  const id = idOf(commit);
+  return cached({
+    name: `checkout-${id.slice(0, 7)}`,
+    // Some dependencies are programs for one platform.
+    inputs: [id, checkoutRecipe, process.platform, process.arch],
+    make: async (folder) => {
+      await extract(id, folder);
+      await install(folder, ['--include=dev']);
+    },
+  });
+}
+
+/** Writes the files of a commit into an existing folder. */
+export async function extract(id: string, folder: string): Promise<void> {
+  const archive = join(folder, 'sources.tar');
+  await execute('git', ['archive', '--output', archive, id], { cwd: root });
+  await execute('tar', ['-xf', archive, '-C', folder]);
+  await rm(archive);
+}
+
+/** Installs the dependencies of the lock file in a folder. Runs no script, because `prepare` builds everything. */
+export async function install(folder: string, flags: readonly string[]): Promise<void> {
+  // `npm test -w PACKAGE` passes its selection on to other runs of npm.
+  const selection = /^npm_config_(workspaces?|include_workspace_root|local_prefix)$/i;
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !selection.test(name)),
+  );
+  const args = ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', ...flags];
+  await execute('npm', args, { cwd: folder, env });
+}
