@@ -24,7 +24,8 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
   const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
-  assert.match(notes, /^## From 1\.0 to 1\.1\n.*^### Node services\n/ms);
+  assert.match(notes, /^## From 1\.1 to 1\.2\n\n\S/m);
+  assert.doesNotMatch(notes, /^## From 1\.0 /m, 'the notes have the steps of this version alone');
   assert.doesNotMatch(notes, /\]\(/, 'links into the manual would not work');
   for (const page of ['dist/release/RELEASE-NOTES.md', 'docs/operate/install.md']) {
     const text = readFileSync(join(clone, page), 'utf8');
