@@ -7,7 +7,7 @@ export const modules: readonly ModuleRule[] = [
     files: ['cli/src', 'cli/bin'],
     modules: [
       'base',
-      'process group',
+      'client: shared on Node',
       'client',
       'protocol',
       'main',

@@ -10,6 +10,11 @@ export const modules: readonly ModuleRule[] = [
     modules: ['base'],
     node: ['child_process', 'fs/promises'],
   },
+  {
+    name: 'client: shared on Node',
+    files: ['client/src/internal-node.ts'],
+    modules: ['process group', 'client: Node alone'],
+  },
   // Of the client itself, only these files may import Node modules or `ws`, because the rest also runs in browsers.
   {
     name: 'client: Node alone',

@@ -1,4 +1,4 @@
-/** The one way to run the command of a user. The entry `internal/node` may change with any version. */
+/** The one way to run the command of a user. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { backoffMs } from './base/time-spans.ts';

@@ -47,7 +47,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'reboot: Node alone',
     files: ['recipes/reboot-coordinator/src/node'],
     modules: [
-      'process group',
+      'client: shared on Node',
       'client',
       'reboot: policy',
       'reboot: description',

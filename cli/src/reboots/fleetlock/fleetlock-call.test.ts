@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { serveOnBlockedPort } from '../../../../test/support/blocked-port.ts';
 import { callFleetLock } from './fleetlock-call.ts';
 
 const signal = new AbortController().signal;
@@ -31,4 +32,10 @@ test('callFleetLock understands the refusals of airlock, poseidon/fleetlock and 
   assert.deepEqual(await replies('500/failed_lock'), ['not now', 'no answer']);
   assert.deepEqual(await replies('429/slow_down'), ['not now', 'no answer']);
   assert.deepEqual(await replies('400/no_group'), ['refused', 'refused']);
+});
+
+test('callFleetLock connects to a port that browsers refuse', async (t) => {
+  const url = new URL(await serveOnBlockedPort(t));
+  const target = { url, group: 'web', id: 'a', token: undefined };
+  assert.deepEqual(await callFleetLock('pre-reboot', target, signal), { is: 'yes' });
 });

@@ -1,3 +1,4 @@
+import { httpRequest, reasonOf, textOf } from '@lockstep/reboot-coordinator/internal/node';
 import pRetry from 'p-retry';
 import { signalCode } from '../../shell/child-process.ts';
 import {
@@ -42,20 +43,23 @@ export async function callFleetLock(
       : password !== ''
         ? { authorization: `Basic ${basic.toString('base64')}` }
         : {};
+  const ending = new AbortController();
+  const end = (): void => ending.abort(new Error('no answer within 30 minutes'));
+  const late = setTimeout(end, answerMsMax);
+  signal.addEventListener('abort', end);
   try {
-    const response = await fetch(base, {
-      method: 'POST',
+    signal.throwIfAborted();
+    const response = await httpRequest(base, {
       headers: {
         'fleet-lock-protocol': 'true',
         'content-type': 'application/json',
         ...authorization,
       },
       body: JSON.stringify({ client_params: { id, group } }),
-      redirect: 'manual',
-      signal: AbortSignal.any([signal, AbortSignal.timeout(answerMsMax)]),
+      signal: ending.signal,
     });
-    const text = await response.text();
-    const { status } = response;
+    const text = await textOf(response, 16);
+    const { statusCode: status = 0 } = response;
     const isRelease = call === 'steady-state';
     // An older poseidon/fleetlock answers a host that holds no slot with 423 while another one holds it.
     if (status === 200 || (isRelease && status === 423)) return { is: 'yes' };
@@ -68,7 +72,10 @@ export async function callFleetLock(
     return { is: 'refused', why };
   } catch (error) {
     signal.throwIfAborted();
-    return { is: 'no answer', why: errorText(error) };
+    return { is: 'no answer', why: reasonOf(error) };
+  } finally {
+    clearTimeout(late);
+    signal.removeEventListener('abort', end);
   }
 }
 
@@ -80,11 +87,6 @@ function reasonIn(text: string): string {
   } catch {
     return '';
   }
-}
-
-function errorText(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? error.cause.message || error.message : error.message;
 }
 
 /** The delay between two requests is 0.5 to 1 s. */

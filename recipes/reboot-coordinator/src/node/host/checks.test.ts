@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { serveOnBlockedPort } from '../../../../../test/support/blocked-port.ts';
+import { setProxyVariables, startProxy } from '../../../../../test/support/proxy.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
@@ -90,6 +92,31 @@ test('an HTTP check is red when the server does not respond', async (t) => {
   assert.equal(why, `${base}/never: no answer within 50 ms`);
   const gone = `http://127.0.0.1:${await closedPort()}/`;
   assert.match(await whyRed(check([gone])), /ECONNREFUSED/);
+});
+
+test('an HTTP check connects to a port that browsers refuse', async (t) => {
+  assert.deepEqual(await check([await serveOnBlockedPort(t)]), green);
+});
+
+test('an HTTP check does not take the answer of a proxy', async (t) => {
+  const proxy = await startProxy(t, Number(new URL(await statusServer(t)).port));
+  setProxyVariables(t, { HTTP_PROXY: proxy.url });
+  // The client would use a proxy for this spelling of 127.0.0.1.
+  await whyRed(check([`http://[::ffff:127.0.0.1]:${await closedPort()}/200`]));
+  assert.deepEqual(proxy.targets, []);
+});
+
+test('an HTTP check is green without the end of the body, and red without a status', async (t) => {
+  const answering = async (text: string) => {
+    const server = createServer((socket) =>
+      socket.on('error', () => {}).once('data', () => socket.write(text)),
+    );
+    return `http://127.0.0.1:${await portOf(t, server)}/`;
+  };
+  const endless = 'HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nup';
+  assert.deepEqual(await check([await answering(endless)]), green);
+  const upgrade = 'HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: other\r\n\r\n';
+  assert.match(await whyRed(check([await answering(upgrade)])), /without a response/);
 });
 
 test('a TCP check is green when the port accepts a connection', async (t) => {

@@ -2,6 +2,7 @@ import { connect } from 'node:net';
 import type { Client } from '@lockstep/client';
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
+import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
 import { durationText, oneLine } from './sentence.ts';
 import { failureOf, hasAnswered, runProgram, runShell } from './shell-command.ts';
@@ -156,12 +157,12 @@ async function commandCheck(line: string, context: CheckContext): Promise<CheckR
   return hasAnswered(end) ? red(failureOf(end)) : cannotTell(failureOf(end));
 }
 
+/** Uses no proxy, which might reach another server than this host does. */
 async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult> {
-  const headers = { connection: 'close' };
+  const response = await httpRequest(new URL(url), { signal });
+  response.destroy();
   // A redirect does not prove that its target works.
-  const response = await fetch(url, { signal, redirect: 'manual', headers });
-  await response.body?.cancel();
-  return response.ok ? green : red(`answers ${response.status}`);
+  return isSuccess(response) ? green : red(`answers ${response.statusCode}`);
 }
 
 function tcpCheck(
@@ -210,18 +211,6 @@ async function withTimeout(
     clearTimeout(late);
     signal.removeEventListener('abort', abort);
   }
-}
-
-/** Returns the message of the innermost error, since `fetch` puts the reason into `cause`. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const cause = error.cause instanceof Error ? reasonOf(error.cause) : '';
-  if (cause !== '') return cause;
-  // If the connection to every address fails, the AggregateError has no message.
-  if (error instanceof AggregateError && error.message === '') {
-    return error.errors.map(reasonOf).join(', ');
-  }
-  return error.message;
 }
 
 function checkedUrl(text: string): string {
