@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { op } from '@lockstep/client';
 import {
   Coordinator,
@@ -18,6 +20,7 @@ import {
   notifiedKinds,
 } from '@lockstep/reboot-coordinator/node';
 import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { setProxyVariables, startProxy } from '../../../test/support/proxy.ts';
 
 /** A webhook receiver that records the requests and responds with the given statuses. */
 class Receiver {
@@ -216,13 +219,41 @@ describe('the notifier', () => {
 
   test('retries a message when the receiver does not respond in time', async (t) => {
     const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];
-    receiver.answers = [0];
+    setFlagsFromString('--expose-gc');
+    const collectGarbage = runInNewContext('gc');
+    receiver.service = () => {
+      if (receiver.got.length > 1) return 204;
+      // The timeout must survive this.
+      collectGarbage();
+      return 0;
+    };
     const { notifier } = fleet.start(t, [receiver.url], { timeoutMs: 50 });
     await fleet.hasCursors(1);
     await fleet.write('granted');
     await fleet.allSent();
     assert.deepEqual(notifier.counts, { sent: 1, failed: 1, refused: 0, lost: 0 });
   });
+
+  for (const [status, how] of [
+    [200, 'through the proxy in HTTP_PROXY'],
+    [403, 'directly if the proxy refuses the receiver'],
+  ] as const) {
+    test(`sends a message ${how}`, async (t) => {
+      const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];
+      const { port } = new URL(receiver.url);
+      const proxy = await startProxy(t, Number(port), status);
+      setProxyVariables(t, { HTTP_PROXY: proxy.url });
+      // This spelling of 127.0.0.1 counts as a public address.
+      const target = `[::ffff:7f00:1]:${port}`;
+      const { notifier } = fleet.start(t, [`http://${target}/hook`]);
+      await fleet.hasCursors(1);
+      await fleet.write('granted');
+      await fleet.allSent();
+      assert.deepEqual(proxy.targets, [target]);
+      assert.equal(receiver.heads[0]?.headers.host, target);
+      assert.deepEqual(notifier.counts, { sent: 1, failed: 0, refused: 0, lost: 0 });
+    });
+  }
 
   test('drops and counts a message when the receiver refuses it, and does not follow redirects', async (t) => {
     const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];

@@ -5,8 +5,11 @@ import type { FleetKeys } from '../../policy/keys.ts';
 import type { HistoryEntry, HistoryKind } from '../../policy/records.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
 import { entryIn, revisionIn } from '../../store/history.ts';
+import { durationText } from '../host/sentence.ts';
+import { isSuccess, reasonOf } from '../http-request.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
+import { requestByRoute } from './proxied-request.ts';
 
 export interface WebhookSettings {
   readonly fleet: string;
@@ -222,23 +225,30 @@ export class Webhook {
 
   /** Returns undefined if the receiver has accepted the message. */
   async #post(message: Notification, signal: AbortSignal): Promise<Fault | undefined> {
+    const { timeoutMs } = this.#settings;
+    const ending = new AbortController();
+    const end = (): void => ending.abort(new Error(`no answer within ${durationText(timeoutMs)}`));
+    const cancelTimer = this.#client.clock.after(timeoutMs, end);
+    signal.addEventListener('abort', end);
     try {
-      const response = await fetch(this.#url, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json', 'user-agent': 'lockstep' },
+      signal.throwIfAborted();
+      const response = await requestByRoute(this.#url, {
+        headers: { 'content-type': 'application/json' },
         body: JSON.stringify(webhookBody(this.#url, message)),
-        // Do not send the message to an address that the operator has not configured.
-        redirect: 'manual',
-        signal: AbortSignal.any([signal, AbortSignal.timeout(this.#settings.timeoutMs)]),
+        signal: ending.signal,
       });
-      await response.body?.cancel();
-      if (response.ok) return undefined;
-      const { status } = response;
+      response.destroy();
+      if (isSuccess(response)) return undefined;
+      const { statusCode: status = 0 } = response;
+      // A redirect is permanent too, because the operator has not configured its target.
       const isPermanent = status < 500 && ![408, 425, 429].includes(status);
-      const retryAfterMs = retryAfterIn(response.headers.get('retry-after'));
+      const retryAfterMs = retryAfterIn(response.headers['retry-after']);
       return { why: `status ${status}`, isPermanent, retryAfterMs };
     } catch (error) {
       return { why: reasonOf(error), isPermanent: false };
+    } finally {
+      cancelTimer();
+      signal.removeEventListener('abort', end);
     }
   }
 
@@ -255,8 +265,8 @@ interface Fault {
 }
 
 /** Parses seconds or a date. At most an hour, so that a wrong date does not stop the notifications. */
-function retryAfterIn(header: string | null): number | undefined {
-  if (header === null) return undefined;
+function retryAfterIn(header: string | undefined): number | undefined {
+  if (header === undefined) return undefined;
   const seconds = Number(header);
   const ms = Number.isNaN(seconds) ? Date.parse(header) - Date.now() : seconds * 1_000;
   return ms > 0 ? Math.min(ms, retryAfterMsMax) : undefined;
@@ -283,11 +293,6 @@ export function webhookUrl(text: string): URL {
     );
   }
   return url;
-}
-
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
 
 const repeatAfterMs = 24 * 3_600_000;
