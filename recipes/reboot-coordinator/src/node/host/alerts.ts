@@ -1,105 +1,159 @@
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
+import { httpRequest, isSuccess, textOf } from '../http-request.ts';
+import {
+  answerIn,
+  answerMebibytesMax,
+  hasWarnings,
+  type ListedAlert,
+  type Rule,
+  readRules,
+  readStart,
+  type Start,
+} from './prometheus.ts';
+
+type Names = Pick<RegExp, 'test'>;
 
 /** Which alerts of a Prometheus server must not fire. */
 export interface AlertFilter {
   /** The address of the list of alerts. */
   readonly url: string;
   /** Only alerts with these names count. Default: all. */
-  readonly only: RegExp | undefined;
-  readonly ignore: RegExp | undefined;
+  readonly only: Names | undefined;
+  readonly ignore: Names | undefined;
 }
 
 const shownMax = 5;
-const bodyBytesMax = 16 * 1024 * 1024;
+/** The time for two scrapes at the default interval. A rule with `rate()` finds nothing in fewer samples. */
+const warmUpMs = 120_000;
+
+const green: CheckResult = { isGreen: true };
+const red = (why: string): CheckResult => ({ isGreen: false, why });
+const cannotTell = (why: string): CheckResult => red(`cannot tell: ${why}`);
 
 /** Parses `http://prometheus:9090?ignore=Watchdog|Info.*`. @throws PolicyError */
 export function parseAlertFilter(text: string, url: URL): AlertFilter {
-  const patterns = new Map(url.searchParams);
-  const pattern = (name: string): RegExp | undefined => {
-    const source = patterns.get(name);
-    patterns.delete(name);
-    if (source === undefined) return undefined;
-    if (source === '' && name === 'only')
-      throw new PolicyError(`"${text}": only= is empty, so no alert would count`);
-    try {
-      return new RegExp(`^(?:${source})$`);
-    } catch {
-      throw new PolicyError(`"${text}": ${name} is not a regular expression`);
-    }
-  };
-  const filter = { only: pattern('only'), ignore: pattern('ignore') };
-  const [unknown] = patterns.keys();
+  const unknown = [...url.searchParams.keys()].find((name) => name !== 'only' && name !== 'ignore');
   if (unknown !== undefined) {
     throw new PolicyError(`"${text}": unknown parameter ${unknown}; use only= or ignore=`);
   }
   const base = `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
-  return { ...filter, url: `${base}/api/v1/alerts` };
+  return {
+    url: `${base}/api/v1/alerts`,
+    only: namesIn(text, url, 'only'),
+    ignore: namesIn(text, url, 'ignore'),
+  };
 }
 
+/**
+ * Returns the names that any value of a parameter matches. In a URL, `+` is a space and `#` ends the query. In a
+ * regular expression, both are part of the pattern. A value matches in either meaning.
+ */
+function namesIn(text: string, url: URL, parameter: string): Names | undefined {
+  const values = url.searchParams.getAll(parameter);
+  if (values.length === 0) return undefined;
+  if (parameter === 'only' && values.every((value) => value === '')) {
+    throw new PolicyError(`"${text}": only= is empty, so no alert would count`);
+  }
+  const query = `${url.search}${url.hash}`.replaceAll('+', '%2B');
+  const typed = new URLSearchParams(query).getAll(parameter);
+  const patterns = values.flatMap((value, at) => {
+    const meanings = [value, typed[at] ?? value].flatMap(patternIfValid);
+    if (meanings.length > 0) return meanings;
+    throw new PolicyError(`"${text}": ${parameter} is not a regular expression`);
+  });
+  return { test: (name) => patterns.some((pattern) => pattern.test(name)) };
+}
+
+function patternIfValid(source: string): RegExp[] {
+  try {
+    return [new RegExp(`^(?:${source})$`)];
+  } catch {
+    return [];
+  }
+}
+
+/** @throws Error if the server cannot be asked. */
 export async function alertsCheck(
   { url, only, ignore }: AlertFilter,
   signal: AbortSignal,
 ): Promise<CheckResult> {
-  const headers = { connection: 'close' };
-  const response = await fetch(url, { signal, redirect: 'manual', headers });
-  if (!response.ok) {
-    await response.body?.cancel();
-    return { isGreen: false, why: `answers ${response.status}` };
+  const counts = (name: string): boolean =>
+    only?.test(name) !== false && ignore?.test(name) !== true;
+  const listed = await resultOfList(url, counts, signal);
+  if (!listed.isGreen) return listed;
+  const all = await readRules(url, signal);
+  if (all === undefined) return green;
+  if (all.length === 0) {
+    return cannotTell('the server has no alerting rule; use the server that evaluates your rules');
   }
-  const text = await textOf(response);
-  if (text === undefined) return { isGreen: false, why: 'the response has more than 16 MiB' };
-  const body = responseIn(text);
-  const names = firingAlerts(body);
-  if (names === undefined) return { isGreen: false, why: 'the response is not one of Prometheus' };
-  const firing = new Set(
-    names.filter((name) => only?.test(name) !== false && ignore?.test(name) !== true),
-  );
-  if (firing.size === 0) {
-    // Thanos and Mimir add warnings if some of their sources have not answered.
-    const isPartial = (body.warnings?.length ?? 0) > 0;
-    return isPartial
-      ? { isGreen: false, why: 'cannot tell: the response has warnings' }
-      : { isGreen: true };
+  const rules = all.filter(({ name }) => counts(name));
+  if (rules.length === 0) {
+    return cannotTell('the filter leaves no alerting rule of the server; correct only= or ignore=');
   }
-  const shown = [...firing].sort().slice(0, shownMax);
-  const more = firing.size > shown.length ? ` and ${firing.size - shown.length} more` : '';
-  return { isGreen: false, why: `firing: ${shown.join(', ')}${more}` };
+  // The start is read last, so that a restart between the requests is noticed.
+  return resultOfRules(rules, await readStart(url, signal));
 }
 
-interface AlertsResponse {
-  readonly warnings?: readonly unknown[];
-  readonly data?: {
-    readonly alerts?: readonly {
-      readonly state?: unknown;
-      readonly labels?: { readonly alertname?: unknown };
-    }[];
+async function resultOfList(
+  url: string,
+  counts: (name: string) => boolean,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  const response = await httpRequest(new URL(url), { signal });
+  if (!isSuccess(response)) {
+    response.destroy();
+    return red(`answers ${response.statusCode}`);
+  }
+  const text = await textOf(response, answerMebibytesMax);
+  const { data, warnings } = answerIn<{ alerts?: readonly ListedAlert[] }>(text);
+  if (!Array.isArray(data?.alerts)) {
+    return Array.isArray(data)
+      ? red('the response is one of Alertmanager; use the address of Prometheus')
+      : red('the response is not one of Prometheus');
+  }
+  const firing = data.alerts
+    .filter(({ state }: ListedAlert) => state === 'firing')
+    .map(({ labels }: ListedAlert) => String(labels?.alertname ?? 'an alert without a name'))
+    .filter(counts);
+  if (firing.length > 0) return red(`firing: ${listOf(firing)}`);
+  return warnings?.length ? cannotTell(hasWarnings) : green;
+}
+
+function resultOfRules(rules: readonly Rule[], start: Start | undefined): CheckResult {
+  const named = (test: (rule: Rule) => boolean): string | undefined => {
+    const names = rules.filter(test).map(({ name }) => name);
+    return names.length === 0 ? undefined : listOf(names);
   };
-}
-
-/** Returns undefined for a response that is too long. */
-async function textOf({ body }: Response): Promise<string | undefined> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length;
-    if (bytes > bodyBytesMax) return undefined;
-    chunks.push(chunk);
+  const firing = named(({ state }) => state === 'firing');
+  if (firing !== undefined) return red(`firing: ${firing}`);
+  const failing = named(({ state }) => state === 'failing');
+  if (failing !== undefined) {
+    return cannotTell(`the evaluation fails: ${failing}; repair the rule, or add it to ignore=`);
   }
-  return Buffer.concat(chunks).toString();
+  const waiting = named(({ state }) => state === 'not evaluated');
+  if (waiting !== undefined) return cannotTell(`not evaluated yet: ${waiting}`);
+  if (start === undefined) return green;
+  const pending = named((rule) => mayHaveFired(rule, start));
+  if (pending !== undefined) return cannotTell(`pending since the server has started: ${pending}`);
+  return rules.some(({ evaluatedAt }) => evaluatedAt < start.readyAt + warmUpMs)
+    ? cannotTell('the server has just started, and needs a few minutes to collect samples')
+    : green;
 }
 
-function responseIn(text: string): AlertsResponse {
-  try {
-    return JSON.parse(text) ?? {};
-  } catch {
-    return {};
-  }
+/** Returns whether a pending alert of the rule may have fired before the server's start. */
+function mayHaveFired(rule: Rule, { startedAt, readyAt }: Start): boolean {
+  const marginMs = warmUpMs + rule.intervalMs;
+  return rule.pendingSince.some((since) =>
+    // The server has restored an earlier time. If the alert has fired, it fires again at the next evaluation.
+    since < startedAt - marginMs
+      ? since + rule.forMs <= rule.evaluatedAt
+      : since <= readyAt + marginMs,
+  );
 }
 
-function firingAlerts({ data }: AlertsResponse): string[] | undefined {
-  if (!Array.isArray(data?.alerts)) return undefined;
-  return data.alerts
-    .filter(({ state }) => state === 'firing')
-    .map(({ labels }) => String(labels?.alertname ?? 'an alert without a name'));
+function listOf(names: readonly string[]): string {
+  const all = [...new Set(names)].sort();
+  const more = all.length > shownMax ? ` and ${all.length - shownMax} more` : '';
+  return `${all.slice(0, shownMax).join(', ')}${more}`;
 }

@@ -1,0 +1,128 @@
+/** Reads the API of Prometheus, and the parts of it that Thanos, Mimir and vmalert have. */
+import { httpRequest, isSuccess, textOf } from '../http-request.ts';
+
+/** All times are milliseconds by the server's clock. A time that the server does not give is NaN. */
+export interface Rule {
+  readonly name: string;
+  readonly state: 'firing' | 'failing' | 'not evaluated' | 'evaluated';
+  readonly evaluatedAt: number;
+  readonly intervalMs: number;
+  /** How long an alert is pending before it fires. */
+  readonly forMs: number;
+  /** Since when each pending alert has been active. */
+  readonly pendingSince: readonly number[];
+}
+
+export interface Start {
+  readonly startedAt: number;
+  /** When the server began to collect samples and to evaluate rules. */
+  readonly readyAt: number;
+}
+
+export interface Answer<Data> {
+  readonly data?: Data;
+  /** Thanos and Mimir add warnings if some of their sources have not answered. */
+  readonly warnings?: readonly unknown[];
+}
+
+export interface ListedAlert {
+  readonly state?: unknown;
+  readonly activeAt?: string;
+  readonly labels?: { readonly alertname?: unknown };
+}
+
+interface ListedGroup {
+  readonly interval?: number;
+  readonly rules?: readonly ListedRule[];
+}
+
+interface ListedRule {
+  readonly type?: unknown;
+  readonly name?: unknown;
+  readonly state?: unknown;
+  readonly health?: unknown;
+  readonly duration?: number;
+  readonly lastEvaluation?: string;
+  readonly alerts?: readonly ListedAlert[];
+}
+
+export const answerMebibytesMax = 64;
+export const hasWarnings = 'the response has warnings';
+/** The longest time that Prometheus is expected to need for reading its data at a start. */
+const replayMsMax = 3_600_000;
+
+/** Returns the alerting rules, or undefined if the server does not list its rules. */
+export async function readRules(
+  alertsUrl: string,
+  signal: AbortSignal,
+): Promise<Rule[] | undefined> {
+  const text = await optionalText(new URL('rules?type=alert', alertsUrl), signal);
+  const { data, warnings } = answerIn<{ groups?: readonly ListedGroup[] }>(text);
+  if (warnings?.length) throw new Error(hasWarnings);
+  if (!Array.isArray(data?.groups)) return undefined;
+  return data.groups.flatMap(({ interval = 0, rules }: ListedGroup) =>
+    (rules ?? []).filter(({ type }) => type !== 'recording').map((rule) => ruleOf(rule, interval)),
+  );
+}
+
+function ruleOf(listed: ListedRule, intervalSeconds: number): Rule {
+  const evaluatedAt = Date.parse(listed.lastEvaluation ?? '');
+  return {
+    name: String(listed.name),
+    state: stateOf(listed, evaluatedAt),
+    evaluatedAt,
+    intervalMs: intervalSeconds * 1_000,
+    forMs: (listed.duration ?? 0) * 1_000,
+    pendingSince: (listed.alerts ?? [])
+      .filter(({ state }) => state === 'pending')
+      .map(({ activeAt }) => Date.parse(activeAt ?? '')),
+  };
+}
+
+function stateOf({ state, health }: ListedRule, evaluatedAt: number): Rule['state'] {
+  if (state === 'firing') return 'firing';
+  if (health === 'err') return 'failing';
+  // Until the first evaluation, vmalert gives the health "ok" and a time in the year 1.
+  return health === 'unknown' || evaluatedAt <= 0 ? 'not evaluated' : 'evaluated';
+}
+
+/** Returns undefined if the server does not say when it has started, like Mimir. */
+export async function readStart(
+  alertsUrl: string,
+  signal: AbortSignal,
+): Promise<Start | undefined> {
+  const info = await optionalText(new URL('status/runtimeinfo', alertsUrl), signal);
+  const { data } = answerIn<{ startTime?: string; lastConfigTime?: string }>(info);
+  if (data?.startTime !== undefined) {
+    const startedAt = Date.parse(data.startTime);
+    // Prometheus loads its configuration after it has read its data, and again at each reload.
+    const loadedAt = Date.parse(data.lastConfigTime ?? '');
+    const isOfStart = loadedAt > startedAt && loadedAt - startedAt <= replayMsMax;
+    return { startedAt, readyAt: isOfStart ? loadedAt : startedAt };
+  }
+  // vmalert has its start only among its metrics.
+  const metrics = await optionalText(new URL('../../metrics', alertsUrl), signal);
+  const [, seconds] = /^process_start_time_seconds (\S+)/m.exec(metrics) ?? [];
+  if (seconds === undefined) return undefined;
+  const startedAt = Number(seconds) * 1_000;
+  return { startedAt, readyAt: startedAt };
+}
+
+/** Returns an empty text if the server lacks the route, or a proxy hides it. @throws Error if the route fails. */
+async function optionalText(url: URL, signal: AbortSignal): Promise<string> {
+  const response = await httpRequest(url, { signal });
+  if (isSuccess(response)) return textOf(response, answerMebibytesMax);
+  response.destroy();
+  const { statusCode: status = 0 } = response;
+  const hasFailed = status === 408 || status === 429 || (status >= 500 && status !== 501);
+  if (hasFailed) throw new Error(`${url.pathname} answers ${status}`);
+  return '';
+}
+
+export function answerIn<Data>(text: string): Answer<Data> {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    return {};
+  }
+}
