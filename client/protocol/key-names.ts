@@ -8,7 +8,7 @@ export const shapeName = '.lockstep-document';
 
 /**
  * The last part of the key of a queue entry, for locks and elections: `<lease in hex>` as written by etcd's concurrency
- * package, `<lease>.<id>` by released versions, or `<lease>.<kind>-<id>`.
+ * package, `<lease>.<id>` by version 0.1.0, or `<lease>.<kind>-<id>`.
  */
 export function isQueueKeyOf(lease: LeaseId, last: string): boolean {
   return last.split('.', 1)[0] === leaseInHex(lease);

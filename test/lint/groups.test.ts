@@ -27,13 +27,13 @@ test('sortTests reports tests without a group, tests with another extension and 
   assert.equal(faults.length, lost.length);
   const none = sortTests(files.filter((file) => !file.startsWith('test/system/'))).faults;
   assert.match(none.join(), /always: no test/);
-  assert.match(none.join(), /system: no file leadership\.test\.ts, which is listed as timed/);
+  assert.match(none.join(), /system: no file leases\.test\.ts, which is listed as timed/);
 });
 
 test('isListed matches the whole name of a file', () => {
-  assert.equal(isListed('test/system/leadership.test.ts', 'timed'), true);
-  assert.equal(isListed('test/system/no-leadership.test.ts', 'timed'), false);
-  assert.equal(isListed('test/system/always/leadership.test.ts', 'timed'), false);
+  assert.equal(isListed('test/system/leases.test.ts', 'timed'), true);
+  assert.equal(isListed('test/system/no-leases.test.ts', 'timed'), false);
+  assert.equal(isListed('test/system/always/leases.test.ts', 'timed'), false);
 });
 
 test('a run without arguments skips only slow files and the groups that run on request', () => {

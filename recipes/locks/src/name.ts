@@ -24,7 +24,7 @@ export function checkedName(name: string): string {
   throw invalid(`the name ${JSON.stringify(shown)} ${fault}`);
 }
 
-/** What a queue entry belongs to. Entries of released versions and of `etcdctl lock` have no kind. */
+/** What a queue entry belongs to. Entries of version 0.1.0 and of `etcdctl lock` have no kind. */
 export type QueueKind = 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job';
 
 /** Made at the first use, because Cloudflare Workers give no random bytes while a module loads. */
@@ -72,7 +72,7 @@ const branches: readonly { readonly end: string; readonly kinds: readonly string
 export interface QueueId {
   readonly name: string;
   /**
-   * A {@link QueueKind}. Undefined for a mutex of a released version, and for locks and elections of other programs, such as
+   * A {@link QueueKind}. Undefined for a mutex of version 0.1.0, and for locks and elections of other programs, such as
    * `etcdctl`.
    */
   readonly kind: string | undefined;

@@ -74,7 +74,7 @@ function blockFor(
   return { kind: 'canary', message: `the group ${canary} still tries ${target}`, until };
 }
 
-/** Agents of the released version update `version` alone. */
+/** Agents of version 0.1.0 update `version` alone. */
 function runningSince({ running, version, state, since }: HostRecord): number | undefined {
   if (running !== undefined && running.version === version) return running.since;
   return state === 'done' ? since : undefined;

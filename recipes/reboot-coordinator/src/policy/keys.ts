@@ -82,7 +82,7 @@ export class FleetKeys {
   hostPause(id: string): string {
     return `${this.pauses}hosts/${escaped(id)}`;
   }
-  /** Stops reboots into an OS version. The released coordinator ignores this key. */
+  /** Stops reboots into an OS version. Coordinators of version 0.1.0 ignore this key. */
   versionPause(version: string): string {
     return `${this.pauses}versions/${escaped(version)}`;
   }
@@ -92,7 +92,7 @@ export class FleetKeys {
   pace(group: string): string {
     return `${this.root}paces/groups/${escaped(group)}`;
   }
-  /** Exists while a condition of the fleet is not met. The released coordinator ignores this key. */
+  /** Exists while a condition of the fleet is not met. Coordinators of version 0.1.0 ignore this key. */
   get fleetConditions(): string {
     return `${this.root}conditions/fleet`;
   }
