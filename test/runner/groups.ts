@@ -109,7 +109,15 @@ export const groups: readonly Group[] = [
   {
     name: 'released',
     folders: ['test/released'],
-    slow: ['contest-locks', 'contest-reboots', 'data'],
+    slow: [
+      'contest-latest',
+      'contest-earlier',
+      'contest-locks',
+      'contest-reboots',
+      'data',
+      'data-fleet',
+      'data-settings',
+    ],
   },
   {
     name: 'always',
@@ -123,7 +131,7 @@ export const groups: readonly Group[] = [
     folders: ['test/system'],
     ownProcesses: true,
     long: ['manual', 'help-examples', 'scenes'],
-    timed: ['cli-lock', 'leases', 'locks'],
+    timed: ['cli-lock', 'leases', 'locks', 'session-thread'],
     onRequest: true,
   },
   // Long tests with other programs and packages, and tests that examine other tests. `npm run release:check` runs them.

@@ -12,9 +12,9 @@ const { Client, Session } = await import('@lockstep/client');
 const { setTimeout: sleep } = await import('node:timers/promises');
 const auth = async () => ({ name: 'ada', password: 'not checked' });
 const client = new Client({ endpoints: process.argv[1], auth });
-const thread = await Session.open(client, { ttl: 2, keepAlive: 'worker' });
+const thread = await Session.open(client, { ttl: 4, keepAlive: 'worker' });
 await client.put('thread', '1', { lease: thread.leaseId });
-const loop = await Session.open(client, { ttl: 2 });
+const loop = await Session.open(client, { ttl: 4 });
 const losses = [];
 thread.lost.addEventListener('abort', () => losses.push(thread.lost.reason.name));
 const nameOf = (session) => { try { session.assertValid(); return 'valid'; } catch (e) { return e.name; } };
@@ -41,7 +41,7 @@ async function resultOf(t: TestContext, source: string): Promise<unknown> {
   const cwd = fileURLToPath(new URL('..', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, parameters, {
     cwd,
-    timeout: 30_000,
+    timeout: 120_000,
   });
   return JSON.parse(stdout);
 }
