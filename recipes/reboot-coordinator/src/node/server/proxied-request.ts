@@ -1,13 +1,9 @@
 import type { IncomingMessage } from 'node:http';
-import * as clientOnNode from '@lockstep/client/internal/node';
+import { routeTo } from '@lockstep/client/internal/node';
 import { type HttpRequest, httpRequest, reasonOf } from '../http-request.ts';
-
-/** The client of version 1.1 does not export `routeTo`, so a named import would not load. */
-const { routeTo } = clientOnNode as Partial<typeof clientOnNode>;
 
 /** Sends a request through the proxy or directly, as the client would. If that fails, tries the other route. */
 export async function requestByRoute(url: URL, request: HttpRequest): Promise<IncomingMessage> {
-  if (routeTo === undefined) return httpRequest(url, request);
   const route = routeTo(url.href);
   try {
     return await httpRequest(url, { ...request, connect: route.connect });
