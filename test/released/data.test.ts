@@ -83,8 +83,11 @@ for (const release of releases) {
       await holdPort(t, clusterLockPort);
       const start = (name: keyof typeof peerAddresses) =>
         startStored(storedDirectory(t, release, `cluster-${name}`), {
-          ...{ name, peerListen: peerAddresses[name], initialCluster: peerAddresses },
-          ...{ heartbeatMs: 20, electionMs: 200 },
+          name,
+          peerListen: peerAddresses[name],
+          initialCluster: peerAddresses,
+          heartbeatMs: 20,
+          electionMs: 200,
         });
       await using a = await start('a');
       await using b = await start('b');

@@ -202,7 +202,7 @@ test('status says "no checks" until the group has one, and the agent never says 
 
 test('status names what a drain waits for, and the time that is left', async (t) => {
   const { fleet, a } = await twoHosts(t);
-  a.drain = async (...[, , onWait]) => {
+  a.drain = async (_facts, _signal, onWait) => {
     await onWait({ what: 'alice', ms: 5 * minuteMs });
     return new Promise(() => {});
   };

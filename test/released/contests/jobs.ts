@@ -121,7 +121,9 @@ export function testPausesAndRetries(first: Version, second: Version): void {
     const calls: string[] = [];
     for (const version of [first, second]) {
       const job = new version.election.PeriodicJob(clientOf(cluster, version), 'job', {
-        ...{ everyMs: 60 * minuteMs, retries: 2, retryDelayMs: minuteMs },
+        everyMs: 60 * minuteMs,
+        retries: 2,
+        retryDelayMs: minuteMs,
         task: (_, { number, attempt }) => {
           calls.push(`${version.name} ${number}.${attempt}`);
           throw new Error('the printer is off');

@@ -99,7 +99,10 @@ export async function restoreStored(t: TestLike, release: Release, name: string)
   const dataDir = join(temporaryDirectory(t), 'restored');
   const { keys } = await restoreBackup({
     file: join(storedDirectory(t, release, name), snapshotFile),
-    ...{ dataDir, name: 'a', segmentBytes: 64 * 1024, revisionBump: 0 },
+    dataDir,
+    name: 'a',
+    segmentBytes: 64 * 1024,
+    revisionBump: 0,
     initialCluster: [{ name: 'a', address: '127.0.0.1:2380' }],
     initialClusterToken: 'lockstep',
   });

@@ -31,8 +31,13 @@ export const subjects: readonly Subject[] = [
   {
     name: 'servers',
     kinds: [
-      ...['route', 'metrics-listen-route', 'fleetlock-route'],
-      ...['method', 'grpc', 'metric', 'reboot-metric'],
+      'route',
+      'metrics-listen-route',
+      'fleetlock-route',
+      'method',
+      'grpc',
+      'metric',
+      'reboot-metric',
     ],
     list: serverFacts,
   },
