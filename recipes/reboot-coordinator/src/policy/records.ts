@@ -90,16 +90,8 @@ export interface Failure {
 /** A package manager is at work, has left packages half installed, or the boot has not finished. */
 export type ObstacleCause = 'installing' | 'half-installed' | 'booting';
 
-/** Why a host is not known to be patched, besides a request for a reboot. */
-export interface UnknownNeed {
-  readonly since: number;
-  readonly why: string;
-  /**
-   * `unanswered`: the sources still run. `outdated`: they ask for no reboot, although the host has a newer version installed.
-   * Missing if a source fails, and for agents before 1.2.
-   */
-  readonly cause?: ObstacleCause | 'unanswered' | 'outdated' | undefined;
-}
+/** `unanswered`: the sources still run. `outdated`: they ask for no reboot, although the host has a newer version installed. */
+export type DoubtCause = ObstacleCause | 'unanswered' | 'outdated';
 
 /** A machine whose agent was refused, because it could be a clone of the host. */
 export interface RefusedMachine {
@@ -168,7 +160,10 @@ export interface HostRecord {
    * answer, too.
    */
   readonly askedIn?: string | undefined;
-  readonly unknownNeed?: UnknownNeed | undefined;
+  /** Why the host is not known to be patched, besides a request. `cause` is missing if a source fails, and before 1.2. */
+  readonly unknownNeed?:
+    | { readonly since: number; readonly why: string; readonly cause?: DoubtCause | undefined }
+    | undefined;
   /** For how long the host ran earlier versions, newest first. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** The failure of the last reboot. Removed by the next grant. */

@@ -1,7 +1,8 @@
 /** The reasons for which a host is not known to be patched, and what follows from each. */
-import type { HostRecord, UnknownNeed } from './records.ts';
+import type { DoubtCause, HostRecord } from './records.ts';
 import type { Step } from './slots.ts';
 
+type UnknownNeed = NonNullable<HostRecord['unknownNeed']>;
 export type Doubt = Omit<UnknownNeed, 'since'>;
 
 interface Rule {
@@ -13,7 +14,7 @@ interface Rule {
 
 const hourMs = 3_600_000;
 
-const rules: Readonly<Record<NonNullable<Doubt['cause']>, Rule>> = {
+const rules: Readonly<Record<DoubtCause, Rule>> = {
   // A source that never answers fails at its timeout.
   unanswered: { holdsBack: false, quietMs: Number.POSITIVE_INFINITY },
   installing: { holdsBack: true, quietMs: hourMs },
