@@ -16,6 +16,14 @@ const { values } = parseArgs({
     output: { type: 'string', default: join(root, 'dist/executable/lockstep') },
   },
 });
+// Node finds its embedded program by this text. A Node that is a shared library has the text there, not in its executable.
+const sentinelFuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
+if (!(await readFile(values.node)).includes(sentinelFuse)) {
+  console.error(
+    `${values.node} cannot become a single executable; name an official build of Node with --node PATH`,
+  );
+  process.exit(1);
+}
 const output = resolve(values.output);
 const parts = join(root, 'dist/executable/parts');
 await mkdir(parts, { recursive: true });
@@ -88,8 +96,6 @@ await writeFile(configFile, JSON.stringify(config));
 execFileSync(values.node, ['--experimental-sea-config', configFile], { stdio: 'pipe' });
 await copyFile(values.node, output);
 await chmod(output, 0o755);
-await inject(output, 'NODE_SEA_BLOB', await readFile(blob), {
-  sentinelFuse: 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2',
-});
+await inject(output, 'NODE_SEA_BLOB', await readFile(blob), { sentinelFuse });
 await writeFile(`${output}.licenses`, await licenses(values.node));
 console.log(output);

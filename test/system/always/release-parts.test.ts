@@ -42,6 +42,17 @@ test('a link to a file that is not packaged leads to the repository, or becomes 
   assert.equal(await mended(repository), `${kept}[the log]${far} [\`wal.ts\`]${far}`);
 });
 
+test('the build of the executable asks for an official Node instead of one that is a shared library', async () => {
+  const folder = temporaryDirectory();
+  write(folder, { node: 'a small program that loads libnode.so' });
+  const node = join(folder, 'node');
+  const script = fileURLToPath(new URL('../../../packaging/executable.js', import.meta.url));
+  await assert.rejects(run(process.execPath, [script, '--node', node]), {
+    code: 1,
+    stderr: `${node} cannot become a single executable; name an official build of Node with --node PATH\n`,
+  });
+});
+
 test('the bill of materials has Node and the libraries of all bundles, and none of the tests', async () => {
   const { components } = await billOfMaterials({ name: 'lockstep', version: '1.0.0' }, '24.1.0');
   const [node, ...libraries] = components;
