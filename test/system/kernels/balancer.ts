@@ -1,0 +1,62 @@
+/** HAProxy in front of the guests, and a user who sends requests through it. */
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { http, temporaryDirectory } from '../../support/processes.ts';
+import { Server } from '../../support/server.ts';
+import type { Guest } from './guest.ts';
+import { haproxyConfiguration } from './manual.ts';
+import { outside } from './network.ts';
+
+const requestPauseMs = 200;
+const requestMsMax = 40_000;
+
+export async function startBalancer(guests: readonly Guest[]): Promise<void> {
+  const servers = guests.map(({ name, address }) => `  server ${name} ${address}:8080 check\n`);
+  if (guests.length === 1) {
+    // Requests need a server while the only guest reboots, and this one is cheaper than a second guest.
+    const spare = createServer((_, response) => response.end());
+    await once(spare.listen(8080, outside), 'listening');
+    servers.push(`  server spare ${outside}:8080 check backup\n`);
+  }
+  const file = join(temporaryDirectory(), 'haproxy.cfg');
+  const configuration = haproxyConfiguration
+    // A busy guest may need more than the default of two seconds.
+    .replace('defaults\n', 'defaults\n  timeout check 20s\n')
+    .replace(/( {2}server .*\n)+/, servers.join(''));
+  writeFileSync(file, configuration);
+  await new Server({
+    name: 'HAProxy',
+    address: `${outside}:80`,
+    executable: '/usr/sbin/haproxy',
+    args: ['-db', '-f', file],
+    isReady: async () => (await serverStates()).size > 0,
+  }).run();
+}
+
+/** Returns `UP`, `DOWN`, `DRAIN` or `MAINT` for the name of each server. */
+export async function serverStates(): Promise<Map<string, string>> {
+  const table = Buffer.concat(await connect(9999, outside).end('show stat\n').toArray());
+  const rows = table.toString().match(/^web,.*/gm) ?? [];
+  const fields = rows.map((row) => row.split(','));
+  return new Map(fields.map((row) => [row[1] ?? '', row[17]?.split(' ')[0] ?? '']));
+}
+
+export class Requests {
+  count = 0;
+  /** The status or the error of each request that has failed. */
+  readonly failures: string[] = [];
+
+  /** Sends one request after another until the process exits. */
+  async send(): Promise<never> {
+    for (; ; await sleep(requestPauseMs)) {
+      const answer = http(`${outside}:80`, '/', { timeoutMs: requestMsMax });
+      const result = await answer.then(({ status }) => status, String);
+      this.count += 1;
+      if (result !== 200) this.failures.push(String(result));
+    }
+  }
+}

@@ -1,0 +1,191 @@
+/** A store, HAProxy and guests with agents, seen from outside. All of them end with the process of the scene. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeLoad, Patience } from '../../runner/deadline.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes.ts';
+import { Server } from '../../support/server.ts';
+import { Requests, serverStates, startBalancer } from './balancer.ts';
+import type { Kernels } from './debian.ts';
+import { Guest } from './guest.ts';
+import { endpoint, groupDeclaration, installAgent } from './manual.ts';
+import { addBridge } from './network.ts';
+
+export interface FleetPlan {
+  /** The disk of the guests. */
+  readonly image: string;
+  readonly kernels: Kernels;
+  /** The `lockstep` command for the store and the operator. */
+  readonly command: string;
+}
+
+/** A host in the output of `lockstep reboot status --output json`. */
+interface HostStatus {
+  readonly id: string;
+  readonly name: string;
+  readonly state: string;
+}
+
+/** A function that throws if the rule is broken. */
+type Rule = () => unknown;
+
+const lookMs = 500;
+/** A probe may start a process here or in a guest, so probes are less frequent than looks. */
+const probeMs = 4_000;
+const withinMsDefault = 5 * 60_000;
+
+export class Fleet {
+  readonly guests: Guest[] = [];
+  readonly kernels: Kernels;
+  readonly requests = new Requests();
+  readonly #plan: FleetPlan;
+  readonly #print: (line: string) => void;
+  readonly #rules = new Set<Rule>();
+  readonly #printed = new Map<Guest, string>();
+  #states = new Map<string, string>();
+
+  constructor(plan: FleetPlan, print: (line: string) => void) {
+    this.kernels = plan.kernels;
+    this.#plan = plan;
+    this.#print = print;
+  }
+
+  /** Resolves when all guests serve requests and Lockstep counts them as up. */
+  async start(guests: number, agentOptions?: string): Promise<void> {
+    await addBridge();
+    const args = ['serve', '--listen', endpoint, '--data-dir', temporaryDirectory()];
+    const executable = this.#plan.command;
+    await new Server({ name: 'the store', address: endpoint, executable, args }).run();
+    await this.order(...groupDeclaration);
+    for (let number = 1; number <= guests; number++) {
+      this.guests.push(await Guest.start(number, this.#plan.image));
+    }
+    await startBalancer(this.guests);
+    await this.until('all guests answer', async () => {
+      const answers = await Promise.all(this.guests.map((guest) => guest.answers()));
+      return answers.every(Boolean);
+    });
+    await this.during(Promise.all(this.guests.map((guest) => installAgent(guest, agentOptions))));
+    await this.until('all hosts are up', async () => {
+      const [group] = (await this.#status()).groups;
+      return group?.hosts === guests && group.taken === 0 && this.down.length === 0;
+    });
+    void this.requests.send();
+    this.always(() => {
+      const names = this.down.map(({ name }) => name);
+      assert.ok(names.length <= 1, `${names.join(' and ')} are down at once`);
+    });
+  }
+
+  guest(number: number): Guest {
+    const guest = this.guests[number - 1];
+    assert.ok(guest !== undefined, `the scene has no guest ${number}`);
+    return guest;
+  }
+
+  /** The guests to which HAProxy sends no requests. */
+  get down(): Guest[] {
+    return this.guests.filter((guest) => !this.serves(guest));
+  }
+
+  serves({ name }: Guest): boolean {
+    return this.#states.get(name) === 'UP';
+  }
+
+  /** Runs `lockstep reboot` with these words. */
+  async ask(...words: string[]): Promise<{ code: number | null; output: string }> {
+    const options = { executable: this.#plan.command, variables: { LOCKSTEP_ENDPOINTS: endpoint } };
+    const { code, stdout, stderr } = await lockstep(['reboot', ...words], options);
+    return { code, output: stdout + stderr };
+  }
+
+  /** Runs `lockstep reboot` with these words, and returns its output. @throws Error if the command fails. */
+  async order(...words: string[]): Promise<string> {
+    const { code, output } = await this.ask(...words);
+    assert.equal(code, 0, `lockstep reboot ${words.join(' ')}: ${output}`);
+    return output;
+  }
+
+  async hosts(): Promise<HostStatus[]> {
+    return (await this.#status()).hosts;
+  }
+
+  async stateOf(guest: Guest): Promise<string | undefined> {
+    return (await this.hosts()).find(({ name }) => name === guest.name)?.state;
+  }
+
+  /** Checks a rule twice a second during all later waits. Returns a function that lifts the rule. */
+  always(rule: Rule): () => void {
+    this.#rules.add(rule);
+    return () => this.#rules.delete(rule);
+  }
+
+  /** Resolves when the probe returns true. @throws Error if a rule is broken or the time is over. */
+  async until(
+    what: string,
+    probe: () => boolean | Promise<boolean>,
+    withinMs = withinMsDefault,
+  ): Promise<void> {
+    const patience = new Patience();
+    while (!(await this.during(Promise.resolve(probe())))) {
+      assert.ok(
+        patience.ms < withinMs,
+        `not within ${withinMs / 1000} s (${describeLoad()}): ${what}`,
+      );
+      await this.during(sleep(probeMs));
+    }
+    this.#print(what);
+  }
+
+  /** Checks the rules for some time, to show that something does not happen. */
+  async hold(what: string, ms: number): Promise<void> {
+    const patience = new Patience();
+    while (patience.ms < ms) await this.during(sleep(lookMs));
+    this.#print(what);
+  }
+
+  /** Checks the rules until the work has ended, and returns its result. */
+  async during<Result>(work: Promise<Result>): Promise<Result> {
+    const ended = Promise.allSettled([work]).then(() => true);
+    for (let isOver = false; !isOver; ) {
+      isOver = await Promise.race([ended, sleep(lookMs, false)]);
+      await this.#look();
+    }
+    return work;
+  }
+
+  /** Returns what an operator would look at after a failure. */
+  async describe(): Promise<string> {
+    const journals = await Promise.all(this.guests.map((guest) => guest.describe()));
+    const questions = [
+      ...[['history'], ['status'], ['patched']],
+      ...this.guests.map(({ name }) => ['status', name]),
+    ];
+    const answers = questions.map(async (words) => {
+      const { code, output } = await this.ask(...words);
+      return `-- lockstep reboot ${words.join(' ')} (exit code ${code}):\n${output.trim()}`;
+    });
+    return [...journals, ...(await Promise.all(answers))].join('\n');
+  }
+
+  async #status(): Promise<{ groups: { hosts: number; taken: number }[]; hosts: HostStatus[] }> {
+    return JSON.parse(await this.order('status', '--output', 'json'));
+  }
+
+  async #look(): Promise<void> {
+    this.#states = await serverStates();
+    for (const guest of this.guests) {
+      assert.ok(!guest.hasExited, `the emulator of ${guest.name} has exited`);
+      this.#printChange(guest);
+    }
+    for (const rule of this.#rules) await rule();
+  }
+
+  #printChange(guest: Guest): void {
+    const { name, boots } = guest;
+    if (boots.length === 0) return;
+    const boot = `boot ${boots.length} runs ${boots.at(-1)?.kernel}`;
+    const line = `${name}: ${boot}, ${this.#states.get(name)} in HAProxy`;
+    if (this.#printed.get(guest) !== line) this.#print(line);
+    this.#printed.set(guest, line);
+  }
+}

@@ -1,0 +1,150 @@
+/** The disk from which guests boot: the cached Debian with Lockstep, a web service and GRUB. It takes seconds to build. */
+import { join } from 'node:path';
+import { write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+import type { Debian } from './debian.ts';
+import { quoted, shell, shellInRoot } from './shell.ts';
+
+export interface ImagePackages {
+  readonly installed: string;
+  /** A guest finds this package at `packageUnderTest`. */
+  readonly underTest: string;
+}
+
+export const packageUnderTest = '/srv/lockstep.deb';
+export const webProgram = '/usr/local/bin/web';
+export const shellPort = 7000;
+
+/** These options turn off work that is slow under emulation. */
+const kernelOptions = [
+  'console=ttyS0 quiet systemd.show_status=0 nokaslr norandmaps mitigations=off audit=0',
+  'no_timer_check tsc=reliable nowatchdog cryptomgr.notests init_on_alloc=0 lsm=capability',
+  'initcall_blacklist=tracer_init_tracefs,ftrace_check_for_weak_functions,trace_eval_init,init_kprobe_trace',
+].join(' ');
+
+/** Units that the guests do not need, and that make a boot slow. */
+const maskedUnits = [
+  'systemd-udevd.service systemd-udev-trigger systemd-udevd-control.socket systemd-udevd-kernel.socket',
+  'modprobe@.service kmod-static-nodes systemd-modules-load systemd-tmpfiles-setup-dev',
+  'dev-hugepages.mount dev-mqueue.mount sys-fs-fuse-connections.mount',
+  'sys-kernel-debug.mount sys-kernel-tracing.mount sys-kernel-config.mount',
+  'proc-sys-fs-binfmt_misc.automount systemd-binfmt systemd-sysusers systemd-sysctl systemd-pstore',
+  'systemd-random-seed systemd-remount-fs systemd-update-utmp systemd-update-utmp-runlevel',
+  'getty@tty1 getty-static e2scrub_reap unattended-upgrades',
+  'apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer',
+  'systemd-tmpfiles-clean.timer',
+].join(' ');
+
+const files = {
+  'etc/hosts': '127.0.0.1 localhost\n',
+  'etc/dpkg/dpkg.cfg.d/guest': 'force-unsafe-io\n',
+  'etc/default/grub.d/guest.cfg': `GRUB_TIMEOUT=0
+GRUB_TERMINAL=console
+GRUB_CMDLINE_LINUX="${kernelOptions}"
+`,
+  'etc/systemd/system.conf.d/guest.conf': '[Manager]\nDefaultTimeoutStartSec=5min\n',
+
+  // The serial number of the machine is its name, such as web-2. The last line announces the boot on the console.
+  'usr/local/bin/guest-setup': `#!/bin/sh -e
+read -r name </sys/class/dmi/id/product_serial
+printf %s "$name" >/proc/sys/kernel/hostname
+printf 'link set eth0 up\\naddress add 10.0.1.%s/16 dev eth0\\n' "\${name#*-}" | ip -batch -
+read -r id </proc/sys/kernel/random/boot_id
+echo "boot $id runs $(uname -r)." >/dev/ttyS0
+`,
+  'etc/systemd/system/guest-setup.service': `[Unit]
+DefaultDependencies=no
+Before=sysinit.target systemd-journald.service
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/usr/local/bin/guest-setup
+[Install]
+WantedBy=sysinit.target
+`,
+
+  // A session of ssh would count as a user, for whom the agent delays the reboot.
+  'etc/systemd/system/guest-shell.service': `[Service]
+ExecStart=/usr/bin/socat TCP-LISTEN:${shellPort},fork,reuseaddr EXEC:/bin/sh,stderr
+[Install]
+WantedBy=multi-user.target
+`,
+
+  // A server that starts a process for each request would keep a guest busy.
+  [webProgram]: String.raw`#!/usr/bin/perl
+use IO::Socket::INET;
+$SIG{PIPE} = 'IGNORE';
+my $server = IO::Socket::INET->new(LocalPort => 8080, Listen => 64, ReuseAddr => 1) or die $!;
+while (my $client = $server->accept) {
+  while (<$client>) { last if /^\r$/ }
+  print $client "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 3\r\n\r\nok\n";
+  close $client;
+}
+`,
+  'etc/systemd/system/web.service': `[Unit]
+After=network.target
+[Service]
+ExecStart=${webProgram}
+[Install]
+WantedBy=multi-user.target
+`,
+};
+
+/** Returns the path of a raw disk, which is removed when this process exits. */
+export async function buildImage(debian: Debian, packages: ImagePackages): Promise<string> {
+  const work = temporaryDirectory();
+  const root = join(work, 'root');
+  await shell(
+    work,
+    `cp -a ${quoted(debian.root)} root
+    cp ${quoted(packages.installed)} root/tmp/lockstep.deb
+    cp ${quoted(packages.underTest)} root${packageUnderTest}`,
+  );
+  write(root, files);
+  await shellInRoot(
+    root,
+    `dpkg -i /tmp/lockstep.deb
+    rm /tmp/lockstep.deb
+    chmod +x /usr/local/bin/*
+    systemctl enable guest-setup guest-shell web
+    systemctl mask ${maskedUnits}
+    mkdir -p /etc/systemd/system-generators
+    for generator in $(ls /lib/systemd/system-generators); do
+      ln -s /dev/null /etc/systemd/system-generators/$generator
+    done
+    truncate -s 0 /etc/machine-id
+    rm -f /var/lib/dbus/machine-id`,
+  );
+  await installGrub(root, debian.kernels.old);
+  await writeDisk(work);
+  return join(work, 'disk');
+}
+
+/** `update-grub` needs the real disk, so the first menu is written here. A guest replaces it with its first new kernel. */
+async function installGrub(root: string, kernel: string): Promise<void> {
+  const menu = `linux /boot/vmlinuz-${kernel} root=/dev/vda1 ro ${kernelOptions}
+initrd /boot/initrd.img-${kernel}
+boot
+`;
+  write(root, { 'boot/grub/grub.cfg': menu });
+  await shellInRoot(
+    root,
+    `cp -r /usr/lib/grub/i386-pc /boot/grub
+    grub-editenv /boot/grub/grubenv create
+    grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o /boot/grub/i386-pc/core.img \\
+      biosdisk part_msdos ext2`,
+  );
+}
+
+/** Writes one partition and the boot loader without a loop device, which containers lack. */
+async function writeDisk(work: string): Promise<void> {
+  await shell(
+    work,
+    `truncate -s 2G disk
+    echo 'start=2048, type=83, bootable' | sfdisk -q disk
+    mke2fs -q -t ext4 -E offset=1048576,lazy_itable_init=0 -d root disk 2047M
+    dd if=root/boot/grub/i386-pc/boot.img of=disk bs=440 count=1 conv=notrunc
+    dd if=root/boot/grub/i386-pc/core.img of=disk bs=512 seek=1 conv=notrunc
+    rm -r root`,
+  );
+}

@@ -1,0 +1,36 @@
+/** The steps of the manual that set up a web server behind HAProxy. */
+import assert from 'node:assert/strict';
+import { codeOf } from '../manual/blocks.ts';
+import type { Guest } from './guest.ts';
+import { outside } from './network.ts';
+
+const recipe = 'docs/reboots/recipes.md: Web servers behind HAProxy';
+const installation = 'docs/reboots/agent.md: Install the service';
+
+export const endpoint = `${outside}:2379`;
+
+function blockOfRecipe(start: string): string {
+  const block = codeOf(recipe, 'text').find((code) => code.startsWith(start));
+  assert.ok(block !== undefined, `"${recipe}" has no block that begins with ${start}`);
+  return `${block.trim()}\n`;
+}
+
+export const haproxyConfiguration = blockOfRecipe('global');
+
+/** The words after `lockstep reboot` that declare the group. */
+export const groupDeclaration = codeOf(recipe, 'sh')[0].trim().split(' ').slice(2);
+
+/** @param options replaces the options of the recipe. */
+export async function installAgent(guest: Guest, options?: string): Promise<void> {
+  const name = 'LOCKSTEP_REBOOT_OPTIONS';
+  const line = options === undefined ? blockOfRecipe(name) : `${name}=${options}\n`;
+  await guest.write('/etc/lockstep/balancer', blockOfRecipe('#!'), '755');
+  await guest.write('/etc/lockstep/reboot-agent.env', `LOCKSTEP_ENDPOINTS=${endpoint}\n${line}`);
+  await guest.write(
+    '/etc/apt/apt.conf.d/99-lockstep',
+    'Unattended-Upgrade::Automatic-Reboot "false";\n',
+  );
+  // The fleet asks for the status from outside, where the command is fast.
+  const commands = codeOf(installation)[0].match(/(?<=^# )(?!lockstep reboot status).*/gm) ?? [];
+  await guest.run(commands.join('\n'));
+}

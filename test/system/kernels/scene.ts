@@ -1,0 +1,73 @@
+/** What a scene is, and the steps that several scenes share. */
+import assert from 'node:assert/strict';
+import { newKernelPackage } from './debian.ts';
+import type { Fleet } from './fleet.ts';
+import type { Guest } from './guest.ts';
+
+export interface Scene {
+  /** Selects the scene on the command line. */
+  readonly name: string;
+  /** The behaviour that the scene expects. */
+  readonly title: string;
+  readonly guests: number;
+  /** By default the options of the manual's recipe for HAProxy. */
+  readonly agentOptions?: string;
+  /** Whether the guests begin with the released version instead of the package under test. */
+  readonly beginsWithRelease?: true;
+  /** Begins when all hosts are up, under requests, and with the rule that at most one host is down. */
+  play(fleet: Fleet): Promise<void>;
+}
+
+/** An agent looks for updates once a minute. After this time, it has seen an update and could have drained its host. */
+export const reactionMs = 90_000;
+
+/** The time in which one host must get its slot and reboot. */
+const turnMsMax = 5 * 60_000;
+
+export async function installKernel(fleet: Fleet, guest: Guest): Promise<void> {
+  await fleet.during(guest.runAsService(`dpkg -i ${newKernelPackage}`));
+}
+
+/** Requires that the guest serves and does not reboot. Returns a function that lifts this rule. */
+export function keepInService(fleet: Fleet, guest: Guest, when: string): () => void {
+  return fleet.always(() => {
+    assert.ok(fleet.serves(guest) && !guest.hasRebooted, `${guest.name} has left service ${when}`);
+  });
+}
+
+export function untilRebooted(fleet: Fleet, guest: Guest): Promise<void> {
+  return fleet.until(`${guest.name} has rebooted`, () => guest.boots.length > 1);
+}
+
+export function untilDone(fleet: Fleet, guest: Guest): Promise<void> {
+  const isDone = async () => fleet.serves(guest) && (await fleet.stateOf(guest)) === 'done';
+  return fleet.until(`${guest.name} is done, and serves`, isDone);
+}
+
+/** Resolves when the output of `lockstep reboot` with these words contains the text. */
+export function untilNamed(fleet: Fleet, words: readonly string[], text: string): Promise<void> {
+  const isNamed = async () => (await fleet.ask(...words)).output.includes(text);
+  return fleet.until(`"${words.join(' ')}" names ${text}`, isNamed, 2 * reactionMs);
+}
+
+/** Requires that the guest has rebooted exactly once, runs this kernel, and has no unfinished package. */
+export async function assertRebootedInto(guest: Guest, kernel: string): Promise<void> {
+  assert.equal(guest.boots.length, 2, `the boots of ${guest.name}`);
+  assert.equal(await guest.run('uname -r'), kernel);
+  assert.equal(await guest.run('dpkg --audit'), '');
+}
+
+export function assertNoFailedRequest({ requests }: Fleet): void {
+  assert.ok(requests.count > 0, 'no request was sent');
+  assert.deepEqual(requests.failures, []);
+}
+
+/** Waits for the end of a rollout, and requires that it has brought the new kernel without a failed request. */
+export async function assertUpdated(fleet: Fleet): Promise<void> {
+  const allRebooted = () => fleet.guests.every(({ boots }) => boots.length > 1);
+  await fleet.until('all hosts have rebooted', allRebooted, fleet.guests.length * turnMsMax);
+  for (const guest of fleet.guests) await untilDone(fleet, guest);
+  await fleet.until('"patched" exits with 0', async () => (await fleet.ask('patched')).code === 0);
+  for (const guest of fleet.guests) await assertRebootedInto(guest, fleet.kernels.new);
+  assertNoFailedRequest(fleet);
+}

@@ -1,0 +1,94 @@
+/** Updates that must reach the hosts, at the right time. */
+import assert from 'node:assert/strict';
+import { newKernelPackage } from '../debian.ts';
+import { packageUnderTest } from '../image.ts';
+import {
+  assertUpdated,
+  installKernel,
+  keepInService,
+  reactionMs,
+  type Scene,
+  untilNamed,
+} from '../scene.ts';
+
+export const unattendedUpgrade: Scene = {
+  name: 'unattended-upgrade',
+  title: 'three hosts boot the kernel that unattended-upgrade installs, one at a time',
+  guests: 3,
+  async play(fleet) {
+    const upgrades = fleet.guests.map((guest) => guest.runAsService('unattended-upgrade'));
+    await fleet.during(Promise.all(upgrades));
+    await assertUpdated(fleet);
+  },
+};
+
+export const slowDpkg: Scene = {
+  name: 'slow-dpkg',
+  title: 'a host is not drained until dpkg has ended',
+  guests: 1,
+  async play(fleet) {
+    const guest = fleet.guest(1);
+    // Debian asks for the reboot before it runs update-grub, which waits in this script.
+    const wait = '#!/bin/sh\ntouch /run/waiting\nwhile [ -e /run/waiting ]; do sleep 2; done\n';
+    await guest.write('/etc/grub.d/50_slow', wait, '755');
+    const lift = keepInService(fleet, guest, 'while dpkg runs');
+    await guest.run(`systemd-run dpkg -i ${newKernelPackage}`);
+    const isWaiting = async () => (await guest.run('find /run/ -maxdepth 1 -name waiting')) !== '';
+    await fleet.until('dpkg waits in update-grub', isWaiting);
+    await guest.run('test -e /run/reboot-required');
+    await fleet.hold('the host has stayed in service', reactionMs);
+    await untilNamed(fleet, ['status'], 'dpkg');
+
+    lift();
+    await guest.run('rm /run/waiting');
+    await fleet.until('dpkg has ended', async () => {
+      const wasInService = fleet.serves(guest);
+      const isRunning = (await guest.run('pidof dpkg || true')) !== '';
+      assert.ok(wasInService || !isRunning, 'the host was drained before the end of dpkg');
+      return !isRunning;
+    });
+    await assertUpdated(fleet);
+  },
+};
+
+export const pausedVersion: Scene = {
+  name: 'paused-version',
+  title: 'a host does not boot a paused kernel until that version is resumed',
+  guests: 1,
+  async play(fleet) {
+    const guest = fleet.guest(1);
+    await fleet.order('pause', '--os-version', fleet.kernels.new);
+    const lift = keepInService(fleet, guest, 'although its new kernel is paused');
+    await installKernel(fleet, guest);
+    await fleet.hold('the host has stayed in service', reactionMs);
+    assert.equal(await fleet.stateOf(guest), 'waiting');
+
+    lift();
+    await fleet.order('resume', '--os-version', fleet.kernels.new);
+    await assertUpdated(fleet);
+  },
+};
+
+export const upgradedAgent: Scene = {
+  name: 'upgraded-agent',
+  title: 'a released agent is upgraded in place, keeps its identity and settings, and reboots',
+  guests: 1,
+  beginsWithRelease: true,
+  async play(fleet) {
+    const guest = fleet.guest(1);
+    const identityAndSettings = async () => ({
+      hosts: (await fleet.hosts()).map(({ id, name }) => ({ id, name })),
+      settings: await guest.run('cd /etc/lockstep; stat -c %a reboot-agent.env; cat *.env'),
+    });
+    const before = await identityAndSettings();
+    const lift = keepInService(fleet, guest, 'for the upgrade of its agent');
+    await fleet.during(guest.runAsService(`dpkg -i ${packageUnderTest}`));
+    assert.deepEqual(await identityAndSettings(), before);
+
+    // The package does not restart the agent, so the released agent begins this reboot and the new agent ends it.
+    lift();
+    await installKernel(fleet, guest);
+    await assertUpdated(fleet);
+    assert.deepEqual(await identityAndSettings(), before);
+  },
+};
