@@ -1,6 +1,12 @@
 /** Tests that the reboot coordinator of this version continues with a fleet that a released version stored. */
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { once } from 'node:events';
+import { createServer, type RequestOptions, request, type Server } from 'node:http';
+import https from 'node:https';
+import { syncBuiltinESMExports } from 'node:module';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { describe, type TestContext, test } from 'node:test';
 import {
   Agent,
   Coordinator,
@@ -20,6 +26,23 @@ async function inState(operator: Operator, id: string, state: HostState): Promis
   for await (const { hosts } of operator.observe({ signal: new AbortController().signal })) {
     if (hosts.some((host) => host.id === id && host.state === state)) return;
   }
+}
+
+/** Starts a local server that gets all HTTPS requests of this process, because the stored data fixes the webhook's URL. */
+async function startReceiver(t: TestContext): Promise<Server> {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const { mock } = t.mock.method(https, 'request', (_: URL, { method }: RequestOptions) =>
+    request({ host: '127.0.0.1', port, method, agent: false }),
+  );
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+    server.close();
+  });
+  return server;
 }
 
 const done = { isDone: true } as const;
@@ -106,12 +129,13 @@ for (const release of releases) {
         await endLeases(client);
         const rows = await operator.history({ limit: 1_000 });
         const expected = rows.filter(({ kind }) => notifiedKinds.includes(kind));
+        const receiver = await startReceiver(t);
         const received: string[] = [];
         const isNotified = new Promise<void>((resolve) => {
-          t.mock.method(globalThis, 'fetch', async (_: URL, { body }: { body: string }) => {
-            const { kind, at } = JSON.parse(body);
+          receiver.on('request', async (request, response) => {
+            const { kind, at } = (await json(request)) as { kind: string; at: string };
             if (received.push(`${kind} ${Date.parse(at)}`) === expected.length) resolve();
-            return new Response('');
+            response.end();
           });
         });
         const notifier = new Notifier(client, { urls: [webhook] });

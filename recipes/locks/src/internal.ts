@@ -26,7 +26,8 @@ export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run } from './reentry.ts';
 export { Refusals } from './refusals.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
-export { whenAborted } from './shared-listener.ts';
+// `onAbort` is the released name.
+export { whenAborted, whenAborted as onAbort } from './shared-listener.ts';
 export {
   noDeadline,
   WaitDeadline,

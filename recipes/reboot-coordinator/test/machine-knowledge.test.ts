@@ -38,7 +38,10 @@ test('during an installation a host asks for no slot, even by order, and nobody 
   await fleet.run(fleet.operator.now(a.id, ''));
   await fleet.pass(50 * minuteMs);
   assert.deepEqual(await rowsOf(fleet, a.id), ['ordered']);
-  assert.match(await patchedText(fleet), /^not known to be patched[\s\S]*dpkg is at work/);
+  assert.match(
+    await patchedText(fleet),
+    /^not patched\n.*wait for a reboot.*\n.*web-1 for 50 min: dpkg is at work/,
+  );
   await fleet.pass(12 * minuteMs);
   assert.deepEqual((await rowsOf(fleet, a.id)).sort(), ['cannot tell', 'ordered']);
   a.habits.obstacle = undefined;
