@@ -352,3 +352,19 @@ test('the state directory knows of a drain until an undrain has succeeded', asyn
   await hostWith('true').undrain(facts, signal);
   assert.equal((await hostWith('true').machine()).isDrained, undefined);
 });
+
+test('the ready checks count after a boot, and not when a reboot is called off', async (t) => {
+  const root = new FakeRoot(t);
+  const agentInBoot = (bootId: string): LinuxHost => {
+    root.write('proc/sys/kernel/random/boot_id', `${bootId}\n`);
+    const options = { readyChecks: ['command:false'], drainCommand: 'true' };
+    return hostOn(root, { ...options, stateDirectory: root.path }).host;
+  };
+  const isReady = async (host: LinuxHost) => (await host.isReady(signal)).isGreen;
+  const first = agentInBoot('boot-1');
+  assert.equal(await isReady(first), false);
+  await first.drain(facts, signal);
+  assert.equal(await isReady(first), true);
+  assert.equal(await isReady(agentInBoot('boot-1')), true);
+  assert.equal(await isReady(agentInBoot('boot-2')), false);
+});

@@ -70,7 +70,7 @@ export interface LinuxHostOptions {
   readonly hookGraceMs?: number | undefined;
   /** Health checks, in the format of `parseCheck`. Without any, the services that ran before a reboot must run after it. */
   readonly checks?: readonly string[] | undefined;
-  /** Checks that must be green before the undrain. */
+  /** Checks that must be green after a boot, before the undrain. */
   readonly readyChecks?: readonly string[] | undefined;
   /** Whether `command:` checks of a group are run. Whoever may write the policy chooses them. Default true. */
   readonly runsStoreCommands?: boolean | undefined;
@@ -223,8 +223,9 @@ export class LinuxHost implements Host {
     return runningServices(system);
   }
 
-  checkServices(names: readonly string[], signal: AbortSignal): Promise<CheckResult> {
-    return checkServices(names, this.#system(signal));
+  async checkServices(names: readonly string[], signal: AbortSignal): Promise<CheckResult> {
+    // The agent may have got checks since the drain.
+    return this.#checks.length > 0 ? { isGreen: true } : checkServices(names, this.#system(signal));
   }
 
   async nextVersion(signal: AbortSignal): Promise<NextVersion> {
@@ -284,7 +285,16 @@ export class LinuxHost implements Host {
   async isReady(signal: AbortSignal): Promise<CheckResult> {
     const why = await this.#whyBooting(signal);
     if (why !== undefined) return { isGreen: false, why };
+    // Without a boot, only the undrain starts again what the drain has stopped.
+    if (await this.#wasDrainedInThisBoot()) return { isGreen: true };
     return runChecks(this.#readyChecks, this.#checkContext(signal));
+  }
+
+  async #wasDrainedInThisBoot(): Promise<boolean> {
+    const { stateDirectory } = this.#options;
+    if (this.#isDrained || stateDirectory === undefined) return this.#isDrained;
+    const drainedIn = await readSmallFile(join(stateDirectory, drainedName)).catch(() => undefined);
+    return drainedIn === (await this.bootId().catch(() => 'unknown'));
   }
 
   async undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
@@ -298,8 +308,9 @@ export class LinuxHost implements Host {
     const { stateDirectory, dryRun } = this.#options;
     if (stateDirectory === undefined || dryRun) return;
     const path = join(stateDirectory, drainedName);
-    // Only a host whose record is lost meanwhile needs the file.
-    await (is ? writeSmallFile(path, '') : rm(path, { force: true })).catch((error: Error) =>
+    const bootId = await this.bootId().catch(() => '');
+    // The file is only needed if the agent is restarted meanwhile.
+    await (is ? writeSmallFile(path, bootId) : rm(path, { force: true })).catch((error: Error) =>
       this.#log(`cannot change ${path}: ${error.message}`),
     );
   }
@@ -472,6 +483,7 @@ function checkedTimes(options: LinuxHostOptions): Times {
 type LastReboot = NonNullable<MachineFacts['lastReboot']>;
 
 const fileName = 'last-reboot.json';
+/** Exists from the drain to the undrain, and holds the boot id of the drain. */
 const drainedName = 'drained';
 
 /** Returns undefined if the agent has not rebooted this host yet, or the file is damaged. */
