@@ -10,7 +10,8 @@ const debNames = {
   amd64: words(`4.19.0-9-amd64 4.19.0-27-amd64 5.10.0-9-amd64 5.10.0-33-amd64 6.1.0-0.deb11.21-amd64
     6.1.0-9-amd64 6.1.0-10-amd64 6.1.0-40-amd64 6.9.7+bpo-amd64 6.12.9+bpo-amd64 6.12.38+deb13-amd64
     6.12.43+deb12-amd64 6.12.43+deb13-amd64 6.16.3+deb14+1-amd64`),
-  'cloud-amd64': words('6.1.0-57-cloud-amd64 6.1.0-59-cloud-amd64 6.12.48+deb13-cloud-amd64'),
+  'cloud-amd64': words(`6.1.0-57-cloud-amd64 6.1.0-59-cloud-amd64 6.12.48+deb13-cloud-amd64
+    6.12.74+deb13-cloud-amd64 6.12.74+deb13+1-cloud-amd64`),
   'rt-amd64': words('6.1.0-18-rt-amd64'),
   generic:
     words(`5.4.0-99-generic 5.4.0-100-generic 5.15.0-25-generic 5.15.0-119-generic 6.8.0-45-generic
@@ -62,7 +63,9 @@ test('the order is that of dpkg', { skip: lacks('dpkg') }, () => {
   const script = `while read a b; do
     if dpkg --compare-versions $a lt $b; then echo -1; elif dpkg --compare-versions $a eq $b; then echo 0; else echo 1; fi
   done`;
-  const input = pairs.map((pair) => `${pair.join(' ')}\n`).join('');
+  // The flavour belongs to the name of a package, not to its version.
+  const version = (name: string) => name.replace(`-${flavourOf(name)}`, '');
+  const input = pairs.map((pair) => `${pair.map(version).join(' ')}\n`).join('');
   assertSameOrder(pairs, spawnSync('sh', ['-c', script], { input, encoding: 'utf8' }).stdout);
 });
 

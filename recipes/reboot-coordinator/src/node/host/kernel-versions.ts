@@ -27,7 +27,8 @@ export function compareKernels(a: string, b: string): number {
 
 /** Returns the upstream version and the distribution's release. Both package managers split at the last hyphen. */
 function partsOf(kernel: string): [string, string] {
-  const name = kernel.replace(rpmEnding, '');
+  const [ending = `-${flavourOf(kernel)}`] = rpmEnding.exec(kernel) ?? [];
+  const name = kernel.endsWith(ending) ? kernel.slice(0, -ending.length) : kernel;
   const at = name.lastIndexOf('-');
   return at < 0 ? [name, ''] : [name.slice(0, at), name.slice(at + 1)];
 }
