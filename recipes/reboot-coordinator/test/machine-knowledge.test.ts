@@ -265,3 +265,26 @@ test('a FleetLock host that has asked for nothing in two months is not known to 
     ['core'],
   );
 });
+
+for (const [runs, state] of [
+  ['v1', 'failed'],
+  ['v3', 'done'],
+] as const) {
+  test(`a host that goes down for v2 and has ${runs} as its running and next version is ${state}`, async (t) => {
+    const { fleet, a } = await twoHosts(t);
+    Object.assign(a, { target: async () => a.habits.installed });
+    a.habits.installed = 'v2';
+    a.habits.goesDown = () => Object.assign(a.habits, { installed: runs });
+    assert.equal((await fleet.inState(a.id, state)).version, runs);
+  });
+}
+
+test('a pause or an order without a reason is readable', async (t) => {
+  const { fleet, a } = await twoHosts(t);
+  await fleet.run(fleet.operator.pause({ version: 'v9' }));
+  await fleet.run(fleet.operator.now(a.id));
+  await fleet.inState(a.id, 'done');
+  await fleet.run(fleet.operator.nowInGroup('web'));
+  await fleet.pass(5 * minuteMs);
+  assert.equal(a.boots, 3);
+});

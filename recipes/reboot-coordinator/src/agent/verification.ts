@@ -43,8 +43,7 @@ export class Verification {
     // The version command may have failed right after the boot. Run it again.
     const runs = await settings.host.version();
     const isOther = target !== undefined && target !== runs && own.state !== 'failed';
-    // A newer version may have been installed since the host asked for the reboot.
-    const isNewest = isOther && (await settings.host.nextVersion(until)).target === runs;
+    const isNewest = isOther && (await this.#wasInstalledLate(own, runs));
     if (until.aborted) return;
     if (isOther && !isNewest) {
       const reason = `it runs ${runs} instead of ${target}`;
@@ -58,6 +57,16 @@ export class Verification {
       return finished(this.#proven({ ...record, version: runs }), grant, at);
     });
     settings.onEvent('back in service; slot released');
+  }
+
+  /**
+   * Returns whether a version was installed after the host had named its target. After a rollback, the running version is
+   * also the next one, but the host has run it before.
+   */
+  async #wasInstalledLate({ grant, earlier = [] }: HostRecord, runs: string): Promise<boolean> {
+    const { settings, until } = this.#context;
+    if ([grant, ...earlier].some((before) => before?.version === runs)) return false;
+    return (await settings.host.nextVersion(until)).target === runs;
   }
 
   /**
@@ -81,7 +90,9 @@ export class Verification {
       const why = found.isGreen ? undefined : found.why;
       if (shown.changeTo(why)) {
         settings.onEvent(
-          why === undefined ? 'the checks are green' : `a check is red after the reboot: ${why}`,
+          why === undefined
+            ? 'no check is red any more'
+            : `a check is red after the reboot: ${why}`,
         );
         await this.#change(grant, (record) => checked(record, why));
       }

@@ -175,7 +175,7 @@ export class Operator {
    * Pauses a host, a group, the reboots into a version, or the fleet: no slots are granted, and hosts that hold a slot but
    * have not begun to reboot return it.
    */
-  async pause(scope: Scope, reason: string, options: PauseOptions = {}): Promise<void> {
+  async pause(scope: Scope, reason = '', options: PauseOptions = {}): Promise<void> {
     await this.#sync(options);
     await this.#orders.pause(scope, reason, options);
   }
@@ -194,7 +194,7 @@ export class Operator {
    * Orders a host to reboot next in its group, even if no reboot is needed. Limits, checks and, by default, windows still
    * apply. A host whose checks are red at the time of the order goes although other hosts are down, too.
    */
-  async now(host: string, reason: string, options: NowOptions = {}): Promise<void> {
+  async now(host: string, reason = '', options: NowOptions = {}): Promise<void> {
     await this.#sync(options);
     await this.#orders.now(host, reason, options);
   }
@@ -204,7 +204,7 @@ export class Operator {
    * @returns the ids of these hosts.
    * @throws InvalidError when the group is not declared, or has no such host.
    */
-  async nowInGroup(group: string, reason: string, options: PauseOptions = {}): Promise<string[]> {
+  async nowInGroup(group: string, reason = '', options: PauseOptions = {}): Promise<string[]> {
     const { forMs, ...call } = options;
     await this.#sync(call);
     const { policy, hosts } = (await this.#read(call)).group(group);

@@ -28,7 +28,7 @@ export interface PatchReport {
     readonly since: number;
     readonly why: string;
   }[];
-  /** What is wrong with the fleet as a whole, such as a record that cannot be read. */
+  /** What is wrong with the fleet as a whole, such as a clone, or a record that cannot be read. */
   readonly faults: readonly string[];
 }
 
@@ -43,10 +43,9 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
   const isOutdated = ({ isAlive, unknownNeed }: HostStatus): boolean =>
     isAlive && unknownNeed?.cause === 'outdated';
   const outdated = resting.filter(isOutdated).flatMap((host) => doubtAbout(host, at) ?? []);
-  const unknown = [
-    ...resting.filter((host) => !isOutdated(host)).flatMap((host) => doubtAbout(host, at) ?? []),
-    ...hosts.flatMap((host) => cloneTexts(host, at).map((why) => reported(host, undefined, why))),
-  ];
+  const unknown = resting
+    .filter((host) => !isOutdated(host))
+    .flatMap((host) => doubtAbout(host, at) ?? []);
   const standstills = groups.flatMap(({ name, standstill }) => {
     if (standstill === undefined) return [];
     const why = `${standstill.name} cannot reboot: ${standstill.block.message}`;
@@ -54,6 +53,9 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
   });
   const faults = [
     ...(hosts.length === 0 ? ['no host has registered'] : []),
+    ...hosts.flatMap((host) =>
+      cloneTexts(host, at).map((text) => `${host.group}/${hostName(host)}: ${text}`),
+    ),
     ...blocks
       .filter(
         ({ kind }) => kind === 'unreadable' || (kind === 'no_coordinator' && waiting.length > 0),

@@ -11,6 +11,7 @@ import {
   readStart,
   type Start,
 } from './prometheus.ts';
+import { namesText } from './sentence.ts';
 
 type Names = Pick<RegExp, 'test'>;
 
@@ -23,7 +24,6 @@ export interface AlertFilter {
   readonly ignore: Names | undefined;
 }
 
-const shownMax = 5;
 /** The time for two scrapes at the default interval. A rule with `rate()` finds nothing in fewer samples. */
 const warmUpMs = 120_000;
 
@@ -153,7 +153,5 @@ function mayHaveFired(rule: Rule, { startedAt, readyAt }: Start): boolean {
 }
 
 function listOf(names: readonly string[]): string {
-  const all = [...new Set(names)].sort();
-  const more = all.length > shownMax ? ` and ${all.length - shownMax} more` : '';
-  return `${all.slice(0, shownMax).join(', ')}${more}`;
+  return namesText([...new Set(names)].sort());
 }
