@@ -32,7 +32,23 @@ describe('the schemas of a member', () => {
     await client.put('slow/a', 'aa', patient);
   });
 
-  test('a check that needs too much memory is refused, and the next one runs', async () => {
+  test('a folder is written while the checks of its neighbour run into their limit', async () => {
+    const { client } = member;
+    await set('teams/a/', { additionalProperties: { pattern: '^(a+)+$' } });
+    await set('teams/b/', { additionalProperties: { type: 'integer' } });
+    let refusals = 0;
+    const stop = new AbortController();
+    const slow = Array.from({ length: 10 }, (_, at) =>
+      client
+        .put(`teams/a/${at}`, `${'a'.repeat(60)}!`, { ...patient, signal: stop.signal })
+        .catch(() => refusals++),
+    );
+    for (let count = 0; count < 20; count++) await client.put('teams/b/n', `${count}`, patient);
+    assert.ok(refusals < slow.length);
+    stop.abort();
+  });
+
+  test('a check that finds a billion errors is refused, and the next one runs', async () => {
     // Each level doubles the number of errors.
     const $defs = Object.fromEntries(
       Array.from({ length: 30 }, (_, at) => {

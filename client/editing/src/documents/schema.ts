@@ -13,7 +13,11 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { printableText } from '../printable.ts';
 import { readJson } from './json.ts';
+import { multipleOf } from './multiple-of.ts';
+import { withBoundedErrors } from './schema-errors.ts';
 import { decode } from './text.ts';
+
+export { problemsMax } from './schema-errors.ts';
 
 /** A schema is invalid, or keys do not match it. The message names each key with the cause. */
 export class SchemaError extends Error {}
@@ -36,7 +40,8 @@ export class Schema {
   }
 
   /**
-   * Returns nothing if the keys match the schema, or if there are none.
+   * Returns nothing if the keys match the schema, or if there are none. The list may be incomplete
+   * if it has `problemsMax` entries or more.
    * @param stored all keys with the prefix, and the shapes of the folders above.
    */
   problems(prefix: string, stored: ReadonlyMap<ByteString, ByteString>): Problem[] {
@@ -155,6 +160,7 @@ function compiled(file: Uint8Array): ValidateFunction {
     logger: { log: note, warn: note, error: note },
   });
   formats.default(ajv);
+  ajv.removeKeyword('multipleOf').addKeyword(multipleOf);
   // Formats of the standard for which the library has no check.
   for (const name of ['iri', 'iri-reference', 'idn-hostname', 'idn-email'])
     ajv.addFormat(name, true);
@@ -167,15 +173,13 @@ const options: Options = {
   allErrors: true,
   verbose: true,
   ownProperties: true,
-  // 19.99 is a multiple of 0.01, although binary numbers say otherwise.
-  multipleOfPrecision: 6,
   strictSchema: 'log',
   strictTypes: false,
   strictTuples: false,
   // Each use of a definition would be a copy of its code.
   inlineRefs: false,
   // Compiling takes longer than all checks.
-  code: { optimize: false },
+  code: { optimize: false, process: withBoundedErrors },
 };
 
 /** Unknown keywords are permitted, because editors add their own. A misspelt one would silently check nothing. */
@@ -203,7 +207,10 @@ function sentenceOf(error: ErrorObject, prefix: string): string {
       return `${key} is not allowed${meant === undefined ? '' : ` (did you mean ${meant}?)`}`;
     }
     case 'enum':
-      return `${key} must be one of ${params.allowedValues.map((one: unknown) => JSON.stringify(one)).join(', ')}`;
+      return `${key} must be one of ${params.allowedValues
+        .slice(0, 100)
+        .map((one: unknown) => JSON.stringify(one))
+        .join(', ')}`;
     case 'type': {
       const isScalar = typeof data !== 'object' || data === null;
       const hint =

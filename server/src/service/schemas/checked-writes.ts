@@ -1,11 +1,19 @@
-import { type ByteString, bytesFromText, TableError } from '@lockstep/client/protocol';
-import { allOperations, folderRange } from '../../core/schema-keys.ts';
+import { type ByteString, bytesFromText, limits, TableError } from '@lockstep/client/protocol';
+import { rangeMessage } from '../../core/messages/requests.ts';
+import {
+  allOperations,
+  describedPrefix,
+  folderRange,
+  prefixesToCheck,
+  schemaKeys,
+  takesSchema,
+} from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
 import { readOutcome } from './outcome.ts';
 import { checkJob, type SchemaJob, type SchemaJudge } from './schema-job.ts';
 
-/** Writes that wait for their check at one member. */
+/** Writes that wait for their check at one member. The first write of a folder has more room. */
 const waitingMax = 1_000;
 /** A write that has waited longer is refused, because its client may have given up. */
 const waitMsMax = 3_000;
@@ -34,6 +42,8 @@ export class CheckedWrites {
   #judge: SchemaJudge | undefined;
   /** The last write of each outermost folder. They run one after the other: each would make the check of the others old. */
   readonly #last = new Map<string, Promise<unknown>>();
+  /** Writes find their folders one after the other, so that they stay in order. */
+  #lastLookup: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
   /** @param judge by default, checks block this thread, which suits a virtual clock. */
@@ -47,14 +57,12 @@ export class CheckedWrites {
    * Checks a write against the present keys, and proposes it with their revision.
    * @throws TableError (rejects) `schema_violation`, and the errors of `propose`.
    */
-  run<Name extends StoreMethod, Reply>(
+  async run<Name extends StoreMethod, Reply>(
     name: Name,
     request: RequestOf<Name>,
     caller: Caller,
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
-    if (this.#waiting >= waitingMax) return Promise.reject(new TableError('too_many_requests'));
-    this.#waiting++;
     // Only these methods are refused with `schema_check_old`.
     const write = { type: writeTypes[name], request } as TxnOperation;
     const sinceMs = this.#monotonicMs();
@@ -65,7 +73,12 @@ export class CheckedWrites {
         'the checks of schemas take too long at the moment',
       );
     };
-    const folder = outermostFolder(write);
+    const lookup = this.#lastLookup.then(() => outermostFolder(this.#store, write));
+    this.#lastLookup = lookup.catch(() => {});
+    const folder = await lookup;
+    const room = waitingMax + (this.#last.has(folder) ? 0 : limits.schemasMax);
+    if (this.#waiting >= room) throw new TableError('too_many_requests');
+    this.#waiting++;
     const done = (this.#last.get(folder) ?? Promise.resolve()).then(() => {
       refuseAfter(waitMsMax);
       return this.#runNow(write, caller, (revision) => {
@@ -100,11 +113,13 @@ export class CheckedWrites {
   }
 }
 
-function outermostFolder(write: TxnOperation): string {
-  for (const { type, request } of write.type === 'txn' ? allOperations(write.request) : [write]) {
-    if (type === 'put' || type === 'deleteRange') return request.key.split('/', 1)[0] ?? '';
-  }
-  return '';
+/** Returns the first of the outermost prefixes whose schemas the write may have to match. */
+async function outermostFolder(store: Store, write: TxnOperation): Promise<string> {
+  const request = rangeMessage.of({ ...schemaKeys, keysOnly: true });
+  const { kvs } = await store.run('kv.range', request, { serializable: true });
+  const described = kvs.map(({ key }) => describedPrefix(key) ?? '').filter(takesSchema);
+  const operations = write.type === 'txn' ? [...allOperations(write.request)] : [write];
+  return [...prefixesToCheck(operations, described)].sort()[0] ?? '';
 }
 
 /** A caller knows the keys that it may read, and those that it writes. */

@@ -3,12 +3,11 @@ import { readFileSync } from 'node:fs';
 import { createContext, Script } from 'node:vm';
 import { arrayFromBytes, type ByteString, bytesFromText, limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
-import { type Problem, Schema, SchemaError } from '@lockstep/editing/schema';
+import { type Problem, problemsMax, Schema, SchemaError } from '@lockstep/editing/schema';
 import { type SchemaJob, type Verdict, valuesAfter } from './schema-job.ts';
 
 /** The length of all schemas that stay compiled. Each counts as a kibibyte more. */
 const compiledBytesMax = 4 * 1024 * 1024;
-const problemsMax = 1_000;
 const callWork = new Script('work()');
 
 class BusyError extends Error {}
@@ -29,7 +28,8 @@ export class Judge {
           `the check of ${name}`,
         );
       let problems = check(valuesAfter(job));
-      if (problems.length > 0 && !job.isNewSchema) problems = worse(problems, job, check);
+      // An incomplete list cannot show that the write adds no problem.
+      if (problems.length < problemsMax && !job.isNewSchema) problems = worse(problems, job, check);
       const distinct = new Map(problems.map((one) => [one.sentence, one.subject]));
       return {
         problems: [...distinct].slice(0, problemsMax).map(([sentence, subject]) => ({

@@ -1,30 +1,84 @@
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
 import { parentPort, Worker } from 'node:worker_threads';
 import { limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
 import { embeddedFile } from '../../io/embedded-files.ts';
 import type { SchemaJob, SchemaJudge, Verdict } from './schema-job.ts';
 
-/** Judges in a worker thread, one job at a time. The thread starts with the first job, and does not keep the process alive. */
+/** A folder is slow from when one of its checks has taken this long, until one is quicker. */
+const slowMs = 500;
+
+interface WaitingJob {
+  readonly job: SchemaJob;
+  readonly resolve: (verdict: Promise<Verdict>) => void;
+}
+
+/**
+ * Judges one job of a slow folder and one of another folder at a time, so that slow folders wait
+ * only for each other. The second thread starts when both kinds first meet.
+ */
 export class SchemaThread implements SchemaJudge {
-  #worker: Worker | undefined;
-  #last: Promise<unknown> = Promise.resolve();
-  #isClosed = false;
+  readonly #threads = [new JudgeThread(), new JudgeThread()];
+  readonly #running = new Map<JudgeThread, SchemaJob>();
+  readonly #waiting = new Set<WaitingJob>();
+  readonly #slowPrefixes = new Set<string>();
 
   verdict(job: SchemaJob): Promise<Verdict> {
-    const verdict = this.#last.then(() => this.#run(job));
-    this.#last = verdict.catch(() => {});
-    return verdict;
+    return new Promise((resolve) => {
+      this.#waiting.add({ job, resolve });
+      this.#startJobs();
+    });
   }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#threads.map((thread) => thread.close()));
+  }
+
+  #startJobs(): void {
+    const isSlow = ({ prefix }: SchemaJob): boolean => this.#slowPrefixes.has(prefix);
+    for (const waiting of this.#waiting) {
+      const thread = this.#threads.find((one) => !this.#running.has(one));
+      if (thread === undefined) return;
+      if ([...this.#running.values()].some((job) => isSlow(job) === isSlow(waiting.job))) continue;
+      this.#waiting.delete(waiting);
+      waiting.resolve(this.#run(thread, waiting.job));
+    }
+  }
+
+  async #run(thread: JudgeThread, job: SchemaJob): Promise<Verdict> {
+    this.#running.set(thread, job);
+    let isQuick = true;
+    const timer = setTimeout(() => {
+      isQuick = false;
+      if (this.#slowPrefixes.size > limits.schemasMax) this.#slowPrefixes.clear();
+      this.#slowPrefixes.add(job.prefix);
+      this.#startJobs();
+    }, slowMs);
+    try {
+      return await thread.run(job);
+    } finally {
+      clearTimeout(timer);
+      if (isQuick) this.#slowPrefixes.delete(job.prefix);
+      this.#running.delete(thread);
+      this.#startJobs();
+    }
+  }
+}
+
+/** A worker thread that starts with its first job, and does not keep the process alive. */
+class JudgeThread {
+  #worker: Worker | undefined;
+  #isClosed = false;
 
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#worker?.terminate();
   }
 
-  async #run(job: SchemaJob): Promise<Verdict> {
+  async run(job: SchemaJob): Promise<Verdict> {
     const stopping = { busy: 'the member is stopping' };
     if (this.#isClosed) return stopping;
     const isUsed = this.#worker !== undefined;
@@ -42,7 +96,7 @@ export class SchemaThread implements SchemaJudge {
       this.#worker = undefined;
       if ((error as NodeJS.ErrnoException).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
       // Earlier checks may have left the memory full.
-      if (isUsed) return await this.#run(job);
+      if (isUsed) return await this.run(job);
       return {
         refusal: `the check of ${printableText(job.prefix)} needs more than ${limits.schemaHeapMiBMax} MiB of memory: simplify the schema`,
       };
@@ -55,6 +109,8 @@ export class SchemaThread implements SchemaJudge {
 
 function startWorker(): Worker {
   const { code, execArgv } = threadProgram();
+  // This flag would override the limit of the thread. The main thread keeps the heap that it has.
+  setFlagsFromString('--max-old-space-size=0');
   const resourceLimits = { maxOldGenerationSizeMb: limits.schemaHeapMiBMax };
   const worker = new Worker(code, { eval: true, execArgv, resourceLimits });
   // The job in progress reports the error.

@@ -1,0 +1,37 @@
+/**
+ * Bounds the errors that a validator collects. Ajv keeps either one error or all, and a wrong value
+ * of a megabyte can have millions.
+ */
+
+export const problemsMax = 1_000;
+
+/** Ajv writes all text from a schema as JSON strings. */
+const textLiteral = /("(?:[^"\\]|\\.)*")/;
+const errorsOfReference =
+  /vErrors = vErrors === null \? ([\w.$]+) : vErrors\.concat\(\1\);errors = vErrors\.length;/g;
+
+/**
+ * Returns the code of a validator that keeps only its first errors in `vErrors`. The counter
+ * `errors`, which decides whether a value is valid, still rises with each error.
+ */
+export function withBoundedErrors(code: string): string {
+  return code
+    .split(textLiteral)
+    .map((part) => (part.startsWith('"') ? withoutStars(part) : bounded(part)))
+    .join('');
+}
+
+/** Ajv copies `$id` into a comment of processed code, and a star could end that comment. */
+function withoutStars(literal: string): string {
+  return literal.replaceAll('*', '\\x2a');
+}
+
+function bounded(code: string): string {
+  return code
+    .replaceAll('vErrors.push(', `vErrors.length < ${problemsMax} && vErrors.push(`)
+    .replace(/vErrors\.length = (\w+);/g, 'vErrors.length = Math.min(vErrors.length, $1);')
+    .replace(
+      errorsOfReference,
+      `errors += $1.length;vErrors ??= [];vErrors.push(...$1.slice(0, ${problemsMax} - vErrors.length));`,
+    );
+}

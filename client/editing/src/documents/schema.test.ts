@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { problemsMax, Schema } from './schema.ts';
+
+function problemsOf(rule, value, $defs = {}) {
+  const schema = new Schema(Buffer.from(JSON.stringify({ $defs, properties: { v: rule } })), 'p/');
+  return schema.problems('p/', new Map([['p/v', JSON.stringify(value)]]));
+}
+
+const many = Array(3 * problemsMax).fill({});
+const $defs = { item: { required: ['a', 'b', 'c'] } };
+
+for (const items of [$defs.item, { $ref: '#/$defs/item' }]) {
+  test(`only the first problems are collected, with ${Object.keys(items)}`, () => {
+    const problems = problemsOf({ items }, many, $defs);
+    assert.equal(problems.length, problemsMax);
+    assert.equal(problems[0].sentence, 'p/v/0/a is missing');
+  });
+
+  test(`many problems in one branch do not change the verdict, with ${Object.keys(items)}`, () => {
+    const count = (...oneOf) => problemsOf({ oneOf }, many, $defs).length;
+    assert.equal(count({ items }, { items }, { items: { anyOf: [items, { type: 'object' }] } }), 0);
+    assert.equal(count({ items }, { items }), problemsMax);
+    assert.equal(
+      count({ items }, { minItems: 1, maxItems: 1, anyOf: [{ items }, { minItems: 1 }] }),
+      problemsMax,
+    );
+  });
+}
+
+test('text in a schema is never taken for code', () => {
+  const text = '\\" vErrors.push(';
+  assert.deepEqual(problemsOf({ items: { const: text } }, [text]), []);
+  const $id = 'urn:a:*/throw/**/1;/*';
+  const schema = new Schema(Buffer.from(JSON.stringify({ $id, required: ['a'] })), 'p/');
+  assert.equal(schema.problems('p/', new Map([['p/v', '1']])).length, 1);
+});
+
+test('multipleOf is exact for large and small numbers', () => {
+  for (const [value, multipleOf, isValid] of [
+    [1048577, 1048576, false],
+    [2 ** 62, 1048576, true],
+    [1234567890.13, 0.01, true],
+    [1234567890.131, 0.01, false],
+    [-19.99, 0.01, true],
+    [1e-9, 1, false],
+    [3e-20, 1e-20, true],
+    [1e30, 0.1, true],
+    [0, 0.3, true],
+  ]) {
+    assert.equal(problemsOf({ items: { multipleOf } }, [value]).length === 0, isValid, `${value}`);
+  }
+});
