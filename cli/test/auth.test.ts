@@ -63,7 +63,11 @@ test('auth, user and role commands have the same output as etcdctl', async (t) =
   assertPrints(await at('--user ada:a:b put a 1'), 'OK\n');
   const env = { LOCKSTEP_USER: 'ada', LOCKSTEP_PASSWORD: 'a:b' };
   assertPrints(await at('get a --print-value-only', { env }), '1\n');
-  assertEnds(await at('get b', { env }), 1, /permission denied\n {2}"lockstep user get NAME"/);
+  assertEnds(
+    await at('get b', { env }),
+    1,
+    /permission denied; .* the right to read "b"\n {2}"lockstep user get NAME"/,
+  );
   assertPrints(await at('user list --user root:secret', { env }), 'ada\ncert\nroot\n');
   assertPrints(await at('role list --user root:secret'), 'ops\nroot\n');
   assertPrints(await at('user get ada -w json', { env }), '{"name":"ada","roles":["ops"]}\n');

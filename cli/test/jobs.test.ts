@@ -140,7 +140,10 @@ describe('jobs', () => {
     await auth.grantRole('joe', 'mail');
     await auth.enable();
     const { stderr, exitCode } = await member.at('--user', 'joe:pw', 'jobs');
-    assert.match(stderr, /permission denied\n.* a prefix whose keys you may read/);
+    assert.match(
+      stderr,
+      /permission denied; .* right to read all keys.*\n.* a prefix whose keys you may read/,
+    );
     assert.equal(exitCode, 1);
     assert.match(await show('mail/', '--user', 'joe:pw'), /^mail\/send\n/);
   });

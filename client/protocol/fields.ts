@@ -170,6 +170,7 @@ const methods: {
   'cluster.memberReplace': { memberId: required('id'), peerAddress: required('address') },
   'maintenance.status': {},
   'maintenance.requestRates': {},
+  'maintenance.limits': {},
   'maintenance.moveLeader': { targetId: required('id') },
   'maintenance.alarms': {},
   'maintenance.disarm': { memberId: optional('id'), alarm: optional('alarm') },

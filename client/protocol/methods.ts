@@ -64,6 +64,7 @@ import type {
   TxnResult,
 } from './model.ts';
 import type { RequestRatesResult } from './rate-model.ts';
+import type { LimitsResult } from './request-limits.ts';
 import type {
   CountQueueParams,
   CountQueueResult,
@@ -123,6 +124,7 @@ export interface Methods {
   'cluster.memberReplace': { params: MemberReplaceParams; result: MemberAddResult; changes: true };
   'maintenance.status': { params: Record<string, never>; result: StatusResult };
   'maintenance.requestRates': { params: Record<string, never>; result: RequestRatesResult };
+  'maintenance.limits': { params: Record<string, never>; result: LimitsResult };
   'maintenance.moveLeader': { params: MoveLeaderParams; result: MoveLeaderResult; changes: true };
   'maintenance.alarms': { params: Record<string, never>; result: AlarmListResult };
   'maintenance.disarm': { params: AlarmDisarmParams; result: AlarmDisarmResult };

@@ -1,3 +1,5 @@
+import type { Header } from './model.ts';
+
 /** The limits that clients check. Separate from `limits.ts` to reduce the size of the client's browser bundle. */
 export const requestLimits = {
   /** Size of a put (key and value) or of a whole transaction, as measured by the member (etcd: 1.5 MiB). */
@@ -9,3 +11,10 @@ export const requestLimits = {
   requestsInFlightMax: 256,
   watchesPerConnectionMax: 10_000,
 } as const;
+
+/** What a put or a transaction may have, by the settings of a member or of a gateway's cluster. */
+export interface LimitsResult {
+  readonly header: Header;
+  readonly requestBytesMax: number;
+  readonly txnOperationsMax: number;
+}

@@ -123,4 +123,6 @@ export interface HeartbeatParams {
   readonly mayBeReplaced?: boolean | undefined;
   /** True if the member knows the parameter `turn` and the method `watch.turn`. Members of 1.0 do not. */
   readonly offersTurns?: boolean | undefined;
+  /** Set if the member takes larger frames than `limits.frameBytesMax` [W-9]. */
+  readonly frameBytesMax?: number | undefined;
 }

@@ -261,7 +261,12 @@ test('a request that exceeds the frame size is rejected before it is sent', asyn
   const member = await startMember(t);
   const client = connect(t, member);
   await assert.rejects(client.put('a', 'x'.repeat(5 * 1024 * 1024)), { code: 'request_too_large' });
-  assert.equal(member.seen.length, 0);
+  await client.put('b', 'x');
+  const puts = member.seen.filter(({ method }) => method === 'kv.put');
+  assert.deepEqual(
+    puts.map(({ params, connection }) => [params.key, connection]),
+    [['b', 1]],
+  );
 });
 
 test('invalid endpoints and timeouts are rejected', async (t) => {

@@ -413,8 +413,8 @@ export interface Store {
     request: RequestOf<Name>,
     options?: RunOptions,
   ): Promise<Stamped<ReplyOf<Name>>>;
-  /** Returns the keys of a lease in the applied state of this member, in key order. */
-  leaseKeys(id: LeaseId): readonly ByteString[];
+  /** Returns whether a user may write all keys of a lease, in the applied state of this member. */
+  mayUseLease(user: string, id: LeaseId): boolean;
   /** Returns the users and roles in the applied state of this member. */
   auth(): AuthView;
   /** Calls back when {@link auth} has changed. The returned function removes the callback. */

@@ -35,6 +35,7 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'cluster.memberReplace': { memberId: '7', peerAddress: '10.0.0.9:2380' },
   'maintenance.status': {},
   'maintenance.requestRates': {},
+  'maintenance.limits': {},
   'maintenance.moveLeader': { targetId: '1' },
   'maintenance.alarms': {},
   'maintenance.disarm': {},

@@ -27,7 +27,7 @@ async function open() {
       { name, lease, value: name } as never,
       by,
     ) as Promise<unknown>;
-  const places = () => rig.store.leaseKeys('5').length + rig.store.leaseKeys('6').length;
+  const places = () => rig.store.status().keys;
   const free = ({ rangeEnd } = all) =>
     service.run('kv.deleteRange', rig.as('root'), { ...all, rangeEnd, prevKv: false });
   return { rig, call, takes: [lock, campaign], places, free };

@@ -1,11 +1,6 @@
-import {
-  formatRequest,
-  type MethodName,
-  type ParamsOf,
-  requestLimits,
-} from '@lockstep/client/protocol';
+import { formatRequest, type MethodName, type ParamsOf } from '@lockstep/client/protocol';
 import type { LockstepError } from '../errors.ts';
-import { onceBytesMax, type Ticket } from './once.ts';
+import type { Ticket } from './once.ts';
 
 export interface CallOptions {
   /** Timeout in milliseconds, including retries. Default: the client's `callTimeoutMs`. */
@@ -72,8 +67,7 @@ export function frameOf({ frame, ticket, turn }: Call, offersTurns?: boolean): s
   return more === '' ? frame : `${frame.slice(0, -2)}${more}}}`;
 }
 
-export function isTooLarge(frame: string): boolean {
-  const bytesMax = requestLimits.frameBytesMax - onceBytesMax;
+export function isTooLarge(frame: string, bytesMax: number): boolean {
   // A UTF-16 unit takes at most three bytes in UTF-8, so most frames need not be encoded here.
   if (frame.length * 3 <= bytesMax) return false;
   return new TextEncoder().encode(frame).length > bytesMax;

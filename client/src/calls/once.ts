@@ -33,7 +33,7 @@ export class Ledger {
     this.#open.delete(sequence);
   }
 
-  /** Returns the parameter `once` as JSON, of less than {@link onceBytesMax} bytes. */
+  /** Returns the parameter `once` as JSON. */
   once({ sequence }: Ticket): string {
     return `{"clientId":${this.#idJson},"sequence":${sequence},"ackedBelow":${this.#lowestOpen()}}`;
   }
@@ -43,5 +43,3 @@ export class Ledger {
     return this.#next;
   }
 }
-
-export const onceBytesMax = 160;

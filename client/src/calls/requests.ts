@@ -1,5 +1,6 @@
 import {
   changesStore,
+  type HeartbeatParams,
   isNumbered,
   isUnaryMethodName,
   type MethodName,
@@ -41,7 +42,8 @@ export interface RequestLink {
   readonly endpoint: string | undefined;
   start(): void;
   send(frames: readonly string[]): void;
-  offersTurns(): boolean | undefined;
+  /** Returns the first heartbeat of the latest connection. */
+  greeting(): Partial<HeartbeatParams>;
   describe(): string;
 }
 
@@ -62,6 +64,7 @@ const inconclusive: ReadonlySet<LockstepError['code']> = new Set([
   'auth_failed',
   'auth_revision_old',
   'schema_violation',
+  'request_too_large',
 ]);
 
 /**
@@ -155,11 +158,6 @@ export class Requests {
         },
         params,
       );
-      if (isTooLarge(call.frame)) {
-        const message = `the request is larger than ${requestLimits.frameBytesMax} bytes; the limit for a key and its value is ${requestLimits.requestBytesMax} bytes`;
-        call.reject(errorFromCode('request_too_large', message));
-        return;
-      }
       call.turn = turn;
       if (signal !== undefined) this.#cancelOnAbort(call, signal);
       this.#begin(call);
@@ -373,12 +371,17 @@ export class Requests {
     this.#number();
     if (!this.#link.isUp || this.#waiting.size === 0) return;
     const frames: string[] = [];
+    const { offersTurns, frameBytesMax = requestLimits.frameBytesMax } = this.#link.greeting();
     for (const call of this.#waiting.values()) {
       // Above this limit, the member stops reading from the connection.
       if (this.#inFlight.size >= requestLimits.requestsInFlightMax) break;
       this.#waiting.delete(call.id);
       this.#inFlight.set(call.id, call);
-      frames.push(frameOf(call, this.#link.offersTurns()));
+      const frame = frameOf(call, offersTurns);
+      if (isTooLarge(frame, frameBytesMax)) {
+        const message = `the request is larger than ${frameBytesMax} bytes, the limit of the member`;
+        this.#failed(call, errorFromCode('request_too_large', message));
+      } else frames.push(frame);
     }
     if (frames.length > 0) this.#link.send(frames);
   }

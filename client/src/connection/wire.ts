@@ -49,8 +49,8 @@ export class Wire {
   readonly #whenUp = new Set<(closed?: ClosedError) => void>();
   /** Called when another history has replaced that of the store. */
   readonly whenReplaced = new Set<() => void>();
-  /** Whether the member of the latest connection tells waiters of their turn [W-43]. */
-  declare offersTurns?: boolean | undefined;
+  /** The first heartbeat of the latest connection. */
+  greeting: Partial<HeartbeatParams> = {};
   /** Called with each notification `watch.turn`, and without one when the connection is lost. */
   declare onTurn?: (notice?: Partial<TurnNotice>) => void;
   readonly store = new StoreIdentity(() => {
@@ -102,7 +102,7 @@ export class Wire {
         life: this.life,
         start: () => this.start(),
         send: (frames) => link.send(frames),
-        offersTurns: () => this.offersTurns,
+        greeting: () => this.greeting,
         describe: () => machine.describeFailures(),
       },
       clock,
@@ -283,7 +283,7 @@ export class Wire {
     if (problem !== undefined) return problem;
     if (typeof greeting?.clusterId !== 'string') return 'its first message has no cluster id';
     this.store.epochsUntil = 0;
-    this.offersTurns = greeting.offersTurns;
+    this.greeting = greeting;
     return this.store.check(greeting);
   }
 

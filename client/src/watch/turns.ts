@@ -58,7 +58,7 @@ export class Turns {
 
   /** False for a member of 1.0, and before the first connection. */
   get isOffered(): boolean {
-    return this.#wire.offersTurns === true;
+    return this.#wire.greeting.offersTurns === true;
   }
 
   /** Creates a queue entry. @param rule a {@link TurnRule} as JSON. @throws the errors of a put. */

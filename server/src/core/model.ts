@@ -135,6 +135,8 @@ export interface AuthRights {
   /** The user has all permissions, including administration. */
   readonly isRoot: boolean;
   permits(action: 'read' | 'write', range: KeyRange): boolean;
+  /** @param keyFrom returns the first key of a set that is not below `start`. */
+  mayWriteAll(keyFrom: (start: string) => string | undefined): boolean;
 }
 
 /** Users, roles and rights at one moment. Immutable: a change creates a new object. */

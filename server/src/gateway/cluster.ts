@@ -7,9 +7,10 @@ import { decodeAnswer, encodeRequest } from '../etcd/client/messages.ts';
 import { KV, Maintenance, type StatusResponse, Watch } from '../etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
 import type { UpstreamUser } from '../service/caller.ts';
+import { keysDenied } from '../service/denials.ts';
 import type { KeyRange, SnapshotStream, Stamp } from '../store.ts';
 import type { Upstream } from './calls.ts';
-import { tableErrorOf } from './errors.ts';
+import { isDenied, tableErrorOf } from './errors.ts';
 import { HeldTokens } from './held-tokens.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
 import { withNewLogin } from './new-login.ts';
@@ -253,6 +254,7 @@ export class UpstreamCluster implements Upstream {
           const message = encodeRequest(KV.method.range, request);
           await this.#callOver(this.#watches, KV.method.range, message, user);
         } catch (error) {
+          if (isDenied(error)) throw keysDenied('read', range);
           if (!(error instanceof TableError && error.code === 'future_revision')) throw error;
           this.#latestUser = user ?? this.#latestUser;
         }

@@ -48,6 +48,9 @@ export function tableErrorOf(error: unknown): TableError {
   if (error instanceof NotSentError) return new TableError('no_leader', sentence);
   if (error instanceof AnswerTooLargeError) return new TableError('answer_too_large');
   const code = codeOfText(message);
+  // The text may name the limit.
+  if (code === 'request_too_large' && message.startsWith('grpc: '))
+    return new TableError(code, `${errorTable[code].text}; ${message}`);
   if (code !== undefined) return new TableError(code);
   const isLost = status === grpcCodes.unavailable || status === grpcCodes.deadlineExceeded;
   return new TableError(byStatus.get(status) ?? 'internal', isLost ? sentence : message);
@@ -70,5 +73,13 @@ const refusals: readonly ErrorCode[] = [
 ];
 
 export function isRefusal(error: unknown): boolean {
-  return error instanceof TableError && refusals.includes(error.code);
+  return hasCode(error, ...refusals);
+}
+
+export function isDenied(error: unknown): error is TableError {
+  return hasCode(error, 'permission_denied');
+}
+
+export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
+  return error instanceof TableError && codes.includes(error.code);
 }

@@ -30,11 +30,16 @@ import type {
   StoreMethod,
   WatchSink,
 } from '../store.ts';
+import type { EtcdRights } from './rights/etcd-rights.ts';
 import { readStanding } from './standing.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
 /** The upstream cluster as one user may use it. All promises reject only with a TableError. */
 export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {
+  /** Undefined if the cluster consists of Lockstep members, which check all rights. */
+  readonly rights?: EtcdRights | undefined;
+  /** Returns the limits of the cluster, as far as they are within those of the gateway. */
+  limitsWithin(own: RequestLimits): Promise<RequestLimits>;
   /** See {@link Forward}. */
   forward<Name extends UnaryMethodName>(
     name: Name,
@@ -55,7 +60,7 @@ export interface GatewayServiceOptions extends ServiceOptions {
   readonly authentication: Authenticator;
 }
 
-/** Knows no rights: it sends each request and each watch as the user of its caller, whom the cluster authorises. */
+/** Sends each request and each watch as the user of its caller, whom the cluster authorises. */
 export class GatewayService extends Service {
   readonly authentication: Authenticator;
   override readonly ownsReplies = true;
@@ -72,6 +77,12 @@ export class GatewayService extends Service {
 
   storeFor(_method: Counted, { upstreamUser }: Caller): CallerStore {
     return new CheckedStore(this.#store.forUser(upstreamUser), this.limits);
+  }
+
+  override async storeLimits({ upstreamUser }: Caller): Promise<RequestLimits> {
+    const store = this.#store.forUser(upstreamUser);
+    await store.rights?.requireUser();
+    return store.limitsWithin({ ...this.limits, bytesMax: this.frameBytesMax / 2 });
   }
 
   lastingCaller(caller: Caller): Caller {
@@ -97,7 +108,7 @@ export class GatewayService extends Service {
   }
 }
 
-/** Follows the parts of a rule that need no rights. */
+/** Runs each request by the rule of its method. */
 class CheckedStore implements CallerStore {
   readonly #store: UserStore;
   readonly #limits: RequestLimits;
@@ -115,9 +126,10 @@ class CheckedStore implements CallerStore {
     const rule: Rule<Name> = rules[name];
     if (rule.kind === 'confirmed') await this.#store.confirmLeadership();
     rule.check?.(request, this.#limits);
+    const send = () => this.#store.run(name, request, options);
     for (let triesLeft = triesMax; ; triesLeft--) {
       try {
-        return await this.#store.run(name, request, options);
+        return await (this.#store.rights?.run(name, request, options, send) ?? send());
       } catch (error) {
         const isOld = error instanceof TableError && error.code === 'auth_revision_old';
         if (!isOld || triesLeft <= 1) throw error;

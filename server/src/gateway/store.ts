@@ -12,6 +12,7 @@ import { Histogram } from '../metrics/histogram.ts';
 import type { StoreReadings } from '../metrics/readings.ts';
 import type { Clock } from '../ports.ts';
 import type { UpstreamUser } from '../service/caller.ts';
+import type { RequestLimits } from '../service/checks.ts';
 import type { AnswerRoom } from '../service/service.ts';
 import type {
   MemberChanged,
@@ -30,6 +31,7 @@ import type {
 import type { ReadCache } from './cache/read-cache.ts';
 import type { Upstream } from './calls.ts';
 import type { ClusterHistory } from './cluster-history.ts';
+import { findLimits } from './etcd-limits.ts';
 import type { LockstepMembers } from './lockstep/lockstep-members.ts';
 import { type MemberConnections, withHealth } from './member-connections.ts';
 import { ClientRecords, OnceStore } from './once/once-store.ts';
@@ -37,6 +39,8 @@ import { writerOf } from './once/writer.ts';
 import { pause } from './pause.ts';
 import { PageSize, PlainStore, type SentCounts } from './plain-store.ts';
 import type { ShownIds } from './replacements.ts';
+import { EtcdRights, type SharedRights } from './rights/etcd-rights.ts';
+import { RightsProbes } from './rights/rights-probes.ts';
 import type { GatewayStore, UserStore } from './service.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';
@@ -61,7 +65,7 @@ export interface Gateway {
 }
 
 /** What the stores of all users share. */
-interface Shared extends Gateway {
+interface Shared extends Gateway, Pick<SharedRights, 'checkedLeases'> {
   readonly counts: SentCounts;
   readonly page: PageSize;
   readonly clients: ClientRecords;
@@ -80,12 +84,17 @@ export class UpstreamStore implements GatewayStore, UserStore {
   readonly #user: UpstreamUser | undefined;
   /** Numbered writes never reach it if the members are Lockstep members. */
   readonly #etcd: PlainStore | OnceStore;
+  readonly #plain: PlainStore;
+  readonly rights: EtcdRights | undefined;
 
   private constructor(shared: Shared, user: UpstreamUser | undefined) {
     const { cluster } = shared;
     this.#shared = shared;
     this.#user = user;
     const plain = new PlainStore(cluster, user, shared);
+    this.#plain = plain;
+    if (shared.lockstep === undefined)
+      this.rights = new EtcdRights(shared, new RightsProbes(plain), user);
     this.#etcd =
       shared.lockstep === undefined
         ? new OnceStore(
@@ -107,6 +116,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
       page: new PageSize(),
       stores: new WeakMap(),
       clients: new ClientRecords(() => gateway.clock.monotonicMs()),
+      checkedLeases: new Map(),
       members: [],
       alarms: [],
     };
@@ -221,6 +231,10 @@ export class UpstreamStore implements GatewayStore, UserStore {
       throw new TableError('unsupported', sentence);
     }
     return cluster.openSnapshot(this.#user);
+  }
+
+  limitsWithin(own: RequestLimits): Promise<RequestLimits> {
+    return findLimits(this.#plain, own);
   }
 
   openWatchStream(sink: WatchSink): UpstreamWatchStream {

@@ -1,5 +1,4 @@
 import {
-  type ByteString,
   type Epoch,
   type ErrorCode,
   type ErrorDetails,
@@ -269,8 +268,10 @@ export class MemberStore implements Store {
     return { exists, ahead, isOnly, stamp };
   }
 
-  leaseKeys(id: LeaseId): readonly ByteString[] {
-    return this.#member.machine.leases.keys(id);
+  mayUseLease(user: string, id: LeaseId): boolean {
+    const { leases } = this.#member.machine;
+    const rights = this.auth().rights(user);
+    return rights.mayWriteAll((start) => leases.keyFrom(id, start));
   }
 
   auth(): AuthView {

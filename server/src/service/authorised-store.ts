@@ -64,7 +64,7 @@ export class AuthorisedStore implements CallerStore {
       rule.authorise(caller, prepared, this.#store);
       try {
         const reply = await this.#store.run(name, prepared, withAuthInfo(options, caller.authInfo));
-        rule.authoriseReply?.(access.withCurrentRights(caller), reply);
+        rule.authoriseReply?.(access.withCurrentRights(caller), reply, prepared);
         return reply;
       } catch (error) {
         if (needsCheck(error) && options.checkedRevision === undefined) {

@@ -1,6 +1,7 @@
-import { type ByteString, TableError } from '@lockstep/client/protocol';
+import { type ByteString, type LeaseId, TableError } from '@lockstep/client/protocol';
 import { describedPrefix, folderRange } from '../core/schema-keys.ts';
 import { type AuthInfo, type KeyRange, keepsStored, type PutRequest } from '../store.ts';
+import { keysDenied, leaseDenied, rootDenied } from './denials.ts';
 
 export type Action = 'read' | 'write' | 'administer';
 
@@ -69,8 +70,8 @@ export function afterLogin(earlier: Caller, caller: Caller): Caller {
 
 /** @throws TableError `permission_denied`. */
 export function authorise(caller: Caller, action: Action, range: KeyRange | undefined): void {
-  if (caller.permits === undefined) return;
-  if (!caller.permits({ action, range })) throw new TableError('permission_denied');
+  if (caller.permits === undefined || caller.permits({ action, range })) return;
+  throw range === undefined ? rootDenied() : keysDenied(action, range);
 }
 
 /** @throws TableError `permission_denied`. */
@@ -96,12 +97,15 @@ export function authorisePut(caller: Caller, put: PutRequest): void {
   );
 }
 
-/** @throws TableError `permission_denied` unless the caller may access each of the keys. */
-export function authoriseKeys(
-  caller: Caller,
-  action: 'read' | 'write',
+/** @throws TableError `permission_denied` unless the caller may read each of the keys. */
+export function authoriseLeaseKeys(
+  { permits }: Caller,
+  id: LeaseId,
   keys: readonly ByteString[],
 ): void {
-  if (caller.permits === undefined) return;
-  for (const key of keys) authorise(caller, action, { key, rangeEnd: '' as ByteString });
+  if (permits === undefined) return;
+  for (const key of keys) {
+    if (!permits({ action: 'read', range: { key, rangeEnd: '' as ByteString } }))
+      throw leaseDenied(id, 'read');
+  }
 }

@@ -24,6 +24,14 @@ export const usualLimits: RequestLimits = {
   operationsMax: limits.txnOperationsMax,
 };
 
+/** The highest `--max-request-bytes` of a member. */
+const raisedBytesMax = 10 * 1024 * 1024;
+
+/** Returns the size of a JSON message that has room for the largest request. */
+export function frameBytesFor({ bytesMax }: RequestLimits): number {
+  return Math.max(limits.frameBytesMax, 2 * Math.min(bytesMax, raisedBytesMax));
+}
+
 /** Well above any real revision, and exact as a JSON number. */
 const advanceMax = 2 ** 52;
 
@@ -134,7 +142,7 @@ export function checkTxn(request: TxnRequest, allowed = usualLimits): void {
   checkSize(txnBytes(request), bytesMax, 'keys and values');
 }
 
-/** Each write takes a bounded time, and the size of a message bounds their bytes. */
+/** Each write takes a bounded time. */
 function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
   const budget = { operationsMax: allowed.operationsMax, left: allowed.operationsMax, depth: 0 };
   const { success, failure } = request;
@@ -162,6 +170,7 @@ function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
     if (operation.type === 'put') checkWholePut(operation.request, allowed);
   });
   checkKeys(request);
+  checkSize(txnBytes(request), Math.max(limits.frameBytesMax, allowed.bytesMax), 'keys and values');
 }
 
 interface Budget {

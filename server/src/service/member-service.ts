@@ -1,10 +1,10 @@
-import { TableError } from '@lockstep/client/protocol';
+import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import type { Place, Standing } from '../core/standing.ts';
 import type { Credentials } from '../ports.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
 import { Authentication } from './auth/authentication.ts';
 import { AuthorisedStore, type AuthorisedStoreSetup } from './authorised-store.ts';
-import { anyone, authorise, authoriseKeys, type Caller, withoutExpiry } from './caller.ts';
+import { anyone, authorise, type Caller, withoutExpiry } from './caller.ts';
 import { Access } from './caller-permissions.ts';
 import type { Counted } from './request-counts.ts';
 import { CheckedWrites } from './schemas/checked-writes.ts';
@@ -61,7 +61,7 @@ export class MemberService extends Service {
 
   standing(place: Place, caller: Caller, linearizable: boolean): Promise<Stamped<Standing>> {
     const current = this.#access.withCurrentRights(caller);
-    authoriseKeys(current, 'read', [place.key]);
+    authorise(current, 'read', { key: place.key, rangeEnd: emptyBytes });
     for (const queue of place.queues) authorise(current, 'read', queue);
     if (!linearizable) return this.#store.standing(place);
     return this.#store.confirmLeadership().then(() => this.standing(place, caller, false));

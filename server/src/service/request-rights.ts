@@ -1,14 +1,8 @@
 /** Authorises whole requests. For a transaction, both branches are checked. */
-import { fromKeyEnd, noLease } from '@lockstep/client/protocol';
-import type {
-  DeleteRangeRequest,
-  KeyRange,
-  LeaseRequest,
-  PutRequest,
-  Store,
-  TxnRequest,
-} from '../store.ts';
-import { authorise, authoriseKeys, authorisePut, type Caller } from './caller.ts';
+import { noLease } from '@lockstep/client/protocol';
+import type { DeleteRangeRequest, LeaseRequest, PutRequest, Store, TxnRequest } from '../store.ts';
+import { authorise, authorisePut, type Caller } from './caller.ts';
+import { leaseDenied } from './denials.ts';
 
 /**
  * Authorises a put. Attaching a key to a lease also needs the permission to write the other keys of the
@@ -18,14 +12,12 @@ import { authorise, authoriseKeys, authorisePut, type Caller } from './caller.ts
 export function authoriseLeasedPut(
   caller: Caller,
   put: PutRequest,
-  store: Pick<Store, 'leaseKeys'>,
+  store: Pick<Store, 'mayUseLease'>,
 ): void {
   if (caller.permits === undefined) return;
   authorisePut(caller, put);
   if (put.lease !== noLease) authoriseLease(caller, { id: put.lease }, store);
 }
-
-const allKeys: KeyRange = { key: fromKeyEnd, rangeEnd: fromKeyEnd };
 
 /**
  * Renewing or revoking a lease needs the permission to write each of its keys.
@@ -34,11 +26,9 @@ const allKeys: KeyRange = { key: fromKeyEnd, rangeEnd: fromKeyEnd };
 export function authoriseLease(
   caller: Caller,
   { id }: LeaseRequest,
-  store: Pick<Store, 'leaseKeys'>,
+  store: Pick<Store, 'mayUseLease'>,
 ): void {
-  // A lease may have a million keys.
-  if (caller.permits === undefined || caller.permits({ action: 'write', range: allKeys })) return;
-  authoriseKeys(caller, 'write', store.leaseKeys(id));
+  if (caller.permits !== undefined && !store.mayUseLease(caller.name, id)) throw leaseDenied(id);
 }
 
 /** @throws TableError `permission_denied`. */
@@ -51,7 +41,7 @@ export function authoriseDelete(caller: Caller, request: DeleteRangeRequest): vo
 export function authoriseTxn(
   caller: Caller,
   request: TxnRequest,
-  store: Pick<Store, 'leaseKeys'>,
+  store: Pick<Store, 'mayUseLease'>,
 ): void {
   if (caller.permits === undefined) return;
   for (const compare of request.compares) authorise(caller, 'read', compare);

@@ -23,7 +23,7 @@ import type {
 } from '../store.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import type { Caller } from './caller.ts';
-import { type RequestLimits, usualLimits } from './checks.ts';
+import { frameBytesFor, type RequestLimits, usualLimits } from './checks.ts';
 import { type Counted, RequestCounts } from './request-counts.ts';
 import { RequestHistory } from './request-history.ts';
 import type { Watches } from './watches.ts';
@@ -84,6 +84,7 @@ export abstract class Service {
   readonly wallMs: () => number;
   readonly requests: RequestCounts;
   readonly limits: RequestLimits;
+  readonly frameBytesMax: number;
   /** True for a gateway, whose replies take memory of their own until they are sent. */
   readonly ownsReplies: boolean = false;
   /** Undefined at a member. */
@@ -101,6 +102,7 @@ export abstract class Service {
     this.version = options.version;
     this.wallMs = options.wallMs ?? Date.now;
     this.limits = options.limits ?? usualLimits;
+    this.frameBytesMax = frameBytesFor(this.limits);
     this.#store = store;
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
     this.#onInternalError = options.onInternalError;
@@ -132,6 +134,11 @@ export abstract class Service {
    * @throws TableError if the caller is not authenticated.
    */
   abstract storeFor(method: Counted, caller: Caller): CallerStore;
+
+  /** Returns the limits within which the store takes a put or a transaction. */
+  async storeLimits(_caller: Caller): Promise<RequestLimits> {
+    return this.limits;
+  }
 
   /** Returns a backup of the whole state, which is created while the stream is read. */
   snapshot(caller: Caller, serializable: boolean, format?: 'etcd'): Promise<SnapshotStream> {

@@ -17,7 +17,7 @@ import {
   withHash,
   withSecret,
 } from './auth/users.ts';
-import { authorise, authoriseKeys, type Caller, requireAdministrator } from './caller.ts';
+import { authorise, authoriseLeaseKeys, type Caller, requireAdministrator } from './caller.ts';
 import {
   checkCompaction,
   checkGrant,
@@ -48,12 +48,15 @@ export type Kind = 'read' | 'change' | 'confirmed' | 'once';
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
 export const triesMax = 8;
 
+/** A gateway does not know the users of its cluster. */
+type KnownRights = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
+
 export interface Rule<Name extends StoreMethod> {
   readonly kind: Kind | ((request: RequestOf<Name>) => Kind);
   /** Validates the request before the caller is authorised. @throws TableError */
   readonly check?: (request: RequestOf<Name>, allowed: RequestLimits) => void;
   /** @throws TableError if the caller lacks a permission that the request needs. */
-  readonly authorise: (caller: Caller, request: RequestOf<Name>, store: Store) => void;
+  readonly authorise: (caller: Caller, request: RequestOf<Name>, store: KnownRights) => void;
   /**
    * Checks and completes the request of an authorised caller. A gateway leaves that to its cluster.
    * @throws TableError (or rejects) if the request is refused.
@@ -63,7 +66,11 @@ export interface Rule<Name extends StoreMethod> {
     secrets: UserSecrets,
   ) => RequestOf<Name> | Promise<RequestOf<Name>>;
   /** For permissions that depend on the reply. @throws TableError */
-  readonly authoriseReply?: (caller: Caller, reply: ReplyOf<Name>) => void;
+  readonly authoriseReply?: (
+    caller: Caller,
+    reply: ReplyOf<Name>,
+    request: RequestOf<Name>,
+  ) => void;
 }
 
 /** Who may run each method of the store, and what is checked before. */
@@ -87,7 +94,7 @@ export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'lease.timeToLive': {
     kind: 'once',
     authorise: anyCaller,
-    authoriseReply: (caller, { keys }) => authoriseKeys(caller, 'read', keys),
+    authoriseReply: (caller, { keys }, { id }) => authoriseLeaseKeys(caller, id, keys),
   },
   'lease.list': { kind: 'read', authorise: anyCaller },
   'client.register': { kind: 'change', authorise: anyCaller },
@@ -160,8 +167,8 @@ function authoriseUserRead(caller: Caller, { name }: UserRequest): void {
 }
 
 /** Each user may read the permissions of its own roles. */
-function authoriseRoleRead(caller: Caller, { role }: RoleRequest, store: Store): void {
+function authoriseRoleRead(caller: Caller, { role }: RoleRequest, store: KnownRights): void {
   const { authInfo } = caller;
-  const roles = authInfo === undefined ? [] : (store.auth().user(authInfo.user)?.roles ?? []);
+  const roles = authInfo === undefined ? [] : (store.auth?.().user(authInfo.user)?.roles ?? []);
   if (!roles.includes(role)) requireAdministrator(caller);
 }

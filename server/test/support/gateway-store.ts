@@ -19,6 +19,7 @@ export function asGatewayStore(
     confirmLeadership: () => store.confirmLeadership(),
     waitForRevision: (revision) => store.waitForRevision(revision),
     forUser: (user) => ({
+      limitsWithin: async (own) => own,
       forward: () => as(user, 'forward', () => undefined),
       run: (name, request, options) => as(user, name, () => store.run(name, request, options)),
       snapshot: (options) => as(user, 'snapshot', () => store.snapshot(options)),

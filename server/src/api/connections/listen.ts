@@ -361,7 +361,7 @@ function connect(server: Server, wiring: Wiring): PlainRequests {
   // If the announced body is too large, the client gets the error response instead of 100 (Continue).
   const continueRequest = (incoming: IncomingMessage, response: ServerResponse) => {
     const announced = Number(incoming.headers['content-length'] ?? 0);
-    if (announced <= limits.frameBytesMax) response.writeContinue();
+    if (announced <= service.frameBytesMax) response.writeContinue();
     request(incoming, response);
   };
   server.on('checkContinue', continueRequest);

@@ -1,5 +1,6 @@
 import {
   type HeartbeatParams,
+  limits,
   type ParamsOf,
   type ResultOf,
   TableError,
@@ -58,6 +59,7 @@ export class JsonApi {
   }
 
   heartbeat(): HeartbeatParams {
+    const { frameBytesMax } = this.service;
     const { clusterId, memberId, revision, leaderId, history, mayBeReplaced, epochsUntil } =
       this.service.status();
     return {
@@ -70,6 +72,7 @@ export class JsonApi {
       epochsUntil,
       mayBeReplaced: mayBeReplaced || undefined,
       offersTurns: true,
+      frameBytesMax: frameBytesMax > limits.frameBytesMax ? frameBytesMax : undefined,
     };
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString, PermissionKind } from '@lockstep/client/protocol';
 import fc from 'fast-check';
+import { LeaseTable } from '../lease/lease-table.ts';
 import type { AuthPermission, KeyRange } from '../model.ts';
 import { isPermittable, noRights, Rights } from './rights.ts';
 
@@ -104,4 +105,24 @@ test('merged rights match the permissions of every single key', () => {
     { numRuns: 20_000, seed: 8 },
   );
   assert.ok(seen.permitted > 1_000 && seen.denied > 1_000, JSON.stringify(seen));
+});
+
+test('the check of a lease looks at one key for each permission', () => {
+  const range = (kind, key, rangeEnd) => ({ kind, key, rangeEnd });
+  const rights = new Rights(
+    [range('write', 'a', 'b'), range('read', 'b', 'c'), range('readwrite', 'c', 'd')],
+    false,
+  );
+  const own = Array.from({ length: 1_000 }, (_, at) => `${'ac'[at % 2]}${at}`);
+  for (const other of [[], ['0'], ['b'], ['d']]) {
+    const leases = new LeaseTable();
+    for (const key of [...own, ...other]) leases.attach('1', key);
+    let looks = 0;
+    const keyFrom = (start) => {
+      looks++;
+      return leases.keyFrom('1', start);
+    };
+    assert.equal(rights.mayWriteAll(keyFrom), other.length === 0);
+    assert.ok(looks <= 3);
+  }
 });

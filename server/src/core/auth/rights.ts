@@ -27,6 +27,17 @@ export class Rights implements AuthRights {
     if (span === undefined) return false;
     return span.end === undefined || (end !== undefined && end <= span.end);
   }
+
+  /** Looks at one key for each permission, because a lease may have a million keys. */
+  mayWriteAll(keyFrom: (start: string) => string | undefined): boolean {
+    if (this.isRoot) return true;
+    for (let key = keyFrom(''); key !== undefined; ) {
+      const span = spanAt(this.#write, key);
+      if (span === undefined) return false;
+      key = span.end === undefined ? undefined : keyFrom(span.end);
+    }
+    return true;
+  }
 }
 
 export const noRights = new Rights([], false);

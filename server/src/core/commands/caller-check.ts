@@ -43,9 +43,7 @@ export function leaseRefusal(
   const rights = auth.rights(authInfo.user);
   if (rights.isRoot) return undefined;
   for (const lease of leasesOf(command)) {
-    for (const key of leases.keys(lease)) {
-      if (!rights.permits('write', { key, rangeEnd: noEnd })) return 'permission_denied';
-    }
+    if (!rights.mayWriteAll((start) => leases.keyFrom(lease, start))) return 'permission_denied';
   }
   return undefined;
 }

@@ -111,6 +111,13 @@ export class LeaseTable {
     return typeof keys === 'string' ? [keys] : keys.keysArray();
   }
 
+  /** Returns the first key of the lease that is not below `start`. */
+  keyFrom(id: LeaseId, start: string): ByteString | undefined {
+    const keys = this.#keys.get(id);
+    if (typeof keys === 'string') return keys >= start ? keys : undefined;
+    return keys?.getPairOrNextHigher(start as ByteString)?.[0];
+  }
+
   /** @returns undefined if the id is in use. */
   grant({ id, ttl, renewals = 0, user = '' }: LeaseGrant): LeaseRecord | undefined {
     if (this.#records.has(id)) return undefined;

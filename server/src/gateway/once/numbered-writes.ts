@@ -16,6 +16,7 @@ import type {
   TxnReply,
   TxnRequest,
 } from '../../store.ts';
+import { isDenied } from '../errors.ts';
 import { type ClientRecords, clientTtl } from './client-records.ts';
 import { readAt } from './first-replies.ts';
 import {
@@ -231,10 +232,6 @@ function checkOnce({ clientId, sequence, ackedBelow }: Once): void {
 
 function rangeOf(key: ByteString): TxnOperation {
   return { type: 'range', request: readAt({ key, rangeEnd: emptyBytes }, 0) };
-}
-
-function isDenied(error: unknown): boolean {
-  return error instanceof TableError && error.code === 'permission_denied';
 }
 
 function receiptsDenied(): TableError {

@@ -108,7 +108,7 @@ test('receipts of acknowledged writes are deleted, and late copies of these writ
   for (let sequence = 1; sequence <= 200; sequence++) {
     await first.run('kv.put', put('a', `${sequence}`), { once: once(sequence, sequence) });
   }
-  const kept = store.leaseKeys(clientId).length;
+  const kept = (await store.run('lease.timeToLive', { id: clientId, keys: true })).keys.length;
   assert.ok(kept <= 66, `${kept} keys are attached to the client`);
   const { revision } = store;
   await assert.rejects(

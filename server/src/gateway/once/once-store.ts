@@ -1,4 +1,4 @@
-import { type ByteString, emptyBytes, type Once, TableError } from '@lockstep/client/protocol';
+import { type ByteString, type Once, TableError } from '@lockstep/client/protocol';
 import type {
   KeyValue,
   ReplyOf,
@@ -38,7 +38,6 @@ const failedValue = 'f' as ByteString;
 export class OnceStore implements Pick<Store, 'run'> {
   readonly #store: Pick<Store, 'run'>;
   readonly #writes: NumberedWrites;
-  readonly #hasUser: boolean;
   readonly #separate: SeparateWrites;
   readonly #written: (once: Once, revision: number, value?: ByteString) => void;
 
@@ -58,7 +57,6 @@ export class OnceStore implements Pick<Store, 'run'> {
       written(receiptAt(once, revision, value));
     };
     this.#writes = new NumberedWrites(store, clients, writer);
-    this.#hasUser = writer !== undefined;
     this.#separate = new SeparateWrites(store, this.#writes);
   }
 
@@ -135,28 +133,7 @@ export class OnceStore implements Pick<Store, 'run'> {
     return { result, stamp };
   }
 
-  /**
-   * Many versions of etcd check no permission in a nested transaction, and the receipt needs one. So each branch is first sent
-   * by itself, under a condition that is never true.
-   */
-  async #authorise({ compares, success, failure }: TxnRequest): Promise<void> {
-    const never = {
-      key: receiptPrefix,
-      rangeEnd: emptyBytes,
-      target: 'version',
-      operator: '<',
-      operand: 0,
-    } as const;
-    const branches = [success, failure].filter(({ length }) => length > 0);
-    await Promise.all(
-      branches.map((branch) =>
-        this.#store.run('kv.txn', { compares: [never, ...compares], success: branch, failure: [] }),
-      ),
-    );
-  }
-
   async #writeTxn(txn: TxnRequest, once: Once): Promise<Stamped<TxnReply>> {
-    if (this.#hasUser) await this.#authorise(txn);
     const recorded = {
       compares: txn.compares,
       success: withReceipt(txn.success, once, succeededValue),

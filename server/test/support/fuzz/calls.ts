@@ -97,6 +97,7 @@ export const samples: Samples = {
   'cluster.memberReplace': [{ memberId: '42', peerAddress: '[::1]:2380' }],
   'maintenance.status': [{}],
   'maintenance.requestRates': [{}],
+  'maintenance.limits': [{}],
   'maintenance.moveLeader': [{ targetId: '42' }],
   'maintenance.alarms': [{}],
   'maintenance.disarm': [{ memberId: '42', alarm: 'nospace' }, {}],

@@ -2,7 +2,6 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import {
   isUnaryMethodName,
-  limits,
   parseJson,
   parseMethod,
   parseParams,
@@ -152,7 +151,7 @@ export class HttpApi {
       );
     }
     requirePost(request, response, `${method} requires POST with the params as JSON`);
-    const body = await readBody(request, limits.frameBytesMax, this.#unfinished);
+    const body = await readBody(request, this.#api.service.frameBytesMax, this.#unfinished);
     const params = parseParams(method, body.length === 0 ? {} : parseJson(jsonText(body)));
     const call = await this.#callOf(request, response);
     const result = await this.#api.call(method, params, call);

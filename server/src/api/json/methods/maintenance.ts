@@ -13,6 +13,14 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       }
       return { header: service.header(), samples: service.requestRates() };
     },
+    'maintenance.limits': async (_params, _store, { caller }) => {
+      const { bytesMax, operationsMax } = await service.storeLimits(caller);
+      return {
+        header: service.header(),
+        requestBytesMax: bytesMax,
+        txnOperationsMax: operationsMax,
+      };
+    },
     'maintenance.hash': async (_params, store) => {
       const { hash, compactRevision, appliedIndex, stamp } = await store.run(
         'maintenance.hash',

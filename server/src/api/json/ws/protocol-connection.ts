@@ -9,6 +9,7 @@ import {
   formatResultJson,
   formatWatchEvents,
   isUnaryMethodName,
+  jsonRefusal,
   limits,
   type ParamsOf,
   parseClientFrame,
@@ -104,7 +105,7 @@ export class ProtocolConnection {
       if (Array.isArray(frame)) for (const call of frame) this.#admit(call);
       else this.#admit(frame);
     } catch (error) {
-      this.#sendError(null, error);
+      this.#sendError(idOfRefused(text), error);
     }
     this.#updateReading();
   }
@@ -398,4 +399,10 @@ class CallScope implements CallContext {
   reserveAnswer(bytes: number): Promise<void> | undefined {
     return this.#reserve(this, bytes);
   }
+}
+
+/** Returns the id at the start of a request that has too many values or levels to be parsed. */
+function idOfRefused(text: string): number | null {
+  const [, id] = /^\{"jsonrpc":"2\.0","id":(\d{1,15}),/.exec(text) ?? [];
+  return id === undefined || jsonRefusal(text) === undefined ? null : Number(id);
 }

@@ -48,7 +48,7 @@ export class WebSocketApi {
       noServer: true,
       clientTracking: false,
       perMessageDeflate: false,
-      maxPayload: limits.frameBytesMax,
+      maxPayload: options.api.service.frameBytesMax,
       closeTimeout: closeTimeoutMs,
       handleProtocols: (offered: Set<string>) =>
         offered.has(bytesSubprotocol) ? bytesSubprotocol : subprotocol,

@@ -1,0 +1,132 @@
+import { errorTable, type LeaseId } from '@lockstep/client/protocol';
+import type { Clock } from '../../ports.ts';
+import type { UpstreamUser } from '../../service/caller.ts';
+import { keysDenied, leaseDenied, rootDenied } from '../../service/denials.ts';
+import type {
+  ReplyOf,
+  RequestOf,
+  RunOptions,
+  Stamped,
+  StoreMethod,
+  TxnRequest,
+} from '../../store.ts';
+import type { Upstream } from '../calls.ts';
+import { hasCode, isDenied } from '../errors.ts';
+import { userRange } from '../once/user-keys.ts';
+import { escapesEtcd, isCheckedByEtcd, type Needs, needsOf } from './needs.ts';
+import type { RightsProbes } from './rights-probes.ts';
+
+/** The check of a lease reads all its keys, so its result holds for this long. */
+const leaseCheckMs = 60_000;
+const checkedLeasesMax = 50_000;
+
+/** A member requires a user for these methods, and many versions of etcd do not. */
+const openAtEtcd: ReadonlySet<StoreMethod> = new Set<StoreMethod>([
+  'lease.grant',
+  'lease.revoke',
+  'lease.timeToLive',
+  'lease.list',
+  'cluster.members',
+  'maintenance.alarms',
+]);
+
+export interface SharedRights {
+  readonly cluster: Pick<Upstream, 'isAuthEnabled'>;
+  readonly clock: Clock;
+  /** When a user was found to have the rights to a lease, by lease and user, oldest first. */
+  readonly checkedLeases: Map<string, number>;
+}
+
+/** Holds a user of an etcd to the rules of a member, also where that etcd checks less. */
+export class EtcdRights {
+  readonly #shared: SharedRights;
+  readonly #probes: RightsProbes;
+  readonly #user: UpstreamUser | undefined;
+
+  constructor(shared: SharedRights, probes: RightsProbes, user: UpstreamUser | undefined) {
+    this.#shared = shared;
+    this.#probes = probes;
+    this.#user = user;
+  }
+
+  /** Calls `send` if a member would run the request. */
+  async run<Name extends StoreMethod>(
+    name: Name,
+    request: RequestOf<Name>,
+    { once }: RunOptions,
+    send: () => Promise<Stamped<ReplyOf<Name>>>,
+  ): Promise<Stamped<ReplyOf<Name>>> {
+    if (this.#user === undefined) {
+      // Authentication may just have been enabled.
+      const isUnchecked =
+        name === 'kv.txn' && escapesEtcd(request as TxnRequest, once !== undefined);
+      const needsUser = this.#shared.cluster.isAuthEnabled && name !== 'auth.status';
+      if (needsUser || isUnchecked) await this.requireUser();
+      return send();
+    }
+    const needs = needsOf(name, request);
+    if (openAtEtcd.has(name)) await this.requireUser();
+    if (needs.root && !name.startsWith('auth.') && !(await this.#probes.isRoot()))
+      throw rootDenied();
+    if (!isCheckedByEtcd(name, request, once !== undefined)) await this.#requireKeys(needs);
+    if (name !== 'lease.revoke') for (const id of needs.leases) await this.#requireLease(id, name);
+    if (name === 'lease.timeToLive')
+      return this.#readLease(request as RequestOf<'lease.timeToLive'>, send);
+    return send().catch((error: unknown) => this.#explain(error, needs));
+  }
+
+  requireUser(): Promise<void> {
+    return this.#probes.requireUser();
+  }
+
+  async #requireKeys({ keys }: Needs): Promise<void> {
+    const sent = keys.map(({ action, range }) => ({ action, range: userRange(range) }));
+    const lacking = keys[await this.#probes.firstLacking(sent)];
+    if (lacking !== undefined) throw keysDenied(lacking.action, lacking.range);
+  }
+
+  async #requireLease(id: LeaseId, name: StoreMethod): Promise<void> {
+    const { checkedLeases, clock } = this.#shared;
+    const entry = `${id} ${this.#user?.name}`;
+    const nowMs = clock.monotonicMs();
+    for (const [oldest, atMs] of checkedLeases) {
+      if (nowMs - atMs < leaseCheckMs && checkedLeases.size < checkedLeasesMax) break;
+      checkedLeases.delete(oldest);
+    }
+    if (checkedLeases.has(entry)) return;
+    try {
+      if (!(await this.#probes.mayUseLease(id))) throw leaseDenied(id);
+      checkedLeases.set(entry, clock.monotonicMs());
+    } catch (error) {
+      // etcd's clients renew with tokens that have expired, and a full etcd must keep its leases.
+      const isExcused =
+        name === 'lease.keepAlive' && hasCode(error, 'invalid_auth_token', 'no_space');
+      if (!isExcused) throw error;
+    }
+  }
+
+  async #readLease<Reply>(
+    { id }: RequestOf<'lease.timeToLive'>,
+    send: () => Promise<Reply>,
+  ): Promise<Reply> {
+    try {
+      const reply = await send();
+      if (await this.#probes.mayAccess('read', (reply as ReplyOf<'lease.timeToLive'>).keys))
+        return reply;
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+    }
+    throw leaseDenied(id, 'read');
+  }
+
+  /** Rejects with the error, or with one that names the right if etcd has refused the request. */
+  async #explain(error: unknown, needs: Needs): Promise<never> {
+    if (!isDenied(error) || error.message !== errorTable.permission_denied.text) throw error;
+    if (needs.root) throw rootDenied();
+    await this.#requireKeys(needs).catch((found: unknown) => {
+      throw isDenied(found) ? found : error;
+    });
+    const [id] = needs.leases;
+    throw id === undefined ? error : leaseDenied(id);
+  }
+}

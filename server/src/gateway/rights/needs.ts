@@ -1,0 +1,64 @@
+import type { LeaseId } from '@lockstep/client/protocol';
+import { allOperations } from '../../core/schema-keys.ts';
+import type { Caller } from '../../service/caller.ts';
+import { type Rule, rules } from '../../service/who-may-call.ts';
+import {
+  isReadOnly,
+  type KeyRange,
+  type PutRequest,
+  type RequestOf,
+  type StoreMethod,
+  type TxnRequest,
+} from '../../store.ts';
+
+export interface KeyRight {
+  readonly action: 'read' | 'write';
+  readonly range: KeyRange;
+}
+
+export interface Needs {
+  readonly keys: readonly KeyRight[];
+  readonly leases: ReadonlySet<LeaseId>;
+  readonly root: boolean;
+}
+
+/** Returns the rights that a member would ask for, in the same order. */
+export function needsOf<Name extends StoreMethod>(name: Name, request: RequestOf<Name>): Needs {
+  const needs = { keys: [] as KeyRight[], leases: new Set<LeaseId>(), root: false };
+  const recorder: Caller = {
+    name: '',
+    permits: ({ action, range }) => {
+      if (action === 'administer' || range === undefined) needs.root = true;
+      else needs.keys.push({ action, range: { key: range.key, rangeEnd: range.rangeEnd } });
+      return true;
+    },
+  };
+  const mayUseLease = (_user: string, id: LeaseId): boolean => {
+    needs.leases.add(id);
+    return true;
+  };
+  const rule: Rule<Name> = rules[name];
+  rule.authorise(recorder, request, { mayUseLease });
+  return needs;
+}
+
+/**
+ * Returns whether every version of etcd checks all rights to keys that a request needs. Many check
+ * nothing in a nested transaction, and no right to read for a put.
+ */
+export function isCheckedByEtcd(name: StoreMethod, request: object, isNumbered: boolean): boolean {
+  if (name === 'kv.put') return needsOf(name, request as PutRequest).keys.length === 1;
+  if (name !== 'kv.txn') return true;
+  const txn = request as TxnRequest;
+  // The receipt nests the transaction.
+  if (isNumbered && !isReadOnly(txn)) return false;
+  return allOperations(txn).every((one) =>
+    one.type === 'put' ? isCheckedByEtcd('kv.put', one.request, false) : one.type !== 'txn',
+  );
+}
+
+/** Returns whether etcd may run a transaction for a caller without a user, whom it must refuse. */
+export function escapesEtcd(txn: TxnRequest, isNumbered: boolean): boolean {
+  if (txn.compares.length > 0 || (isNumbered && !isReadOnly(txn))) return false;
+  return txn.success.length > 0 && txn.success.every(({ type }) => type === 'txn');
+}

@@ -1,0 +1,89 @@
+import { emptyBytes, fromKeyEnd, type LeaseId, limits } from '@lockstep/client/protocol';
+import { deleteRangeMessage, putMessage, rangeMessage } from '../../core/messages/requests.ts';
+import type { Store, TxnOperation } from '../../store.ts';
+import { hasCode, isDenied } from '../errors.ts';
+import { receiptPrefix } from '../once/user-keys.ts';
+import type { KeyRight } from './needs.ts';
+
+/** Asks an etcd for the rights of a user, with requests that it checks and that change nothing. */
+export class RightsProbes {
+  readonly #etcd: Pick<Store, 'run'>;
+
+  constructor(etcd: Pick<Store, 'run'>) {
+    this.#etcd = etcd;
+  }
+
+  /** @throws TableError (rejects) `user_name_empty`, `invalid_auth_token`. */
+  async requireUser(): Promise<void> {
+    const request = rangeMessage.of({ key: fromKeyEnd, countOnly: true });
+    await isPermitted(this.#etcd.run('kv.range', request, { serializable: true }));
+  }
+
+  isRoot(): Promise<boolean> {
+    return isPermitted(this.#etcd.run('auth.roleList', {}));
+  }
+
+  /** Returns the index of the first right that the user lacks, or -1. */
+  async firstLacking(rights: readonly KeyRight[]): Promise<number> {
+    if (rights.length === 0) return -1;
+    if (rights.length <= limits.txnOperationsMax && (await this.#hasAll(rights))) return -1;
+    if (rights.length === 1) return 0;
+    const half = rights.length >> 1;
+    const first = await this.firstLacking(rights.slice(0, half));
+    if (first >= 0) return first;
+    const second = await this.firstLacking(rights.slice(half));
+    return second < 0 ? -1 : half + second;
+  }
+
+  /** Also returns false if etcd does not take so much in one request. */
+  async #hasAll(rights: readonly KeyRight[]): Promise<boolean> {
+    // Without conditions, this branch never runs.
+    const failure = rights.map(
+      ({ action, range }): TxnOperation =>
+        action === 'read'
+          ? { type: 'range', request: rangeMessage.of(range) }
+          : { type: 'deleteRange', request: deleteRangeMessage.of(range) },
+    );
+    try {
+      return await isPermitted(this.#etcd.run('kv.txn', { compares: [], success: [], failure }));
+    } catch (error) {
+      if (rights.length > 1 && hasCode(error, 'too_many_operations', 'request_too_large'))
+        return false;
+      throw error;
+    }
+  }
+
+  async mayAccess(
+    action: KeyRight['action'],
+    keys: readonly KeyRight['range']['key'][],
+  ): Promise<boolean> {
+    const rights = keys.map((key) => ({ action, range: { key, rangeEnd: emptyBytes } }));
+    return (await this.firstLacking(rights)) < 0;
+  }
+
+  async mayUseLease(id: LeaseId): Promise<boolean> {
+    try {
+      const { keys } = await this.#etcd.run('lease.timeToLive', { id, keys: true });
+      return await this.mayAccess('write', keys);
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+    }
+    // Newer versions list the keys only for a user who may read them. For a plain put, etcd checks
+    // the lease before it finds that the key has no value to keep.
+    const put = putMessage.of({ key: receiptPrefix, lease: id, ignoreValue: true });
+    return isPermitted(this.#etcd.run('kv.put', put)).catch((error: unknown) => {
+      if (hasCode(error, 'key_not_found', 'lease_not_found')) return true;
+      throw error;
+    });
+  }
+}
+
+async function isPermitted(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    if (isDenied(error)) return false;
+    throw error;
+  }
+}
