@@ -1,14 +1,12 @@
 /** Measures for how long writes stop when the leader is killed or frozen, and when all members restart in turn. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
-import { commandOf } from '../released/build.ts';
 import { versionOf } from '../released/version.ts';
 import { type System, startCluster } from './clusters.ts';
 import { comparedRelease } from './compared-release.ts';
-import { etcd } from './etcd.ts';
-import { lockstep } from './lockstep.ts';
-import type { Cluster, Endpoint, MeasuredSystem } from './model.ts';
-import { isMeasured, type Options } from './options.ts';
+import { comparedSystems } from './compared-systems.ts';
+import type { Cluster, Endpoint } from './model.ts';
+import type { Options } from './options.ts';
 import { median } from './statistics.ts';
 import { formatColumns } from './table.ts';
 
@@ -18,32 +16,37 @@ const loadClients = 20;
 const goneMsMax = 20_000;
 
 interface Case {
-  readonly event: 'kill' | 'kill under load' | 'freeze' | 'restart in turn';
-  /** A put over HTTP at a follower, or by the client library, which begins at the leader. */
+  readonly event: 'kill' | 'kill under load' | 'freeze' | 'freeze a follower' | 'restart in turn';
+  /** A put over HTTP at a follower, or by the client library, which begins at the member that fails. */
   readonly by: 'HTTP' | 'library';
 }
 
-const cases: readonly Case[] = [
-  { event: 'kill', by: 'HTTP' },
-  { event: 'kill under load', by: 'HTTP' },
-  { event: 'freeze', by: 'HTTP' },
-  { event: 'kill', by: 'library' },
-  { event: 'restart in turn', by: 'library' },
-];
+export function benchFailover(options: Options): Promise<string> {
+  return benchCases(options, [
+    { event: 'kill', by: 'HTTP' },
+    { event: 'kill under load', by: 'HTTP' },
+    { event: 'kill', by: 'library' },
+    { event: 'restart in turn', by: 'library' },
+  ]);
+}
+
+export function benchFrozen(options: Options): Promise<string> {
+  return benchCases(options, [
+    { event: 'freeze', by: 'HTTP' },
+    { event: 'freeze', by: 'library' },
+    { event: 'freeze a follower', by: 'library' },
+  ]);
+}
 
 /** Returns a table with the median of the runs for each case and system. */
-export async function benchFailover(options: Options): Promise<string> {
-  const systems = Object.entries({
-    etcd: etcd(options.etcd),
-    released: lockstep([], options.released ? await commandOf(comparedRelease) : undefined),
-    lockstep: lockstep([]),
-  }).filter(([name]) => isMeasured(name as MeasuredSystem, options));
+async function benchCases(options: Options, cases: readonly Case[]): Promise<string> {
+  const systems = await comparedSystems(options);
   const rows: string[][] = [];
   for (const members of options.failoverMembers) {
     for (const one of cases) {
       const times = systems.map((): number[] => []);
       for (let run = 0; run < options.runs; run++) {
-        for (const [at, [name, system]] of systems.entries()) {
+        for (const [at, { name, system }] of systems.entries()) {
           if (name !== 'etcd' || one.by === 'HTTP')
             times[at]?.push(await measure(system, name === 'released', members, one, options));
         }
@@ -53,7 +56,7 @@ export async function benchFailover(options: Options): Promise<string> {
       console.error(`failover: ${rows.at(-1)?.join(', ')}`);
     }
   }
-  const head = ['event', 'put by', 'members', ...systems.map(([name]) => name)];
+  const head = ['event', 'put by', 'members', ...systems.map(({ name }) => name)];
   const title = 'milliseconds without a finished write; for a restart in turn, the longest call';
   return `${title}\n${formatColumns([head, ...rows], 2)}`;
 }
@@ -69,6 +72,7 @@ async function measure(
   const { endpoints } = cluster;
   const follower = endpoints[1] as Endpoint;
   const addresses = endpoints.map(({ host, port }) => `${host}:${port}`);
+  if (event === 'freeze a follower') addresses.reverse();
   const client =
     by === 'library'
       ? new (isReleased ? (await versionOf(comparedRelease)).client.Client : Client)({
@@ -90,7 +94,7 @@ async function measure(
     await sleep(warmUpMs);
     return await (event === 'restart in turn'
       ? restartInTurn(cluster, writes)
-      : removeLeader(cluster, event, writes));
+      : failMember(cluster, event, writes));
   } finally {
     isOver = true;
     writes.stop();
@@ -101,14 +105,15 @@ async function measure(
   }
 }
 
-async function removeLeader(
-  { servers: [leader] }: Cluster,
+async function failMember(
+  { servers }: Cluster,
   event: Case['event'],
   writes: Writes,
 ): Promise<number> {
   const goneAt = performance.now();
-  if (event === 'freeze') leader?.pause();
-  else void leader?.kill();
+  if (event === 'freeze a follower') servers.at(-1)?.pause();
+  else if (event === 'freeze') servers[0]?.pause();
+  else void servers[0]?.kill();
   // A write that was sent right after the signal may still have reached the leader.
   return (await writes.firstEndAfter(goneAt + 1)) - goneAt;
 }

@@ -18,15 +18,18 @@ export const usage = `npm run bench -- [options]
                            dead-holder    from the death of a holder until the lock is free, beside
                                           an advisory lock if PostgreSQL is installed
                            long-queues    the cost of a permit and of a waiter, among few and many
-                           failover       a leader that is killed or frozen; restarts in turn
+                           failover       a leader that is killed; restarts in turn
+                           frozen         a leader or a follower that is frozen
+                           idle           members, a client and an agent that have nothing to do
+                           command        from the start of a command to its end, beside etcdctl
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
                          (default: 1,50); large and tls use the last one
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
   --etcd PATH            the etcd program to measure (default: etcd)
-  --released             also measure Lockstep 1.0, with its own client for locks; with
-                         BENCH_RELEASE=085b682 in the environment, Lockstep 1.1
+  --released             also measure Lockstep 1.1, with its own client for locks; with
+                         BENCH_RELEASE=a5d7deb in the environment, Lockstep 1.0
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)
@@ -55,6 +58,9 @@ const parts = [
   'dead-holder',
   'long-queues',
   'failover',
+  'frozen',
+  'idle',
+  'command',
 ] as const;
 export type Part = (typeof parts)[number];
 

@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Linux reports CPU time in /proc in units of 1/100 s on all architectures of Node (USER_HZ). */
@@ -88,6 +88,27 @@ export function residentMebibytes(pids: readonly number[]): number {
     kibibytes += Number(match?.[1] ?? 0);
   }
   return kibibytes / 1024;
+}
+
+export interface Activity {
+  readonly cpuMs: number;
+  readonly wakeUps: number;
+  /** The system calls that read or write. */
+  readonly transfers: number;
+}
+
+/** Returns what all threads of these processes have done so far, more exactly than {@link cpuSeconds}. */
+export function activityOf(pids: readonly number[]): Activity {
+  const threads = pids.flatMap((pid) =>
+    readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}`),
+  );
+  const sum = (file: string, pattern: RegExp): number =>
+    threads.reduce((all, at) => all + Number(pattern.exec(read(`${at}/${file}`))?.[1] ?? 0), 0);
+  return {
+    cpuMs: sum('schedstat', /^(\d+)/) / 1e6,
+    wakeUps: sum('status', /^voluntary_ctxt_switches:\s+(\d+)/m),
+    transfers: sum('io', /^syscr: (\d+)/m) + sum('io', /^syscw: (\d+)/m),
+  };
 }
 
 function withDescendants(pids: readonly number[]): number[] {

@@ -6,21 +6,31 @@ import { arch, cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { commandOf } from '../released/build.ts';
 import { type System, startCluster } from './clusters.ts';
+import { benchCommand } from './command.ts';
 import { comparedRelease } from './compared-release.ts';
 import { etcd } from './etcd.ts';
-import { benchFailover } from './failover.ts';
+import { benchFailover, benchFrozen } from './failover.ts';
 import { asOneCluster, startWithGateway } from './gateway.ts';
 import { goLocks } from './go-locks.ts';
+import { benchIdle } from './idle.ts';
 import { benchLocks } from './locks/bench.ts';
 import { lockstep } from './lockstep.ts';
 import { formatRatios, formatShares } from './markdown.ts';
 import { measure } from './measure.ts';
 import type { Cluster, DriverName, MeasuredSystem, Row, Run, Scenario } from './model.ts';
-import { isMeasured, type Options, parseOptions, usage } from './options.ts';
+import { isMeasured, type Options, type Part, parseOptions, usage } from './options.ts';
 import { cleanUp, isMemoryFileSystem, removeDirectory, scratchDirectory } from './processes.ts';
 import { driverProfile, formatProfiles, profileInto } from './profile.ts';
 import { describe, planScenarios } from './scenarios.ts';
 import { formatTable, summarize } from './table.ts';
+
+/** The parts that print a table of their own. */
+const tableParts: Partial<Record<Part, (options: Options) => Promise<string>>> = {
+  failover: benchFailover,
+  frozen: benchFrozen,
+  idle: benchIdle,
+  command: benchCommand,
+};
 
 /** Returns the version of a program. Exits if the program is missing. */
 function versionOf(program: string, debianPackage: string): string {
@@ -148,8 +158,9 @@ async function main(): Promise<void> {
   for (const scenario of planScenarios(options))
     rows.push(...(await runScenario(scenario, options)));
   const locks = await benchLocks(options);
-  const failover =
-    options.parts.includes('failover') && !options.profile ? await benchFailover(options) : '';
+  const tables = [locks.text];
+  for (const part of options.profile ? [] : options.parts)
+    tables.push((await tableParts[part]?.(options)) ?? '');
   const summaries = summarize(rows);
   console.log(machine);
   const { keys, runs, seconds, warmUpSeconds } = options;
@@ -162,8 +173,7 @@ async function main(): Promise<void> {
     console.log(`\nspeed divided by etcd's\n${formatRatios(summaries)}`);
   }
   if (options.shares) console.log(`\nCPU time per operation\n${formatShares(rows)}`);
-  if (locks.text !== '') console.log(`\n${locks.text}`);
-  if (failover !== '') console.log(`\n${failover}`);
+  for (const table of tables) if (table !== '') console.log(`\n${table}`);
   for (const failure of locks.failures) console.error(`FAILED: ${failure}`);
   if (locks.isNoisy || rows.some((row) => row.runs.some((run) => run.isNoisy))) {
     console.log('NOISY: other processes used this machine, so the results are unreliable.');

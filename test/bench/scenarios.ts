@@ -62,6 +62,9 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
     case 'dead-holder':
     case 'long-queues':
     case 'failover':
+    case 'frozen':
+    case 'idle':
+    case 'command':
       return [];
   }
 }

@@ -46,6 +46,21 @@ test('the ratio compares medians with the best row of etcd', () => {
   assert.equal(summarize(rows)[1]?.ratio, 2);
 });
 
+test('a watch row is divided by the row of etcd with as many puts under way', () => {
+  const watching = (system: SystemName, putsUnderWay: number, speed: number): Row => ({
+    ...row(system, [run(speed)]),
+    load: { driver: 'frames', putsUnderWay },
+  });
+  const rows = [
+    ...[watching('etcd', 1, 100), watching('lockstep', 1, 200)],
+    ...[watching('etcd', 10, 400), watching('lockstep', 10, 1_200)],
+  ];
+  assert.deepEqual(
+    summarize(rows).map(({ ratio }) => ratio),
+    [undefined, 2, undefined, 3],
+  );
+});
+
 test('a void run is used in the ratio for etcd but not for Lockstep', () => {
   const rows = [
     row('etcd', [run(100)]),

@@ -32,7 +32,7 @@ export interface Summary {
   readonly medians: Medians | undefined;
   /** The number of runs in which the driver used more CPU than the members. They are excluded from the medians. */
   readonly voidRuns: number;
-  /** The speed relative to the best row of etcd for the same scenario; not for etcd. */
+  /** The speed relative to the best row of etcd for the same load; not for etcd. */
   readonly ratio: number | undefined;
   /** The same for the operations in the first second. */
   readonly firstSecondRatio: number | undefined;
@@ -42,8 +42,13 @@ export function summarize(rows: readonly Row[]): Summary[] {
   const medians = rows.map((row) => mediansOf(row.runs.filter((run) => !run.isVoid)));
   // The result of a void run is a lower bound for etcd, so it is still used as etcd's result. If all runs of etcd are
   // void, there is no ratio.
-  const etcdBest = (scenario: Scenario, figure: (medians: Medians) => number): number => {
-    const etcd = rows.filter((row) => row.system === 'etcd' && row.scenario === scenario);
+  const etcdBest = ({ scenario, load }: Row, figure: (medians: Medians) => number): number => {
+    const etcd = rows.filter(
+      (row) =>
+        row.system === 'etcd' &&
+        row.scenario === scenario &&
+        row.load.putsUnderWay === load.putsUnderWay,
+    );
     if (!etcd.some((row) => row.runs.some((run) => !run.isVoid))) return 0;
     const results = etcd.map((row) => mediansOf(row.runs));
     return Math.max(...results.map((each) => (each === undefined ? 0 : figure(each))));
@@ -51,7 +56,7 @@ export function summarize(rows: readonly Row[]): Summary[] {
   return rows.map((row, index) => {
     const mine = medians[index];
     const ratio = (figure: (medians: Medians) => number): number | undefined => {
-      const best = etcdBest(row.scenario, figure);
+      const best = etcdBest(row, figure);
       const isCompared = mine !== undefined && best > 0 && row.system !== 'etcd';
       return isCompared ? figure(mine) / best : undefined;
     };
