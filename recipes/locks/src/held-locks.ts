@@ -52,7 +52,7 @@ export class HeldLocks {
   readonly #session: Session;
   readonly #held = new TransientMap<HeldLock, Holding>();
   #unwatched = new TransientMap<HeldLock, HeldLock>();
-  #isTimerSet = false;
+  #cancelTimer: (() => void) | undefined;
 
   private constructor(session: Session) {
     this.#session = session;
@@ -64,6 +64,7 @@ export class HeldLocks {
     });
     whenAborted(session.lost, () => {
       stopListening();
+      this.#cancelTimer?.();
       ofClient.delete(this);
       this.#warnOfUnreleased();
       this.#loseAll();
@@ -101,10 +102,7 @@ export class HeldLocks {
       return;
     }
     if (client.closing.aborted) this.#keepOpen(lock);
-    if (!this.#isTimerSet) {
-      this.#isTimerSet = true;
-      client.clock.after(watchAfterMs, () => this.#watchNew());
-    }
+    this.#cancelTimer ??= client.clock.after(watchAfterMs, () => this.#watchNew());
     this.#unwatched.set(lock, lock);
   }
 
@@ -160,7 +158,7 @@ export class HeldLocks {
   #watchNew(): void {
     const locks = [...this.#unwatched.values()];
     this.#unwatched = new TransientMap();
-    this.#isTimerSet = false;
+    this.#cancelTimer = undefined;
     let group: HeldLock[] = [];
     let size = 0;
     for (const lock of locks) {

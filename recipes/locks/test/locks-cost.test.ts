@@ -1,7 +1,7 @@
 /** Counts the WebSocket frames between clients and the cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Session } from '@lockstep/client';
+import { Client, Session } from '@lockstep/client';
 import { type Lock, Mutex, Semaphore } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
 import { startCluster } from '../../../test/support/contenders.ts';
@@ -208,4 +208,22 @@ test('a waiter learns its place with as many bytes among 100 waiters as among 10
   };
   const [few, many] = [await bytesAmong(10), await bytesAmong(100)];
   assert.ok(many < few * 1.5, `${few} and ${many} bytes`);
+});
+
+test('a client that is closed right after a lock leaves no timer that delays the exit', async (t) => {
+  const cluster = await startCluster(t);
+  const options = cluster.clientOptions();
+  const timers = new Set<{ ms: number }>();
+  const { clock } = options;
+  const after = clock.after.bind(clock);
+  t.mock.method(clock, 'after', (ms, run) => {
+    const timer = { ms };
+    timers.add(timer);
+    const cancel = after(ms, () => timers.delete(timer) && run());
+    return () => timers.delete(timer) && cancel();
+  });
+  const client = new Client(options);
+  await new Mutex(client, 'a').run(() => {});
+  await client.close();
+  assert.deepEqual([...timers], []);
 });
