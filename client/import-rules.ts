@@ -31,6 +31,7 @@ export const modules: readonly ModuleRule[] = [
       'client/src/connection/debug-log-node.ts',
       'client/src/connection/error-copies-node.ts',
       'client/src/connection/frames-node.ts',
+      'client/src/connection/frozen-member-node.ts',
       'client/src/connection/http-get-node.ts',
       'client/src/connection/platform-node.ts',
       'client/src/connection/proxy-node.ts',

@@ -42,17 +42,17 @@ export class Lane<Item> {
   }
 }
 
-/** Sent by the member: the end of the handshake, a text frame, a ping or a close frame. */
+/** Sent by the member: the end of the handshake, a text frame, a ping, a pong or a close frame. */
 export type ToClient =
   | { readonly kind: 'open' }
   | { readonly kind: 'text'; readonly text: string }
-  | { readonly kind: 'ping' }
+  | { readonly kind: 'ping' | 'pong' }
   | { readonly kind: 'close'; readonly code: number; readonly reason: string };
 
 /** Sent by the client. */
 export type ToMember =
   | { readonly kind: 'text'; readonly text: string }
-  | { readonly kind: 'pong' }
+  | { readonly kind: 'ping' | 'pong' }
   | { readonly kind: 'close' };
 
 export interface MemberEnd {
@@ -115,6 +115,10 @@ export class ClientConnection implements Transport {
     for (const text of frames) this.#toMember.send({ kind: 'text', text });
   }
 
+  ping(): void {
+    this.#toMember.send({ kind: 'ping' });
+  }
+
   /** Called by the client to close the connection. */
   close(): void {
     if (this.#isClientClosed) return;
@@ -162,6 +166,9 @@ export class ClientConnection implements Transport {
       case 'ping':
         // A WebSocket client answers pings automatically (RFC 6455, 5.5.2).
         this.#toMember.send({ kind: 'pong' });
+        if (!this.#isClientClosed) handler.alive();
+        return;
+      case 'pong':
         if (!this.#isClientClosed) handler.alive();
         return;
       case 'close': {

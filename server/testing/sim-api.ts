@@ -133,6 +133,8 @@ class SimSocket implements MemberEnd {
       } else if (item.kind === 'text') {
         this.#unread.push(item.text);
         this.#readPending();
+      } else if (item.kind === 'ping' && this.#isReading) {
+        this.#connection.sendToClient({ kind: 'pong' });
       }
     });
   }

@@ -176,6 +176,7 @@ export class NodeProcess implements Clock {
           frames.join().match(/"method":"(kv\.|watch\.|lease\.timeToLive)/g)?.length ?? 0;
         transport.send(frames);
       },
+      ping: () => transport.ping?.(),
       close: () => {
         isClosed = true;
         this.#connections.delete(transport);

@@ -194,6 +194,10 @@ export class Requests {
     }
   }
 
+  callsInFlight(): Iterable<Call> {
+    return this.#inFlight.values();
+  }
+
   /** Ignores unknown ids: the call was cancelled or has timed out. */
   reply(id: number, result: unknown, error: unknown): void {
     const call = this.#inFlight.get(id);

@@ -45,6 +45,8 @@ export interface Attempt {
 const workedMs = 1_000;
 
 export class ConnectionMachine {
+  /** The number of endpoints that the next attempt passes over. */
+  skips = 0;
   readonly #settings: ConnectionSettings;
   readonly #given: readonly string[];
   #found: readonly string[] = [];
@@ -75,7 +77,8 @@ export class ConnectionMachine {
 
   /** `random` is in [0, 1). */
   nextAttempt(random: number): Attempt {
-    this.#current = (this.#current + 1) % this.#endpoints.length;
+    this.#current = (this.#current + 1 + this.skips) % this.#endpoints.length;
+    this.skips = 0;
     const first = this.#failures === 0 || (this.#hasWorked && this.#endpoints.length > 1);
     this.#hasWorked = false;
     const round = Math.floor(Math.max(0, this.#failures - 1) / this.#endpoints.length);

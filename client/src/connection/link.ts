@@ -1,5 +1,6 @@
-import { platform } from '#platform';
+import { leavingFrozenMembers, platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
+import type { Call } from '../calls/call.ts';
 import { type Clock, onAbort, pause } from '../clock.ts';
 import { ClosedError } from '../errors.ts';
 import type { ConnectionMachine, ConnectionSettings } from './connection.ts';
@@ -35,17 +36,16 @@ export interface LinkOptions {
   readonly dial?: Dial | undefined;
   /** A function is called before each connection attempt. */
   readonly tls?: ClientTls | (() => Promise<ClientTls | undefined>) | undefined;
+  callsInFlight(): Iterable<Call>;
 }
 
 /** Keeps one connection open: detects lost and silent connections and reconnects until closed. */
 export class Link {
   readonly #machine: ConnectionMachine;
-  readonly #settings: ConnectionSettings;
+  readonly #options: LinkOptions;
   readonly #clock: Clock;
-  readonly #connectTimeoutMs: number;
   readonly #handler: LinkHandler;
   readonly #closing = new AbortController();
-  readonly #tls: LinkOptions['tls'];
   #dial: Dial | undefined;
   #started = false;
   #transport: Transport | undefined;
@@ -53,11 +53,8 @@ export class Link {
 
   constructor(options: LinkOptions, handler: LinkHandler) {
     this.#machine = options.machine;
-    this.#settings = options.settings;
+    this.#options = options;
     this.#clock = options.clock;
-    this.#connectTimeoutMs = options.connectTimeoutMs;
-    this.#dial = options.dial;
-    this.#tls = options.tls;
     this.#handler = handler;
   }
 
@@ -110,11 +107,12 @@ export class Link {
     const { endpoint, waitMs } = this.#machine.nextAttempt(this.#clock.random());
     if (waitMs > 0) await this.#wait(waitMs);
     try {
-      this.#dial ??= await platform.dial();
-      const tls = typeof this.#tls === 'function' ? await this.#tls() : this.#tls;
+      const options = this.#options;
+      this.#dial ??= leavingFrozenMembers(options.dial ?? (await platform.dial()), options);
+      const tls = typeof options.tls === 'function' ? await options.tls() : options.tls;
       this.#closing.signal.throwIfAborted();
       if (isDomain(endpoint)) {
-        const ms = this.#connectTimeoutMs;
+        const ms = options.connectTimeoutMs;
         const found = await platform.findEndpoints?.(endpoint, tls !== undefined, ms);
         this.#machine.setFound(found ?? []);
         return false;
@@ -172,7 +170,7 @@ export class Link {
       const transport = dial(url, handler, tls);
       const giveUp = (): void =>
         fail(signal.aborted ? signal.reason : new Error('the connection attempt timed out'));
-      const cancelTimeout = this.#clock.after(this.#connectTimeoutMs, giveUp);
+      const cancelTimeout = this.#clock.after(this.#options.connectTimeoutMs, giveUp);
       const forget = onAbort(signal, giveUp);
     });
   }
@@ -185,8 +183,8 @@ export class Link {
   }
 
   #checkSilence(): void {
-    this.#stopSilenceCheck = this.#clock.after(this.#settings.silenceMs / 5, () => {
-      const { silenceMs } = this.#settings;
+    const { silenceMs } = this.#options.settings;
+    this.#stopSilenceCheck = this.#clock.after(silenceMs / 5, () => {
       if (this.#machine.isSilent(this.#clock.now())) this.drop(`silent for ${silenceMs} ms`);
       else this.#checkSilence();
     });

@@ -20,6 +20,7 @@ export {
   unchecked as checkedCloseOptions,
   unchecked as checkedReadyOptions,
   unchecked as checkedWatchOptions,
+  unchecked as leavingFrozenMembers,
 };
 
 export function processName(): string {

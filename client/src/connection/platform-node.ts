@@ -10,6 +10,7 @@ import { findEndpoints } from './srv-node.ts';
 import type { HttpGet } from './transport.ts';
 
 export * from '../client-options-node.ts';
+export { leavingFrozenMembers } from './frozen-member-node.ts';
 export { checkDomain } from './srv-node.ts';
 export * from './trace-node.ts';
 

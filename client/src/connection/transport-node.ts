@@ -37,7 +37,12 @@ export const dialNode: Dial = (url, handler, tls) => {
     hasAnswered = true;
     stream = response.socket;
   });
+  const alive = (): void => {
+    if (!done) handler.alive();
+  };
   socket.on('open', () => {
+    // A large message may take seconds on a slow network.
+    stream?.on('data', alive);
     if (!done) handler.opened();
   });
   socket.on('message', (data, isBinary) => {
@@ -48,9 +53,7 @@ export const dialNode: Dial = (url, handler, tls) => {
     finish(broken('it sent a binary frame'));
     socket.terminate();
   });
-  socket.on('ping', () => {
-    if (!done) handler.alive();
-  });
+  socket.on('ping', alive).on('pong', alive);
   // Reported by the 'close' event, which always follows.
   socket.on('error', (error) => {
     problem = describeError(error);
@@ -69,6 +72,9 @@ export const dialNode: Dial = (url, handler, tls) => {
       if (socket.readyState !== WebSocket.OPEN) return;
       if (stream) stream.write(textFrames(frames));
       else for (const frame of frames) socket.send(frame);
+    },
+    ping() {
+      if (socket.readyState === WebSocket.OPEN) socket.ping();
     },
     close(isCancelled = false) {
       if (!done && !hasAnswered && !isCancelled) route.failed();

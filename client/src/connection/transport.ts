@@ -33,6 +33,8 @@ export function broken(reason: string): TransportEnd {
 export interface Transport {
   /** Sends frames, in one system call if possible. */
   send(frames: readonly string[]): void;
+  /** Sends a ping, whose answer calls `alive`. Browsers cannot do this. */
+  ping?(): void;
   /** @param isCancelled true if a connection attempt has not failed, but its client was closed. */
   close(isCancelled?: boolean): void;
 }

@@ -77,6 +77,7 @@ export class Wire {
         connectTimeoutMs: this.connectTimeoutMs,
         dial: options.dial,
         tls: isRead ? () => this.#prepare() : tls,
+        callsInFlight: () => this.requests.callsInFlight(),
       },
       {
         greeted: (text) => this.#greeted(text),

@@ -1,0 +1,175 @@
+import type { Call } from '../calls/call.ts';
+import type { Clock } from '../clock.ts';
+import type { ConnectionMachine, ConnectionSettings } from './connection.ts';
+import {
+  broken,
+  type ClientTls,
+  type Dial,
+  endpointUrl,
+  isDomain,
+  type Transport,
+  type TransportHandler,
+} from './transport.ts';
+
+/** A step takes 250 ms with the default of `silenceMs`. */
+const stepsPerSilence = 20;
+const stepsToPing = 2;
+const stepsToSearch = 5;
+/** A ping waits behind the requests, so that each such amount of them adds a step. */
+const bytesPerStep = 128 * 1024;
+/** Each search within this time adds {@link stepsToSearch}, so that clients of a slow cluster stay. */
+const recentMs = 30_000;
+
+interface Surroundings {
+  readonly machine: ConnectionMachine;
+  readonly settings: ConnectionSettings;
+  readonly clock: Clock;
+  callsInFlight(): Iterable<Call>;
+}
+
+/** Returns a dial function whose connections end if their member freezes while a call waits. */
+export function leavingFrozenMembers(dial: Dial, surroundings: Surroundings): Dial {
+  const client = { ...surroundings, dial, searchedAt: [] };
+  return (url, handler, tls) => new WatchedTransport(client, url, handler, tls);
+}
+
+interface WatchingClient extends Surroundings {
+  readonly dial: Dial;
+  searchedAt: number[];
+}
+
+type Suspicion =
+  | { readonly kind: 'silent'; readonly steps: number }
+  | { readonly kind: 'searching'; readonly untried: string[]; readonly trials: Transport[] };
+
+const justHeard: Suspicion = { kind: 'silent', steps: 0 };
+
+/**
+ * Pings a member that sends nothing while a call waits. A member that only waits for its disk or
+ * its leader answers the ping. Otherwise the client tries the other endpoints, and leaves once one
+ * of them greets it: its own network may be at fault, or it may reach no other member.
+ *
+ * The silence is counted in steps, because a process that was blocked reads its sockets between two
+ * timers.
+ */
+class WatchedTransport implements Transport {
+  readonly #client: WatchingClient;
+  readonly #handler: TransportHandler;
+  readonly #tls: ClientTls | undefined;
+  readonly #transport: Transport;
+  #suspicion = justHeard;
+  #cancelStep: (() => void) | undefined;
+
+  constructor(client: WatchingClient, ...[url, handler, tls]: Parameters<Dial>) {
+    this.#client = client;
+    this.#handler = handler;
+    this.#tls = tls;
+    const watching: TransportHandler = {
+      opened: () => handler.opened(),
+      frame: (text, message) => {
+        this.#endSuspicion();
+        handler.frame(text, message);
+      },
+      alive: () => {
+        this.#endSuspicion();
+        handler.alive();
+      },
+      closed: (end) => {
+        this.#stop();
+        handler.closed(end);
+      },
+    };
+    this.#transport = client.dial(url, watching, tls);
+  }
+
+  send(frames: readonly string[]): void {
+    this.#transport.send(frames);
+    if (this.#cancelStep !== undefined || this.#transport.ping === undefined) return;
+    this.#scheduleStep();
+  }
+
+  close(isCancelled?: boolean): void {
+    this.#stop();
+    this.#transport.close(isCancelled);
+  }
+
+  #scheduleStep(): void {
+    const { clock, settings } = this.#client;
+    this.#cancelStep = clock.after(settings.silenceMs / stepsPerSilence, () => this.#step());
+  }
+
+  #step(): void {
+    const calls = [...this.#client.callsInFlight()];
+    if (calls.length === 0) return this.#stop();
+    this.#scheduleStep();
+    if (this.#suspicion.kind === 'silent') {
+      const steps = this.#suspicion.steps + 1;
+      if (steps === stepsToPing) this.#transport.ping?.();
+      const isDue = steps >= this.#patienceFor(calls) && calls.every(isRepeatable);
+      this.#suspicion = isDue ? this.#beginSearch() : { kind: 'silent', steps };
+    }
+    if (this.#suspicion.kind === 'searching') {
+      const { untried, trials } = this.#suspicion;
+      const endpoint = untried.shift();
+      if (endpoint !== undefined) trials.push(...this.#try(endpoint));
+    }
+  }
+
+  #patienceFor(calls: readonly Call[]): number {
+    const client = this.#client;
+    client.searchedAt = client.searchedAt.filter((at) => client.clock.now() - at < recentMs);
+    const bytes = calls.reduce((sum, { frame }) => sum + frame.length, 0);
+    return stepsToSearch * (1 + client.searchedAt.length) + Math.floor(bytes / bytesPerStep);
+  }
+
+  #beginSearch(): Suspicion {
+    const { machine, clock, searchedAt } = this.#client;
+    searchedAt.push(clock.now());
+    const untried = endpointsAfter(machine).filter((endpoint) => !isDomain(endpoint));
+    return { kind: 'searching', untried, trials: [] };
+  }
+
+  /** Returns no connection if the endpoint cannot be dialled, for example through a wrong proxy. */
+  #try(endpoint: string): Transport[] {
+    const ignore = (): void => {};
+    const frame = (): void => this.#leaveFor(endpoint);
+    const handler = { opened: ignore, alive: ignore, closed: ignore, frame };
+    try {
+      const url = endpointUrl(endpoint, this.#tls !== undefined);
+      return [this.#client.dial(url, handler, this.#tls)];
+    } catch {
+      return [];
+    }
+  }
+
+  #leaveFor(endpoint: string): void {
+    const { machine, callsInFlight } = this.#client;
+    if (![...callsInFlight()].every(isRepeatable)) return this.#endSuspicion();
+    machine.skips = endpointsAfter(machine).indexOf(endpoint);
+    this.close();
+    this.#handler.closed(broken('it answers neither a call nor a ping'));
+  }
+
+  #endSuspicion(): void {
+    const suspicion = this.#suspicion;
+    this.#suspicion = justHeard;
+    if (suspicion.kind === 'searching') for (const trial of suspicion.trials) trial.close(true);
+  }
+
+  #stop(): void {
+    this.#endSuspicion();
+    this.#cancelStep?.();
+    this.#cancelStep = undefined;
+  }
+}
+
+/** Any other write would fail with its connection, although a slow member may still answer it. */
+function isRepeatable({ idempotent, numbered }: Call): boolean {
+  return idempotent || numbered;
+}
+
+/** Returns the other endpoints, in the order in which the client would try them. */
+function endpointsAfter({ endpoints, endpoint }: ConnectionMachine): string[] {
+  const at = endpoints.indexOf(endpoint ?? '');
+  return [...endpoints.slice(at + 1), ...endpoints.slice(0, at)];
+}
