@@ -29,6 +29,39 @@ for (const voters of [3, 5]) {
     }
   });
 
+  test(`a frozen leader of ${voters} costs one election timeout, and no random wait`, () => {
+    for (const seed of seeds) {
+      const script = new ScriptedCluster(voters, { seed });
+      const { cluster, leader, followers } = script;
+      const random = new Random(seed);
+      cluster.network.faults = { ...cluster.network.faults, delayMsMax: random.pick([1, 3]) };
+      cluster.network.cut(leader.address, random.pick(followers).address);
+      script.put('before', '1');
+      const frozenAt = cluster.time.now;
+      cluster.pause(leader);
+      script.put('after', '2', random.pick(followers));
+      const stoppedMs = cluster.time.now - frozenAt;
+      assert.ok(stoppedMs < 1_200, `seed ${seed}: ${stoppedMs} ms`);
+      cluster.resume(leader);
+      script.check();
+    }
+  });
+
+  test(`a leader of ${voters} that stalls for two thirds of an election timeout stays in office`, () => {
+    for (const seed of seeds) {
+      const script = new ScriptedCluster(voters, { seed });
+      const { cluster, leader } = script;
+      const { term } = script.memberOf(leader).raft;
+      for (let left = 8; left > 0; left--) {
+        cluster.pause(leader);
+        script.pass(667);
+        cluster.resume(leader);
+        script.pass(250);
+      }
+      assert.equal(script.memberOf(leader).raft.term, term, `seed ${seed}`);
+    }
+  });
+
   test(`resets, bad links and restarts of followers cause no election among ${voters}`, () => {
     for (const seed of seeds) {
       const script = new ScriptedCluster(voters, { seed });

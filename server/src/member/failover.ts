@@ -15,9 +15,9 @@ export interface FailoverHost {
 }
 
 /**
- * Starts an election as soon as the process of the leader has ended. A closed connection alone proves nothing, since proxies and
- * firewalls reset them: the leader must also refuse a new one. A frozen leader or a cut network closes nothing, and is left to the
- * election timeout.
+ * Starts an election as soon as the process of the leader has ended. A closed connection alone
+ * proves nothing, since proxies and firewalls reset them: the leader must also refuse a new one.
+ * A frozen leader or a cut network closes nothing, and costs one election timeout.
  */
 export class Failover {
   readonly #host: FailoverHost;
@@ -40,7 +40,16 @@ export class Failover {
   /** Called when a dial has failed, or a member has closed its link. */
   check(memberId: string): void {
     const { raft, links, running } = this.#host;
-    if (!running || memberId !== raft.leader || !links.isGone(memberId)) return;
+    if (running && memberId === raft.leader && links.isGone(memberId)) this.#takeTurns();
+  }
+
+  /** Call it before the tick of Raft. */
+  tick(): void {
+    if (this.#host.raft.isLeaderOverdue) this.#takeTurns();
+  }
+
+  #takeTurns(): void {
+    const { raft } = this.#host;
     raft.leaderGone();
     const step = (): void => {
       if (!raft.earlyStep(this.#host.termMin())) this.#stop();

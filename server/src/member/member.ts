@@ -351,6 +351,7 @@ export class Member {
     this.blockingWrites.tick();
     this.#reports.logWriteTook(this.wal.takeSlowestMs());
     if (this.#joining.joined) {
+      this.#failover.tick();
       this.raft.tick(this.termMin());
     } else {
       this.#joining.tick();

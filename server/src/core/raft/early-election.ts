@@ -4,7 +4,7 @@ import type { RaftState } from './state.ts';
 const roundsMax = 25;
 
 /**
- * Lets the followers of a leader that is known to be gone campaign in turns, without an election timeout. Each turn is only a
+ * Lets the followers of a leader that has ended or frozen campaign in turns, without a random wait. Each turn is only a
  * pre-vote, which members that still hear the leader ignore. A member whose log is behind loses it, and the next one has its turn.
  */
 export class EarlyElection {

@@ -30,6 +30,10 @@ export class Follower implements Role {
     return leader !== noMember && this.#elapsed < options.electionTicks;
   }
 
+  get leaseEndsAtNextTick(): boolean {
+    return this.inLease && this.#elapsed + 1 === this.#state.options.electionTicks;
+  }
+
   resetElectionTimeout(): void {
     this.#elapsed = 0;
   }

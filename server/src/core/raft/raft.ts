@@ -121,8 +121,13 @@ export class Raft {
     this.#campaign(this.#state.options.preVote ? 'preVote' : 'election', false);
   }
 
+  /** True if the next tick completes an election timeout without a message from the leader. */
+  get isLeaderOverdue(): boolean {
+    return this.#role.name === 'follower' && this.#role.leaseEndsAtNextTick;
+  }
+
   /**
-   * A hint that the process of the leader has ended; safety does not depend on it. The host then calls {@link earlyStep} at
+   * A hint that the leader has ended or frozen; safety does not depend on it. The host then calls {@link earlyStep} at
    * once, and every few milliseconds.
    */
   leaderGone(): void {
@@ -229,12 +234,20 @@ export class Raft {
     if (!free || !state.log.isUpToDate(request.lastIndex, request.lastTerm)) {
       return this.#reply(request, false, state.term);
     }
-    if (request.preVote) this.#early?.giveWay();
+    if (request.preVote) this.#giveWay(request.from);
     else {
       state.vote = request.from;
       if (this.#role.name === 'follower') this.#role.resetElectionTimeout();
     }
     this.#reply(request, true, request.term);
+  }
+
+  /** If the turns of two members overlap, the one with the higher id withdraws, so that no vote is split. */
+  #giveWay(to: MemberId): void {
+    if (this.#early === undefined) return;
+    this.#early.giveWay();
+    if (this.#role.name === 'preCandidate' && to < this.id)
+      this.#becomeFollower(this.term, noMember);
   }
 
   #reply(request: VoteRequest, granted: boolean, term: number): void {
