@@ -110,11 +110,17 @@ export const modules: readonly ModuleRule[] = [
     node: ['*'],
   },
   { name: 'growing bytes', files: ['server/src/io/growing-bytes.ts'] },
-  { name: 'system clock', files: ['server/src/io/system-clock.ts'], types: ['ports'] },
+  {
+    name: 'system clock',
+    files: ['server/src/io/system-clock.ts'],
+    modules: ['metrics'],
+    types: ['ports'],
+  },
   {
     name: 'io',
     files: ['server/src/io'],
     modules: ['base', 'ports', 'core/base', 'metrics', 'tls', 'process output', 'listen'],
+    types: ['system clock'],
     libraries: ['bcryptjs'],
     node: ['*'],
   },

@@ -184,7 +184,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     needsAuth: config.rootPassword !== undefined,
     onInternalError: (error) => log.internalError(error),
   });
-  const served = { service, port, advertise: clientAddress };
+  const served = { service, port, clock, advertise: clientAddress };
   const { address } = await serveClients(config, tls, served, closers);
   running.start();
   const ready = progress.untilReady((signal) => enableAuth(service, config.rootPassword, signal));

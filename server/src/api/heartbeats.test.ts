@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { Heartbeats } from './heartbeats.ts';
 
 function start(t: TestContext, receivers: number) {
-  t.mock.timers.enable({ apis: ['setInterval'] });
+  t.mock.timers.enable({ apis: ['setTimeout'] });
   let nowMs = 0;
   let sent: number[] = [];
   const heartbeats = new Heartbeats<number>(
@@ -17,7 +17,7 @@ function start(t: TestContext, receivers: number) {
   const step = (ms: number): number[] => {
     sent = [];
     nowMs += ms;
-    t.mock.timers.tick(50);
+    t.mock.timers.tick(ms);
     return sent;
   };
   return { all, removers, step };
@@ -42,4 +42,14 @@ test('a removed receiver gets no heartbeat', (t) => {
   const { removers, step } = start(t, 3);
   removers[1]?.();
   assert.deepEqual(sorted(step(2_000)), [0, 2]);
+});
+
+test('a few receivers wake the process once per interval, and no receiver never does', (t) => {
+  const { removers, step } = start(t, 20);
+  const timers = t.mock.method(globalThis, 'setTimeout').mock;
+  const interval = () => Array.from({ length: 40 }, () => step(50)).flat().length;
+  assert.deepEqual([interval(), interval(), timers.callCount()], [20, 20, 2]);
+  for (const remove of removers) remove();
+  assert.deepEqual([interval(), interval(), timers.callCount()], [0, 0, 2]);
+  timers.restore();
 });

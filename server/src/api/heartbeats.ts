@@ -1,5 +1,7 @@
 /** With 10,000 receivers, a group has 250, whose heartbeats take about 10 ms. */
 const groupCount = 40;
+/** A group gets this many receivers before another is used, since each group wakes the process. */
+const groupSizeMin = 25;
 
 /** Calls each receiver once per interval. The calls are spread over the interval, so that no step takes long. */
 export class Heartbeats<Receiver> {
@@ -7,8 +9,7 @@ export class Heartbeats<Receiver> {
   readonly #stepMs: number;
   readonly #send: (receivers: Iterable<Receiver>) => void;
   readonly #monotonicMs: () => number;
-  readonly #timer: NodeJS.Timeout;
-  #added = 0;
+  #timer: NodeJS.Timeout | undefined;
   #lastStep: number;
 
   constructor(
@@ -20,18 +21,33 @@ export class Heartbeats<Receiver> {
     this.#send = send;
     this.#monotonicMs = monotonicMs;
     this.#lastStep = this.#step;
-    this.#timer = setInterval(() => this.#sendDue(), this.#stepMs);
   }
 
   /** Returns a function that removes the receiver. */
   add(receiver: Receiver): () => void {
-    const group = this.#groups[this.#added++ % groupCount];
-    group?.add(receiver);
-    return () => group?.delete(receiver);
+    const group =
+      this.#groups.find(({ size }) => size < groupSizeMin) ??
+      this.#groups.reduce((smallest, one) => (one.size < smallest.size ? one : smallest));
+    group.add(receiver);
+    if (this.#timer === undefined) this.#lastStep = this.#step;
+    if (group.size === 1) this.#schedule();
+    return () => group.delete(receiver);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Sets the timer to the next step whose group has a receiver. */
+  #schedule(): void {
+    this.stop();
+    for (let step = this.#lastStep + 1; step <= this.#lastStep + groupCount; step++) {
+      if (this.#groups[step % groupCount]?.size === 0) continue;
+      const ms = Math.max(1, Math.ceil(step * this.#stepMs - this.#monotonicMs()));
+      this.#timer = setTimeout(() => this.#sendDue(), ms).unref();
+      return;
+    }
   }
 
   get #step(): number {
@@ -46,5 +62,6 @@ export class Heartbeats<Receiver> {
       if (group !== undefined && group.size > 0) this.#send(group);
     }
     this.#lastStep = now;
+    this.#schedule();
   }
 }

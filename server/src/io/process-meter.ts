@@ -1,32 +1,16 @@
 import { readdirSync } from 'node:fs';
-import { doubling, Histogram } from '../metrics/histogram.ts';
 import type { ProcessReadings } from '../metrics/readings.ts';
 import { openFilesMax } from './open-files.ts';
 import { standardOutput } from './process-output.ts';
+import type { SystemClock } from './system-clock.ts';
 
-const checkEveryMs = 20;
-const delaySeconds = doubling(0.001, 14);
-
-/**
- * Measures resources and event loop delay of the process. `monitorEventLoopDelay` is not used: it reports
- * percentiles, which cannot be aggregated over members and time.
- */
+/** Measures resources and event loop delay of the process. */
 export class ProcessMeter {
-  readonly #delays = new Histogram(delaySeconds);
-  readonly #timer: NodeJS.Timeout;
+  readonly #clock: SystemClock;
   readonly #openFilesMax = openFilesMax();
-  #dueAtMs: number;
 
-  constructor() {
-    this.#dueAtMs = performance.now() + checkEveryMs;
-    this.#timer = setInterval(() => this.#measure(), checkEveryMs);
-    this.#timer.unref();
-  }
-
-  #measure(): void {
-    const now = performance.now();
-    this.#delays.observe(Math.max(0, now - this.#dueAtMs) / 1000);
-    this.#dueAtMs = now + checkEveryMs;
+  constructor(clock: SystemClock) {
+    this.#clock = clock;
   }
 
   read(): Omit<ProcessReadings, 'certificates'> {
@@ -37,14 +21,10 @@ export class ProcessMeter {
       startSeconds: performance.timeOrigin / 1000,
       openFiles: openFiles(),
       openFilesMax: this.#openFilesMax,
-      eventLoopDelaySeconds: this.#delays,
+      eventLoopDelaySeconds: this.#clock.delaySeconds,
       lostLogLines: standardOutput.lostLines,
       runtime: process.version,
     };
-  }
-
-  close(): void {
-    clearInterval(this.#timer);
   }
 }
 

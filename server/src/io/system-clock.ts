@@ -1,6 +1,13 @@
+import { doubling, Histogram } from '../metrics/histogram.ts';
 import type { Cancel, Clock } from '../ports.ts';
 
 export class SystemClock implements Clock {
+  /**
+   * How late the timers have run, which is the delay of the event loop. `monitorEventLoopDelay`
+   * would wake an idle process, and its percentiles cannot be aggregated over members and time.
+   */
+  readonly delaySeconds = new Histogram(doubling(0.001, 14));
+
   monotonicMs(): number {
     return performance.now();
   }
@@ -10,8 +17,14 @@ export class SystemClock implements Clock {
   }
 
   every(periodMs: number, run: () => void): Cancel {
+    let dueAtMs = performance.now() + periodMs;
     // Node schedules the next call when a callback runs, so a pause of the process causes one late call, not many.
-    const timer = setInterval(run, periodMs);
+    const timer = setInterval(() => {
+      const nowMs = performance.now();
+      this.delaySeconds.observe(Math.max(0, nowMs - dueAtMs) / 1000);
+      dueAtMs = nowMs + periodMs;
+      run();
+    }, periodMs);
     return () => clearInterval(timer);
   }
 

@@ -9,6 +9,7 @@ import {
 import type { GatewayConfig, MemberConfig } from '../config/config.ts';
 import { connectionsPerPort } from '../io/open-files.ts';
 import { ProcessMeter } from '../io/process-meter.ts';
+import type { SystemClock } from '../io/system-clock.ts';
 import { commonNameOf } from '../io/tls/certificate-names.ts';
 import type { MemberTls } from './certificates.ts';
 import { readConsole } from './console-files.ts';
@@ -44,12 +45,14 @@ export async function openClientPort(
 export async function serveClients(
   config: Config,
   tls: MemberTls,
-  served: Pick<ApisOptions, 'service' | 'advertise' | 'isGateway'> & { readonly port: ClientPort },
+  served: Pick<ApisOptions, 'service' | 'advertise' | 'isGateway'> & {
+    readonly port: ClientPort;
+    readonly clock: SystemClock;
+  },
   closers: Closers,
 ): Promise<Apis> {
-  const { port, ...rest } = served;
-  const meter = new ProcessMeter();
-  closers.push(async () => meter.close());
+  const { port, clock, ...rest } = served;
+  const meter = new ProcessMeter(clock);
   const apis = await startApis({
     ...rest,
     listen: port,

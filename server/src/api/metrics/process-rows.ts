@@ -6,7 +6,7 @@ export const processRows: readonly Row<ProcessReadings>[] = [
   {
     name: 'lockstep_event_loop_delay_seconds',
     type: 'histogram',
-    help: 'Event loop delay, sampled fifty times a second.',
+    help: 'Event loop delay, sampled at each timer: ten times a second by default.',
     read: (process) => [{ value: process.eventLoopDelaySeconds }],
   },
   {
