@@ -156,9 +156,9 @@ export class ConnectionMachine {
 
   /** Returns the last error of each endpoint: "a: refused; b: timed out". */
   describeFailures(): string {
-    const parts = [...this.#reasons]
+    return [...this.#reasons]
       .filter(([endpoint]) => this.#endpoints.includes(endpoint))
-      .map(([endpoint, reason]) => `${endpoint}: ${reason}`);
-    return parts.join('; ');
+      .map(([endpoint, reason]) => `${endpoint}: ${reason}`)
+      .join('; ');
   }
 }

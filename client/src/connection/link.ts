@@ -1,4 +1,4 @@
-import { leavingFrozenMembers, platform } from '#platform';
+import { leavingFrozenMembers, lookUpDomain, platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
 import type { Call } from '../calls/call.ts';
 import { type Clock, onAbort, pause } from '../clock.ts';
@@ -112,9 +112,7 @@ export class Link {
       const tls = typeof options.tls === 'function' ? await options.tls() : options.tls;
       this.#closing.signal.throwIfAborted();
       if (isDomain(endpoint)) {
-        const ms = options.connectTimeoutMs;
-        const found = await platform.findEndpoints?.(endpoint, tls !== undefined, ms);
-        this.#machine.setFound(found ?? []);
+        await lookUpDomain(endpoint, tls, options);
         return false;
       }
       await this.#open(this.#dial, endpointUrl(endpoint, tls !== undefined), tls);

@@ -9,6 +9,7 @@ export { httpGet } from './transport-browser.ts';
 export function checkParams(): void {}
 export function checkLeaseRequest(): void {}
 export function callFault(): undefined {}
+export function lookUpDomain(): void {}
 export function reportIgnoredLogin(): void {}
 
 function unchecked<Options>(options: Options): Options {

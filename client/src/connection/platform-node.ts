@@ -6,12 +6,11 @@ import { startDebugLog } from './debug-log-node.ts';
 import { acceptErrorsOfOtherCopies } from './error-copies-node.ts';
 import type { Platform } from './platform.ts';
 import { shared } from './shared-node.ts';
-import { findEndpoints } from './srv-node.ts';
 import type { HttpGet } from './transport.ts';
 
 export * from '../client-options-node.ts';
 export { leavingFrozenMembers } from './frozen-member-node.ts';
-export { checkDomain } from './srv-node.ts';
+export { checkDomain, lookUpDomain } from './srv-node.ts';
 export * from './trace-node.ts';
 
 acceptErrorsOfOtherCopies();
@@ -29,7 +28,6 @@ export const connections: WeakMap<object, unknown> = shared('connections 2', () 
  */
 export const platform: Platform = {
   dial: async () => (await import('./transport-node.ts').catch(explainBundle)).dialNode,
-  findEndpoints,
   onStopSignal,
   guard: async (client, lease) =>
     (await import('../guardian/guardian-node.ts')).Guardian.guard(client, lease),

@@ -9,12 +9,6 @@ import type { Dial } from './transport.ts';
  */
 export interface Platform {
   dial(): Promise<Dial>;
-  /** Finds the endpoints of a domain in the DNS. Undefined in browsers, which cannot ask it. */
-  readonly findEndpoints?: (
-    domain: string,
-    isTls: boolean,
-    timeoutMs: number,
-  ) => Promise<readonly string[]>;
   /** Calls `stop` at a signal, and then ends the process. Undefined in browsers. */
   readonly onStopSignal?: (drainMs: number, stop: () => Promise<boolean>) => void;
   /** Has a lease revoked when this process dies. Undefined in browsers. */

@@ -2,6 +2,8 @@
 import dns, { type SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 import { invalid } from '../errors.ts';
+import type { ConnectionMachine } from './connection.ts';
+import type { ClientTls } from './transport.ts';
 
 const parts = /^srv:\/\/((?:[^\s.:/]+\.)*[^\s.:/]+)\.?(?:\/([^\s.:/]+))?$/;
 
@@ -11,11 +13,21 @@ export function checkDomain(endpoint: string): void {
   throw invalid(`the endpoint "${endpoint}" is not a domain: write for example srv://example.com`);
 }
 
+/** Gives a client the endpoints of a domain. */
+export async function lookUpDomain(
+  endpoint: string,
+  tls: ClientTls | undefined,
+  client: { readonly machine: ConnectionMachine; readonly connectTimeoutMs: number },
+): Promise<void> {
+  const found = await findEndpoints(endpoint, tls !== undefined, client.connectTimeoutMs);
+  client.machine.setFound(found);
+}
+
 /**
  * Returns the endpoints in the records for TLS or, if there are none and TLS is not configured, in those without.
  * @throws Error if there are no valid records, or the DNS does not answer in time.
  */
-export async function findEndpoints(
+async function findEndpoints(
   endpoint: string,
   isTls: boolean,
   timeoutMs: number,

@@ -64,16 +64,17 @@ export interface ClientTls {
  * @throws LockstepError `invalid_params`, with a valid example.
  */
 export function endpointUrl(endpoint: string, isTls = false): string {
-  const example = `write host:port, for example 127.0.0.1:${defaultClientPort}`;
   const withScheme = endpoint.includes('://') ? endpoint : `${isTls ? 'wss' : 'ws'}://${endpoint}`;
-  let url: URL;
+  let url: URL | undefined;
   try {
     url = new URL(withScheme.replace(/^http/, 'ws'));
   } catch {
-    throw invalid(`the endpoint "${endpoint}" is not a valid address: ${example}`);
+    // Refused below.
   }
-  if (!/^wss?:$/.test(url.protocol) || url.hostname === '' || /\s/.test(endpoint)) {
-    throw invalid(`the endpoint "${endpoint}" is not a valid address: ${example}`);
+  if (!url?.hostname || !/^wss?:$/.test(url.protocol) || /\s/.test(endpoint)) {
+    throw invalid(
+      `the endpoint "${endpoint}" is not a valid address: write host:port, for example 127.0.0.1:${defaultClientPort}`,
+    );
   }
   if (isTls && url.protocol === 'ws:') {
     const right = endpoint.replace(/^(http|ws):/, '$1s:');

@@ -6,12 +6,12 @@ import {
   connections,
   reportIgnoredLogin,
 } from '#platform';
-import { Requests } from '../calls/requests.ts';
+import { type RequestLink, Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
 import { ClosedError, invalid, isObject } from '../errors.ts';
 import type { ClientOptions } from '../options.ts';
 import type { WatchOptions, WatchSource } from '../watch/watch.ts';
-import { Watcher } from '../watch/watcher.ts';
+import { Watcher, type WatchLink } from '../watch/watcher.ts';
 import { ConnectionMachine, connectionSettings } from './connection.ts';
 import { ConnectionStatuses } from './connection-status.ts';
 import { dispatch, type Receiver } from './incoming.ts';
@@ -92,41 +92,27 @@ export class Wire {
       const source = typeof auth === 'function' ? () => this.auth() : checkedAuth(auth);
       this.#login = new Login(source, clock, (frame) => link.send([frame]));
     }
-    this.requests = new Requests(
-      {
-        get isUp() {
-          return link.isUp;
-        },
-        get endpoint() {
-          return machine.endpoint;
-        },
-        life: this.life,
-        start: () => this.start(),
-        send: (frames) => link.send(frames),
-        greeting: () => this.greeting,
-        describe: () => machine.describeFailures(),
+    const shared: RequestLink & WatchLink = {
+      get isUp() {
+        return link.isUp;
       },
-      clock,
-      {
-        callTimeoutMs: this.callTimeoutMs,
-        waitingCallsMax: options.waitingCallsMax ?? 10_000,
-        exactlyOnce: options.exactlyOnce ?? true,
+      get endpoint() {
+        return machine.endpoint;
       },
-    );
-    this.watcher = new Watcher(
-      {
-        get isUp() {
-          return link.isUp;
-        },
-        life: this.life,
-        start: () => this.start(),
-        rotate: (reason) => link.rotate(reason),
-        drop: (reason) => link.drop(reason),
-      },
-      this.requests,
-      clock,
-      this.store,
-    );
+      life: this.life,
+      start: () => this.start(),
+      send: (frames) => link.send(frames),
+      rotate: (reason) => link.rotate(reason),
+      drop: (reason) => link.drop(reason),
+      greeting: () => this.greeting,
+      describe: () => machine.describeFailures(),
+    };
+    this.requests = new Requests(shared, clock, {
+      callTimeoutMs: this.callTimeoutMs,
+      waitingCallsMax: options.waitingCallsMax ?? 10_000,
+      exactlyOnce: options.exactlyOnce ?? true,
+    });
+    this.watcher = new Watcher(shared, this.requests, clock, this.store);
     this.#receiver = {
       reply: (id, result, error) => {
         if (error === undefined) this.#noteResult(result);
