@@ -70,6 +70,14 @@ test('all packages and the server report the same version', () => {
   for (const folder of manifests.keys()) assert.equal(lock.packages[folder]?.version, version);
 });
 
+test('libraries need each other only as peers, which pnpm does not fetch by name', () => {
+  for (const [folder, { name, dependencies = {}, ...manifest }] of manifests) {
+    if (manifest.private || 'bin' in manifest) continue;
+    const own = Object.keys(dependencies).filter((other) => other.startsWith('@lockstep/'));
+    assert.deepEqual(own, [], `${name} in ${folder}`);
+  }
+});
+
 test('every package has a README, a description and, if published, the license text', () => {
   for (const [folder, manifest] of manifests) {
     const readme = folder === '' ? 'README.md' : `${folder}/README.md`;
