@@ -118,6 +118,8 @@ function hintFor(text: string, command: Command): string | undefined {
   if (/unknown option '-[^-]/.test(text)) {
     return 'Put "--" before a key or value that begins with "-".';
   }
+  if (command.name() === 'serve' && /unknown option '--(port|host)\b/.test(text))
+    return 'To choose the address: lockstep serve --listen HOST:PORT';
   const unknown = /unknown command '(.*?)'/.exec(text)?.[1];
   if (unknown !== undefined) {
     const valid = `valid commands are ${command.commands.map((one) => one.name()).join(', ')}`;
@@ -142,6 +144,7 @@ const equivalents: Readonly<Record<string, string>> = {
   keys: "To list all keys: lockstep get '' --prefix --keys-only",
   rm: 'To delete a key: lockstep del KEY',
   delete: 'To delete a key: lockstep del KEY',
+  undo: 'To undo changes: lockstep revert PREFIX',
   start: 'To run a member: lockstep serve',
   server: 'To run a member: lockstep serve',
   exec: 'To run a command for each event: lockstep watch KEY -- COMMAND',

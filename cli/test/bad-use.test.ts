@@ -447,6 +447,8 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
 };
 
 const unknownCommands: readonly BadUse[] = [
+  ['undo', /To undo changes: lockstep revert/],
+  ['serve --port 3000', /lockstep serve --listen HOST:PORT/],
   ['pt a', /unknown command 'pt'\n\(Did you mean put\?\)/],
   ['ls', /unknown command 'ls'\n {2}To list all keys: lockstep get '' --prefix --keys-only/],
   ['mutex x', /unknown command 'mutex'\n {2}valid commands are serve, dev, put, get/],

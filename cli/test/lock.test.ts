@@ -50,6 +50,13 @@ describe('lock and inspect lock', () => {
     }
   });
 
+  test('lock warns if it takes a command for the name', async () => {
+    const holding = startLockstep(['lock', '--', './backup.sh'], { env: member.env });
+    await holding.seen('\n');
+    holding.stop('SIGINT');
+    assert.match(String((await holding.done).stderr), /lockstep lock NAME -- \.\/backup\.sh/);
+  });
+
   test('lock -w json prints the name, the key and the token', async () => {
     const name = newName();
     const holding = startLockstep(['lock', name, '-w', 'json'], { env: member.env });

@@ -62,6 +62,7 @@ test('a client names the HTTP status of another server, and advises TLS only if 
   }
   const missing = await serve(t, (_, response) => response.writeHead(404).end());
   assert.match(await reasonAt(`${missing}/lockstep`), /404: .*write a slash at its end$/);
+  assert.match(await reasonAt(missing), /404: if it is an etcd, connect through a gateway/);
 });
 
 test('an endpoint may be the path of a member behind a proxy', async (t) => {

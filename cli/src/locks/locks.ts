@@ -1,6 +1,6 @@
 import { elect } from '../elections/elect.ts';
 import { jobs } from '../jobs/jobs.ts';
-import { durationMs, operandsOf, UsageError, verb } from '../shell/index.ts';
+import { durationMs, operandsOf, typedLine, UsageError, verb, warn } from '../shell/index.ts';
 import {
   type AcquireRequest,
   acquireOptions,
@@ -64,7 +64,11 @@ lockstep lock nightly -- sh -c 'echo "$LOCKSTEP_LOCK: token $LOCKSTEP_TOKEN"'
 # hold the lock until Ctrl-C
 lockstep lock nightly`,
   async parse(options, command, context) {
-    return { options, words: await checkedOperands(context, operandsOf(command)) };
+    const words = await checkedOperands(context, operandsOf(command));
+    const [name = ''] = words.operands;
+    if (words.command === undefined && typedLine(command).includes('--') && !name.startsWith('-'))
+      warn(context.io, `holding a lock named "${name}"; to run it: lockstep lock NAME -- ${name}`);
+    return { options, words };
   },
   async run(context, { options, words }) {
     const request = acquireRequest(words, options);

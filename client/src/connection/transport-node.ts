@@ -135,10 +135,10 @@ async function describeRefusal(response: IncomingMessage, url: string): Promise<
   if (url.startsWith('ws:') && /\b(?:https|tls|ssl)\b/i.test(text)) {
     return `${status}: if it uses TLS, write https://`;
   }
-  if (statusCode === 404 && !url.endsWith('/v1/ws')) {
-    return `${status}: if members are below this path, write a slash at its end`;
-  }
-  return status;
+  if (statusCode !== 404) return status;
+  return url.endsWith('/v1/ws')
+    ? `${status}: if it is an etcd, connect through a gateway, "lockstep serve --upstream"`
+    : `${status}: if members are below this path, write a slash at its end`;
 }
 
 async function startOf(response: IncomingMessage): Promise<string> {
