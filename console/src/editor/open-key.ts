@@ -65,7 +65,8 @@ export class OpenKey {
 
   /** The version on display: the chosen one, the current one, or the last one of a deleted key. */
   get shown(): KeyValue | undefined {
-    return this.#shownVersion ?? this.#kv ?? this.history.latest?.prevKv;
+    const deleted = this.#state === 'absent' ? this.history.latest?.prevKv : undefined;
+    return this.#shownVersion ?? this.#kv ?? deleted;
   }
 
   get fault(): string | undefined {

@@ -33,7 +33,7 @@ function connectionNotice(console: Console): TemplateResult | typeof nothing {
     <p class="notice" title=${connection.reason ?? nothing}>
       ${
         lostAt === undefined
-          ? html`<strong>The page has loaded, but its WebSocket does not connect.</strong> A proxy must forward the headers Upgrade and Connection.`
+          ? html`<strong>The page has loaded, but its WebSocket does not connect.</strong> A proxy must forward the headers Upgrade and Connection. If it asks for a password of its own, it must remove the header Authorization.`
           : html`<strong>Disconnected since ${clockText(lostAt)}.</strong> The data on this page may be outdated.`
       }
       The page retries automatically.
