@@ -4,8 +4,9 @@ import { messageOf } from '@lockstep/client/internal/base';
 import type { Created, Disk, DiskFile, Done } from '../ports.ts';
 import { WriteSpeed } from './write-speed.ts';
 
-/** Windows has no O_DSYNC. */
-const { O_DSYNC, O_WRONLY } = fs.constants;
+const { O_WRONLY } = fs.constants;
+/** On macOS only Node's `fdatasync` empties the cache of the drive, and Windows has no O_DSYNC. */
+const O_DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : undefined;
 const ownerOnly = { directory: 0o700, file: 0o600 } as const;
 
 const advice: Readonly<Record<string, string>> = {
