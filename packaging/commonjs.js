@@ -1,7 +1,7 @@
 // Writes a CommonJS copy of each library into its dist/cjs, for Jest and for Node before 20.19: neither can `require`
 // ECMAScript modules. Newer Nodes prefer the condition `module-sync`, so that `import` and `require` share one copy.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { transform } from 'esbuild';
 import { bundle } from './bundle.js';
 import { bundleInputsOf, libraries } from './libraries.js';
@@ -54,7 +54,7 @@ function withModuleUrl(text) {
 
 async function declarationsIn(dist) {
   const all = await readdir(dist, { recursive: true });
-  const names = all.filter((name) => name.endsWith('.d.ts') && !name.startsWith('cjs/'));
+  const names = all.filter((name) => name.endsWith('.d.ts') && !name.startsWith(`cjs${sep}`));
   return Promise.all(names.map(async (name) => [name, await readFile(join(dist, name))]));
 }
 

@@ -1,6 +1,6 @@
 // The build writes the declarations of all modules twice, for `import` and for `require`. A package needs far fewer.
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { targetsIn } from './libraries.js';
 
 /**
@@ -19,7 +19,7 @@ export async function keepOneSetOfDeclarations(folder, { exports, imports = {} }
   for (const entry of entries) {
     const file = join(dist, entry);
     const shared = relative(dirname(file), join(dist, 'cjs', entry.replace(/\.d\.ts$/, '.js')));
-    await writeFile(file, `export * from './${shared}';\n`);
+    await writeFile(file, `export * from './${shared.replaceAll(sep, '/')}';\n`);
   }
 }
 

@@ -1,13 +1,14 @@
 // Builds the npm packages from the built project: `npm run build:npm`. They have no scripts, and only what runs or is read.
 import { execFileSync } from 'node:child_process';
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, posix, relative } from 'node:path';
+import { join, posix, relative, sep } from 'node:path';
 import { transform } from 'esbuild';
 import { buildPackage } from './build-package.js';
 import { keepOneSetOfDeclarations } from './declarations.js';
 import { manifestIn, root, workspaces } from './libraries.js';
 import { licenses } from './licenses.js';
 import { mendLinks, writeManual } from './manual.js';
+import { npmCommand } from './npm-command.js';
 import { dependenciesOf } from './third-parties.js';
 
 /** What else happens to the copy of a workspace. It may change the manifest. */
@@ -63,7 +64,7 @@ await buildPackage(
 
 /** Returns the manifest of the copy. */
 async function copyWorkspace({ folder, manifest }, copy, repository) {
-  const directory = relative(root, folder);
+  const directory = relative(root, folder).replaceAll(sep, '/');
   await copyFiles(folder, copy, manifest);
   await cp(join(folder, 'README.md'), join(copy, 'README.md'));
   await mendLinks(join(copy, 'README.md'), posix.join(directory, 'README.md'), repository);
@@ -108,14 +109,14 @@ function writeManifest(copy, manifest) {
 /** Returns the modules that the compiler wrote, as opposed to bundles. */
 async function compiledModulesIn(copy) {
   const names = await readdir(join(copy, 'dist'), { recursive: true });
-  const compiled = names.filter((name) => /^(src|protocol|testing)\/.*\.js$/.test(name));
+  const compiled = names.filter((name) => /^(src|protocol|testing)[/\\].*\.js$/.test(name));
   return compiled.map((name) => join(copy, 'dist', name));
 }
 
 /** The package `lockstep` contains all that it needs, so it installs without a registry. */
 async function addDependencies(whole, parts) {
   for (const { folder } of await dependenciesOf(parts)) {
-    const owner = parts.find((part) => folder.startsWith(`${part.folder}/`));
+    const owner = parts.find((part) => folder.startsWith(part.folder + sep));
     const copy = join(owner?.copy ?? whole, relative(owner?.folder ?? root, folder));
     await cp(folder, copy, { recursive: true });
   }
@@ -123,6 +124,6 @@ async function addDependencies(whole, parts) {
 
 function pack(folder, output) {
   const flags = ['--ignore-scripts', '--loglevel=error', '--pack-destination', output];
-  const name = execFileSync('npm', ['pack', ...flags], { cwd: folder, encoding: 'utf8' });
+  const name = execFileSync(...npmCommand(['pack', ...flags]), { cwd: folder, encoding: 'utf8' });
   return join(output, name.trim());
 }

@@ -3,7 +3,9 @@ import { once } from 'node:events';
 
 /** Runs a script of package.json. Resolves with its output if it fails, otherwise with undefined. */
 export async function runScript(root: string, name: string): Promise<string | undefined> {
-  const child = spawn('npm', ['run', name], {
+  const child = spawn(`npm run ${name}`, {
+    // On Windows, npm is a batch file.
+    shell: true,
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
