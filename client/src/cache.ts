@@ -13,6 +13,7 @@ import {
 } from './key-value.ts';
 import { checkedValues, type OptionRules, rule } from './option-rules.ts';
 import { type DecodeOptions, decoded, type SpaceRange } from './space-keys.ts';
+import { CopyCheck } from './watch/copy-check.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './watch/default-values.ts';
 import { wholeRevisions } from './watch/follow.ts';
 import { type LockFilterOption, lockFilter } from './watch/lock-filter.ts';
@@ -65,6 +66,7 @@ export interface CacheSource<Entry> {
   /** Returns whether to leave out an event. */
   ignores?(event: WatchEvent): boolean;
   readonly withDefaults?: DefaultValues | undefined;
+  readonly copy?: CopyCheck | undefined;
   describe(): string;
 }
 
@@ -80,6 +82,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #waiters: RevisionWaiters;
   #revision = 0;
   #staleSince: number | undefined;
+  #checking: AbortController | undefined;
   #ended: { readonly reason: unknown } | undefined;
 
   /**
@@ -251,6 +254,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   async follow(synced: () => void): Promise<void> {
     try {
       for await (const { revision, events, isFirst } of wholeRevisions(this.#source.watch)) {
+        this.#source.copy?.apply({ revision, events, isFirst });
         for (const event of events) this.#apply(event);
         if (isFirst) this.#revision = 0;
         this.#reached(revision);
@@ -265,6 +269,20 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
 
   /** Called when a member starts or stops serving the watch. */
   running(isRunning: boolean): void {
+    const { copy, watch } = this.#source;
+    const isResumed = this.#checking !== undefined;
+    this.#checking?.abort();
+    this.#checking = new AbortController();
+    if (!(isRunning && isResumed && copy?.isNeeded)) return this.#served(isRunning);
+    const { signal } = this.#checking;
+    void copy
+      .run(signal, () => watch.requestProgress())
+      .then(() => {
+        if (!signal.aborted) this.#served(true);
+      });
+  }
+
+  #served(isRunning: boolean): void {
     if (isRunning) this.#staleSince = undefined;
     else this.#staleSince ??= this.#source.clock.now();
     if (isRunning) this.#askProgress();
@@ -327,11 +345,9 @@ export async function openCache<Shaped>(
   let cache: LiveCache<Shaped> | undefined;
   let isRead = false;
   let resolveIfOpen = (): void => {};
+  const ranges = [...selectors, ...(defaults === undefined ? [] : [{ prefix: defaults }])];
   const source = wire.watch(
-    [
-      ...selectors.map((one) => wireSelector(one)),
-      ...(defaults === undefined ? [] : [{ prefix: defaults }]),
-    ],
+    ranges.map((one) => wireSelector(one)),
     {
       initial: true,
       onCompaction: 'relist',
@@ -353,6 +369,7 @@ export async function openCache<Shaped>(
     shape,
     ignores: lockFilter(options),
     withDefaults,
+    copy: new CopyCheck(client, ranges, keysOnly),
     describe: () => wire.describeFailures(),
   });
   cache = made;

@@ -5,8 +5,9 @@ import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
-import { noEtcd as skip } from '../support/etcd-process.ts';
-import { startGateways } from '../support/gateways.ts';
+import { EtcdProcess, noEtcd as skip } from '../support/etcd-process.ts';
+import { gatewaysTo, startGateways } from '../support/gateways.ts';
+import { freePorts } from '../support/ports.ts';
 import { http, temporaryDirectory, until } from '../support/processes.ts';
 
 async function scene(t: TestContext) {
@@ -121,4 +122,57 @@ test('the first write after a restore is not confirmed as part of the old histor
   });
   for (const answer of [...(await Promise.all(early)), later])
     assert.doesNotMatch(answer?.body ?? '', new RegExp(`"clusterId":"${before}"`));
+});
+
+test('a cache notices a restore during which its gateway was restarted', { skip }, async (t) => {
+  const { member, gateways, direct, follow } = await scene(t);
+  const [gateway, other] = gateways;
+  await other.kill();
+  const file = join(temporaryDirectory(), 'snapshot');
+  await member.save(file);
+  const { cache } = await follow(gateway.address);
+  direct('put', 'cfg', 'lost');
+  const before = await until('the cache follows', () => cache.get('cfg'));
+  const restart = async (meanwhile: () => Promise<void>): Promise<void> => {
+    await gateway.kill();
+    await until('the cache is stale', () => cache.isStale);
+    await meanwhile();
+    await gateway.run();
+    await until('the cache is served', () => !cache.isStale, gateway);
+  };
+  await restart(async () => {});
+  assert.equal(cache.get('cfg'), before, 'a restart alone changes nothing');
+  await restart(async () => {
+    await member.kill();
+    await member.restore(file);
+    await member.run();
+    for (const key of ['cfg', 'a', 'b']) direct('put', key, 'new');
+  });
+  assert.equal(cache.get('cfg')?.modRevision, before.modRevision);
+  assert.equal(cache.get('cfg')?.value, 'new');
+});
+
+test('a gateway follows a new cluster although one address stays down', { skip }, async (t) => {
+  const [client, peer, dead] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const start = async (token: string): Promise<EtcdProcess> => {
+    const plan = {
+      name: 'a',
+      client,
+      peer,
+      peerAdvertise: peer,
+      initialCluster: `a=http://${peer}`,
+    };
+    const flags = ['--initial-cluster-token', token];
+    const etcd = new EtcdProcess({ ...plan, directory: join(temporaryDirectory(), 'a'), flags });
+    t.after(() => etcd.kill());
+    await etcd.run();
+    return etcd;
+  };
+  const first = await start('first');
+  const [gateway] = (await gatewaysTo(t, [client, dead], 1)).gateways;
+  const before = await clusterIdOf(gateway.address);
+  await first.kill();
+  await start('second');
+  const after = await until('the gateway serves', () => clusterIdOf(gateway.address), gateway);
+  assert.notEqual(after, before);
 });

@@ -25,7 +25,7 @@ export interface UpstreamClusterOptions extends ClientPorts {
   /** Called if an endpoint belongs to another cluster. It is not used. */
   readonly foreign: (endpoint: string, clusterId: ClusterId) => void;
   /**
-   * Called if all endpoints belong to one other cluster, which has taken the place of the first one.
+   * Called if another cluster has taken the place of the first one.
    * @param clusterId of the first cluster.
    */
   readonly replaced?: (clusterId: ClusterId) => void;
@@ -59,6 +59,8 @@ export class UpstreamCluster implements Upstream {
   #clusterId: ClusterId | undefined;
   /** The other clusters to which endpoints belong, by endpoint. */
   readonly #foreignIds = new Map<string, ClusterId>();
+  /** The endpoints that have ever answered for the first cluster. */
+  readonly #ownEndpoints = new Set<string>();
   #stamp: Stamp = { revision: 0, term: 0 };
   #status: StatusResponse | undefined;
   #isAuthEnabled = false;
@@ -283,6 +285,7 @@ export class UpstreamCluster implements Upstream {
       } catch (error) {
         if (triesLeft > 1) continue;
         this.#status = undefined;
+        this.#followSuccessor();
         throw tableErrorOf(error);
       }
     }
@@ -313,16 +316,26 @@ export class UpstreamCluster implements Upstream {
     this.#clusterId ??= clusterId;
     if (clusterId === this.#clusterId) {
       this.#foreignIds.delete(endpoint);
+      this.#ownEndpoints.add(endpoint);
       this.#heldTokens.connected(Number(raftAppliedIndex));
       this.#connected?.();
       return;
     }
     if (this.#foreignIds.get(endpoint) !== clusterId) this.#foreign(endpoint, clusterId);
     this.#foreignIds.set(endpoint, clusterId);
-    const isSame = [...this.#foreignIds.values()].every((other) => other === clusterId);
-    if (isSame && this.#foreignIds.size === this.endpoints.length)
-      this.#replaced?.(this.#clusterId);
+    if (this.#foreignIds.size === this.endpoints.length) this.#followSuccessor();
     throw new GrpcError(grpcCodes.unavailable, `belongs to another cluster, ${clusterId}`);
+  }
+
+  /**
+   * Called when no endpoint answers for the first cluster. One wrong address must not take the
+   * clients during an outage, so a successor needs most endpoints, or all that have served.
+   */
+  #followSuccessor(): void {
+    const others = this.#foreignIds;
+    if (this.#clusterId === undefined || new Set(others.values()).size !== 1) return;
+    const hasAllOwn = [...this.#ownEndpoints].every((endpoint) => others.has(endpoint));
+    if (hasAllOwn || 2 * others.size > this.endpoints.length) this.#replaced?.(this.#clusterId);
   }
 
   #noteHeader(answer: object): void {

@@ -51,6 +51,13 @@ export class RevisionLog {
     return this.#revisions[low];
   }
 
+  dropPreviousValues(revision: number): void {
+    const found = this.at(revision);
+    if (found?.revision !== revision) return;
+    const events = found.events.map((event) => ({ ...event, prevKv: undefined }));
+    this.#revisions[this.#revisions.indexOf(found)] = { ...found, events };
+  }
+
   /** Drops the oldest revisions until the log is small enough, but never the latest one. */
   shrinkTo(bytesMax: number): void {
     while (this.bytes > bytesMax && this.length > 1) {

@@ -54,11 +54,6 @@ export class Topic implements WatchTopic {
     return false;
   }
 
-  /** Returns whether a feed has all events from `revision` on, so that the revision is not compacted for its watches. */
-  covers(revision: number): boolean {
-    return this.#feeds.some(({ log, isOpen }) => isOpen && log.first <= revision);
-  }
-
   feedAt(next: number): Feed {
     let best: Feed | undefined;
     for (const feed of this.#feeds) {

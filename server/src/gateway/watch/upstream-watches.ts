@@ -9,6 +9,7 @@ import type { Cancel, Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
 import type { ClusterHistory } from '../cluster-history.ts';
+import { hasCode } from '../errors.ts';
 import { userRange } from '../once/user-keys.ts';
 import { DeliveryQueue } from './delivery-queue.ts';
 import { FreshRevision } from './fresh-revision.ts';
@@ -189,8 +190,16 @@ export class UpstreamWatches {
     if (topic.feeds.length === 0) this.#options.calls.checkRoom?.();
     const { startRevision } = request;
     if (startRevision === 0 || startRevision > this.#latest) return;
-    if (topic.ranges.length === 0 || topic.covers(startRevision)) return;
-    await checkHistory(this.#options.calls, user, { ranges: topic.ranges, startRevision });
+    if (topic.ranges.length === 0) return;
+    // The logs of the feeds may hold values that the cluster has compacted or erased.
+    const check = (revision: number): Promise<void> =>
+      checkHistory(this.#options.calls, user, { ranges: topic.ranges, startRevision: revision });
+    await check(startRevision);
+    if (!request.prevKv || startRevision === 1 || topic.feeds.length === 0) return;
+    await check(startRevision - 1).catch((error: unknown) => {
+      if (!hasCode(error, 'compacted')) throw error;
+      for (const { log } of topic.feeds) log.dropPreviousValues(startRevision);
+    });
   }
 
   #rangesOf({ ranges }: Pick<WatchRequest, 'ranges'>): readonly KeyRange[] {

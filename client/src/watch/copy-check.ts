@@ -1,0 +1,77 @@
+import type { Client } from '../client.ts';
+import { pause } from '../clock.ts';
+import type { StoreHistory } from '../connection/store-identity.ts';
+import { wireOf } from '../connection/wire.ts';
+import { type KeyValue, keyId, type Selector } from '../key-value.ts';
+import type { KeyChanges } from './follow.ts';
+
+const retryMs = 500;
+
+/**
+ * Compares a copy of keys with a store that has no history id. A restored etcd looks like the old
+ * one to a gateway that has just started, so only the copy can show the restore.
+ */
+export class CopyCheck {
+  readonly #client: Client;
+  readonly #ranges: readonly Selector[];
+  readonly #keysOnly: boolean;
+  readonly #keys = new Map<string, KeyValue>();
+  #revision = 0;
+  /** The history from which the keys were read. */
+  #history: StoreHistory | undefined;
+
+  constructor(client: Client, ranges: readonly Selector[], keysOnly: boolean) {
+    this.#client = client;
+    this.#ranges = ranges;
+    this.#keysOnly = keysOnly;
+  }
+
+  get isNeeded(): boolean {
+    const { history } = wireOf(this.#client).store;
+    return history === this.#history && history?.historyId === undefined;
+  }
+
+  apply({ revision, events, isFirst }: KeyChanges): void {
+    if (isFirst) this.#history = wireOf(this.#client).store.history;
+    if (!this.isNeeded) return this.#keys.clear();
+    this.#revision = revision;
+    for (const { type, kv } of events) {
+      if (type === 'put') this.#keys.set(keyId(kv.wireKey), kv);
+      else this.#keys.delete(keyId(kv.wireKey));
+    }
+  }
+
+  /**
+   * Resolves when the copy is right, or the client has been told that the store was replaced.
+   * @param moveOn asks for a later revision of the copy, because its present one may be compacted.
+   */
+  async run(signal: AbortSignal, moveOn: () => Promise<unknown>): Promise<void> {
+    const { store, clock } = wireOf(this.#client);
+    while (this.isNeeded && !signal.aborted) {
+      try {
+        const isSame = await this.#isSame(signal);
+        if (!isSame && !signal.aborted) store.checkRevision(0, this.#revision);
+        return;
+      } catch {
+        moveOn().catch(() => {});
+        await pause(clock, retryMs, signal);
+      }
+    }
+  }
+
+  async #isSame(signal: AbortSignal): Promise<boolean> {
+    const copy = new Map(this.#keys);
+    const options = { revision: this.#revision, keysOnly: this.#keysOnly, signal };
+    const found = new Set<string>();
+    for (const range of this.#ranges) {
+      for await (const kv of this.#client.scan(range, options)) {
+        const id = keyId(kv.wireKey);
+        const own = copy.get(id);
+        if (own?.modRevision !== kv.modRevision) return false;
+        if (keyId(own.toJSON().value) !== keyId(kv.toJSON().value)) return false;
+        found.add(id);
+      }
+    }
+    return found.size === copy.size;
+  }
+}
