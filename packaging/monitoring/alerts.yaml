@@ -44,6 +44,14 @@ groups:
         annotations:
           summary: 'The disk of a member has lost stored writes: lockstep status names it.'
 
+      - alert: LockstepDiskSpace
+        # Room for two snapshots of the keys, and for the log.
+        expr: lockstep_disk_free_bytes < 2 * etcd_mvcc_db_total_size_in_use_in_bytes + 128 * 1024 * 1024
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free.'
+
       - alert: LockstepQuota
         # A gateway has no quota.
         expr: etcd_mvcc_db_total_size_in_bytes{job=~".*lockstep.*"} / (etcd_server_quota_backend_bytes > 0) > 0.8

@@ -16,6 +16,8 @@ export interface Disk {
   readonly location: string;
   /** Returns how many more bytes the disk can take. */
   freeBytes?(): number;
+  /** Returns the size of all files. */
+  usedBytes?(): number;
   /** Returns all file names, sorted. */
   list(): string[];
   /**

@@ -1,6 +1,8 @@
 /** Tests that each metric changes with its cause, and that each metric has a test here. */
 import assert from 'node:assert/strict';
+import { statfsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { described } from '../../server/src/api/metrics/page.ts';
@@ -268,6 +270,12 @@ describe('metrics of a member with a small quota', () => {
   const small = oneMember({ quotaBytes: 3 * mebibyte });
   before(() => small.start());
   after(() => small.stop());
+
+  shows('lockstep_disk_free_bytes', 'a part of the disk', async () => {
+    const { blocks, bsize } = statfsSync(tmpdir());
+    const free = amountOf(await small.scrape(), 'lockstep_disk_free_bytes');
+    assert.ok(free > 0 && free < blocks * bsize, `${free}`);
+  });
 
   shows('etcd_server_quota_backend_bytes', 'the configured quota', async () => {
     const quota = amountOf(await small.scrape(), 'etcd_server_quota_backend_bytes');

@@ -345,6 +345,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
       leases: { granted, renewed, revoked, expired: 0 },
       hashChecks: { passed: 0, mismatches: 0 },
       archiveBytes: 0,
+      diskFreeBytes: Infinity,
       diskLosses: 0,
       snapshots: { saved: 0, sent: 0, installed: 0, saveSeconds: noHistogram },
       logWriteSeconds: noHistogram,

@@ -50,6 +50,16 @@ export class SystemDisk implements Disk {
     }
   }
 
+  usedBytes(): number {
+    const sizeOf = (name: string): number =>
+      fs.statSync(`${this.location}/${name}`, { throwIfNoEntry: false })?.size ?? 0;
+    try {
+      return this.list().reduce((sum, name) => sum + sizeOf(name), 0);
+    } catch {
+      return Infinity; // A process without free file descriptors must not take its disk for small.
+    }
+  }
+
   list(): string[] {
     return fs
       .readdirSync(this.location, { withFileTypes: true })

@@ -15,6 +15,7 @@ import { ReplaceMemberError } from '../storage/errors.ts';
 import type { Wal } from '../storage/wal/wal.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { type BackgroundEvents, BackgroundTasks } from './background/background-tasks.ts';
+import { DiskSpace } from './background/disk-space.ts';
 import { retainFrom } from './background/log-retention.ts';
 import { BlockingWrites } from './blocking-writes.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
@@ -77,6 +78,7 @@ export class Member {
   readonly #reports: EventReports;
   readonly time: ClusterTime;
   readonly erasure: DiskErasure;
+  readonly disk: DiskSpace;
   readonly #turns: TurnScheduler;
   readonly #paused: PausedWork;
   readonly #clock: Clock;
@@ -168,10 +170,12 @@ export class Member {
       propose: (command, done) => this.propose(command, done),
       refused: (name) => this.fail(new ReplaceMemberError(wipedSentence(name))),
     });
+    const saveSnapshot = (): void => this.snapshots.saveNow(this.#machine, this.#savePoint());
+    this.disk = new DiskSpace(this, files, saveSnapshot);
     this.background = new BackgroundTasks(options, this.#backgroundEvents());
     this.snapshots = new Snapshots(saving, this.#snapshotsEvents());
     this.erasure = new DiskErasure(this.wal, files, {
-      saveSnapshot: () => this.snapshots.saveNow(this.#machine, this.#savePoint()),
+      saveSnapshot,
       stateBytes: () => this.#machine.stateBytes,
       postponed: (bytes) => reports.erasurePostponed(bytes),
       changed: () => this.wakeUp(),
@@ -461,7 +465,8 @@ export class Member {
     if (!this.applying.isWhole) return;
     if (!this.snapshots.isBusy)
       this.erasure.step(this.#machine.marks.erasedIndex, this.#appliedIndex);
-    this.snapshots.considerSaving(this.#machine, this.#savePoint());
+    this.disk.step();
+    if (this.disk.fitsSnapshot) this.snapshots.considerSaving(this.#machine, this.#savePoint());
   }
 
   #savePoint(): SavePoint {
@@ -628,6 +633,7 @@ export class Member {
   #backgroundEvents(): BackgroundEvents {
     return {
       reports: this.#reports,
+      disk: this.disk,
       machine: () => this.machine,
       leads: () => this.raft.role === 'leader',
       propose: (command, done) => this.propose(command, done),

@@ -24,6 +24,7 @@ export function readingsOf(member: Member): StoreReadings {
     },
     hashChecks: { passed: counts.hashChecksPassed, mismatches: counts.hashMismatches },
     archiveBytes: member.machine.archive.bytes,
+    diskFreeBytes: member.disk.freeBytes,
     diskLosses: member.losses.count,
     snapshots: { saved, sent, installed, saveSeconds },
     logWriteSeconds: member.wal.writeSeconds,

@@ -301,7 +301,7 @@ export class MemberStore implements Store {
     if (background.quota.refuses(needsRoom(command), machine.stateBytes)) {
       return Promise.reject(new TableError('no_space'));
     }
-    return this.#propose(type, command, options);
+    return background.admit(needsRoom(command), () => this.#propose(type, command, options));
   }
 
   #propose<Type extends Reply['type']>(

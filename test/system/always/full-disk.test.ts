@@ -14,7 +14,7 @@ import { smallDisk } from '../support/small-disk.ts';
 const value = 'v'.repeat(4 * 1024);
 const writesMax = 5_000;
 
-describe('a member on a full disk stops with an error, and loses nothing when it restarts with free space', {
+describe('a member whose disk another program has filled stops with an error, and loses nothing when it restarts with free space', {
   concurrency: 2,
 }, () => {
   test('when the log cannot grow', (t) => fullDisk(t, ['--wal-segment-bytes', '1048576']));
@@ -53,6 +53,10 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
   while (await write(`during/${number}`)) {
     assert(++number < writesMax, 'the member keeps writing to a full disk');
   }
+  // The alarm refuses puts, but deletes go on until the log is used up.
+  await assert.rejects(async () => {
+    while (++number < writesMax) await client.delete(value.repeat(8));
+  });
   assert.deepEqual(await member.program.ended(), { code: 1, signal: null });
   const { stderr } = member.program;
   assert.match(

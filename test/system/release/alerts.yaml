@@ -10,6 +10,10 @@ tests:
         values: '1x60'
       - series: 'lockstep_alarms{job="prod-lockstep", instance="b", alarm="nospace"}'
         values: '0x20 1x40'
+      - series: 'lockstep_disk_free_bytes{job="prod-lockstep", instance="b"}'
+        values: '900000000x20 209715200x40'
+      - series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="prod-lockstep", instance="b"}'
+        values: '50000000x60'
       - series: 'lockstep_disk_losses_total{job="prod-lockstep", instance="b"}'
         values: '0x20 1x40'
       - series: 'etcd_mvcc_db_total_size_in_bytes{job="prod-lockstep", instance="b"}'
@@ -48,6 +52,13 @@ tests:
           - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
             exp_annotations:
               summary: 'The disk of a member has lost stored writes: lockstep status names it.'
+      - eval_time: 10m
+        alertname: LockstepDiskSpace
+      - eval_time: 30m
+        alertname: LockstepDiskSpace
+        exp_alerts:
+          - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
+            exp_annotations: { summary: The disk of b has only 200MiB free. }
       - eval_time: 10m
         alertname: LockstepQuota
         exp_alerts:

@@ -79,6 +79,12 @@ export const ownRows: readonly Row[] = [
     read: ({ store }) => store.archiveBytes,
   },
   {
+    name: 'lockstep_disk_free_bytes',
+    type: 'gauge',
+    help: 'Free space on the disk of the data directory; absent at a gateway.',
+    read: ({ store: { diskFreeBytes: bytes } }) => (Number.isFinite(bytes) ? bytes : []),
+  },
+  {
     name: 'lockstep_alarms',
     type: 'gauge',
     help: 'Active alarms, by kind.',

@@ -60,7 +60,7 @@ const partDropped = 1 / 8;
 /** So a step of the search drops as many keys as a step of archiving can add. */
 const searchesPerStep = 1 / partDropped;
 /** Copying this many bytes takes about as long as archiving an event. */
-const bytesPerStep = 1024;
+export const bytesPerStep = 1024;
 const bytesPerPause = 1024 * bytesPerStep;
 const sliceKeys = 256;
 const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };

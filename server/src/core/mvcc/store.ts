@@ -57,6 +57,7 @@ export class MvccStore {
   #live = 0;
   #stateBytes = 0;
   #liveBytes = 0;
+  #repeatedKeyBytes = 0;
 
   constructor(leases: LeaseKeys = noLeases) {
     this.#leases = leases;
@@ -92,6 +93,11 @@ export class MvccStore {
   /** Estimated memory of all versions, including compacted ones that are not swept yet. */
   get stateBytes(): number {
     return this.#stateBytes;
+  }
+
+  /** The versions of a key share its name in memory, but a snapshot repeats it this much. */
+  get repeatedKeyBytes(): number {
+    return this.#repeatedKeyBytes;
   }
 
   /** Estimated memory of the existing keys with their latest versions. */
@@ -185,6 +191,7 @@ export class MvccStore {
     this.#stateBytes += bytes;
     const previous = versions === undefined ? undefined : latestOf(versions);
     if (versions === undefined) this.#stateBytes += keyBytes(kv.key);
+    else this.#repeatedKeyBytes += kv.key.length;
     this.#index.set(kv.key, versions === undefined ? kv : withNewer(versions, kv), previous);
     this.#newest = Math.max(this.#newest, kv.modRevision);
     if (previous !== undefined && !isTombstone(previous)) this.#removeLatest(previous);
@@ -266,6 +273,7 @@ export class MvccStore {
     if (versions === undefined) return;
     const left = compacted(versions, revision, (version) => {
       this.#stateBytes -= versionBytes(version);
+      this.#repeatedKeyBytes -= key.length;
     });
     if (left === versions) return;
     if (left !== undefined) {
@@ -273,6 +281,7 @@ export class MvccStore {
     } else {
       this.#index.delete(key);
       this.#stateBytes -= keyBytes(key);
+      this.#repeatedKeyBytes += key.length;
     }
   }
 

@@ -110,6 +110,13 @@ describe('compaction at the history limit', () => {
     assert.deepEqual([at(500, full), at(700, roomy), at(700, full)], [700, undefined, 800]);
   });
 
+  test('proposes again at once if the freed memory was not enough', () => {
+    const auto = compaction({ retentionTicks: 1_000_000, everyTicks: 3_000 });
+    const at = (compactRevision: number, sweptRevision: number) =>
+      auto.tick({ revision: 900, compactRevision, sweptRevision, ...full });
+    assert.deepEqual([at(100, 100), at(500, 499), at(500, 500)], [500, undefined, 700]);
+  });
+
   test('compacts up to the newest revision at most', () => {
     const auto = compaction({ everyTicks: 1 });
     assert.equal(auto.tick({ revision: 10, compactRevision: 9, ...full }), 10);

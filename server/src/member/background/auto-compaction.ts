@@ -13,6 +13,8 @@ export interface HistoryState {
   readonly revision: number;
   /** 0 if never compacted. */
   readonly compactRevision: number;
+  /** The memory below this revision is freed. */
+  readonly sweptRevision: number;
   /** Estimated bytes that a compaction could free. */
   readonly historyBytes: number;
   readonly historyBytesMax: number;
@@ -28,7 +30,7 @@ const samplesPerRetention = 10;
 
 /**
  * Decides when to compact and up to which revision. Every member records the age of revisions, so that a new
- * leader can continue; only the leader proposes compactions.
+ * leader can continue.
  */
 export class AutoCompaction {
   readonly #options: AutoCompactionOptions;
@@ -38,6 +40,7 @@ export class AutoCompaction {
   #now = 0;
   #nextScheduled = 0;
   #nextOverLimit = 0;
+  #overLimitTarget = 0;
 
   constructor(options: AutoCompactionOptions) {
     this.#options = options;
@@ -67,15 +70,18 @@ export class AutoCompaction {
   }
 
   /** Returns the middle of the history if it exceeds its limit, or 0. */
-  #overLimit({ revision, compactRevision, historyBytes, historyBytesMax }: HistoryState): number {
+  #overLimit(state: HistoryState): number {
+    const { revision, compactRevision, sweptRevision, historyBytes, historyBytesMax } = state;
     if (historyBytes <= historyBytesMax) {
       this.#nextOverLimit = 0;
       return 0;
     }
-    if (this.#now < this.#nextOverLimit || revision <= compactRevision) return 0;
+    const isFreed = sweptRevision >= this.#overLimitTarget;
+    if ((this.#now < this.#nextOverLimit && !isFreed) || revision <= compactRevision) return 0;
     // Compaction frees memory some time after it is applied: wait, or the next tick would halve the history again.
     this.#nextOverLimit = this.#now + Math.max(1, Math.ceil(this.#options.everyTicks / 10));
-    return Math.ceil((compactRevision + revision) / 2);
+    this.#overLimitTarget = Math.ceil((compactRevision + revision) / 2);
+    return this.#overLimitTarget;
   }
 
   #sample(revision: number): void {

@@ -1,4 +1,4 @@
-import type { Alarm } from '@lockstep/client/protocol';
+import { type Alarm, errorTable, TableError } from '@lockstep/client/protocol';
 import type { AuthState } from '../../core/auth/auth-state.ts';
 import { erasureSince, historyVersion } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
@@ -8,12 +8,14 @@ import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
 import { type CompactionEvents, Compactions } from './compactions.ts';
 import { HashChecks, type HashTaken } from './hash-checks.ts';
+import { HeldWrites } from './held-writes.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { Quota } from './quota.ts';
 
 /** Revisions swept per turn of the event loop: takes well below a millisecond. */
 const sweptPerTurn = 100;
 const watchProgressMs = 10_000;
+const offerLeadershipMs = 60_000;
 
 export interface BackgroundEvents extends CompactionEvents {
   readonly reports: EventReports;
@@ -43,11 +45,14 @@ export class BackgroundTasks {
   readonly authListeners = new Set<() => void>();
   readonly #events: BackgroundEvents;
   readonly #options: MemberOptions;
+  readonly #held = new HeldWrites();
   readonly #hashes: HashChecks;
   readonly #progressTicks: number;
   /** Types of commands that are proposed but not applied yet; at most one of each. */
   readonly #inProgress = new Set<Command['type']>();
   #tick = 0;
+  /** When this member last offered its leadership because of a full disk. */
+  #offeredAtTick = -Infinity;
   #wasCorrupt = false;
   #alarms: readonly Alarm[];
   #clusterVersion: number;
@@ -84,6 +89,8 @@ export class BackgroundTasks {
     this.leases.tick(leads);
     this.#hashes.tick(leads);
     this.sweeps.expire(++this.#tick);
+    this.#held.expire(this.#tick);
+    this.#events.disk.tick();
     this.compactions.tick();
     if (leads) this.#checkQuota(stateBytes, alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
@@ -95,15 +102,51 @@ export class BackgroundTasks {
     }
   }
 
-  /** Raises the NOSPACE alarm at the quota. Clears only alarms that the cluster raised itself. */
+  /** Raises the NOSPACE alarm at the quota or for a full disk. Clears no alarm of an operator. */
   #checkQuota(stateBytes: number, alarms: readonly Alarm[]): void {
     const raised = alarms.filter(({ alarm }) => alarm === 'nospace');
-    const action = this.quota.decide({ stateBytes, alarmed: raised.length > 0 });
+    const alarmed = raised.length > 0;
+    const action = this.#events.disk.isFull
+      ? this.#decideForFullDisk(alarmed)
+      : this.quota.decide({ stateBytes, alarmed });
     const { memberId } = this.#options;
     if (action === 'raise') this.#once({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
     if (action !== 'clear') return;
     const own = raised.find(({ byHand }) => !byHand);
     if (own !== undefined) this.#once({ type: 'clearAlarm', ...own });
+  }
+
+  /** First offers the leadership to another member, so that one full disk stops no writes. */
+  #decideForFullDisk(alarmed: boolean): 'raise' | undefined {
+    const { tickMs, raft } = this.#options;
+    if ((this.#tick - this.#offeredAtTick) * tickMs >= offerLeadershipMs) {
+      this.#offeredAtTick = this.#tick;
+      this.#events.transferLeadership();
+    }
+    return alarmed || this.#tick - this.#offeredAtTick < raft.electionTicks ? undefined : 'raise';
+  }
+
+  /** Calls `propose` for the write of a client when the disk has room for it. */
+  admit<Reply>(needsRoom: boolean, propose: () => Promise<Reply>): Promise<Reply> {
+    const run = (): Promise<Reply> =>
+      needsRoom && this.#isOutOfDisk
+        ? Promise.reject(
+            new TableError('no_space', `${errorTable.no_space.text}; the disk is nearly full`),
+          )
+        : propose();
+    if (this.#held.isEmpty && !(needsRoom && this.#awaitsRoom)) return run();
+    return this.#held.hold(this.#tick + this.#options.callTicks, run);
+  }
+
+  get #isOutOfDisk(): boolean {
+    return this.#events.disk.isFull && this.#events.machine().alarms.has('nospace');
+  }
+
+  get #awaitsRoom(): boolean {
+    const { disk } = this.#events;
+    if (!disk.isExceeded || this.#isOutOfDisk) return false;
+    // A leader that has raised no alarm in this time has room for the writes.
+    return this.#events.leads() || disk.fullTicks < 2 * this.#options.raft.electionTicks;
   }
 
   #clearAlarmOfRemoved(alarms: readonly Alarm[]): void {
@@ -201,6 +244,7 @@ export class BackgroundTasks {
       this.#sweeping = false;
       this.#events.reports.compacted(this.#compactRevision);
     }
+    if (!this.#held.isEmpty && !this.#awaitsRoom) this.#held.release();
     const counting = this.leases.step();
     return this.#hashes.step() || counting || store.hasGarbage;
   }
@@ -231,11 +275,12 @@ export class BackgroundTasks {
       );
     const warning = this.quota.warning(stateBytes);
     if (warning !== undefined) problems.push(warning);
-    return problems;
+    return [...problems, ...this.#events.disk.problems()];
   }
 
   close(): void {
     this.#hashes.stop();
+    this.#held.release();
     this.sweeps.failAll('server_stopped');
   }
 }

@@ -1,9 +1,11 @@
 import { archiveSince, erasureSince } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
+import { bytesPerStep } from '../../core/mvcc/archive.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Outcome } from '../proposals.ts';
 import { AutoCompaction } from './auto-compaction.ts';
+import type { DiskSpace } from './disk-space.ts';
 
 type CompactionOptions = Pick<
   MemberOptions,
@@ -11,6 +13,7 @@ type CompactionOptions = Pick<
 >;
 
 export interface CompactionEvents {
+  readonly disk: DiskSpace;
   machine(): Machine;
   leads(): boolean;
   /** The time of the cluster. */
@@ -37,9 +40,18 @@ export class Compactions {
     this.#schedule = new AutoCompaction(options.autoCompaction);
   }
 
-  /** What the existing keys leave of the quota. History may take half of it, of which the archive may take half. */
+  /** What the existing keys leave of quota and disk. History may take half of it, of which the archive may take half. */
   get #roomBytes(): number {
-    return Math.max(0, this.#options.quotaBytes - this.#events.machine().store.liveBytes);
+    const inMemory = this.#options.quotaBytes - this.#events.machine().store.liveBytes;
+    return Math.max(0, Math.min(inMemory, this.#events.disk.roomBytes));
+  }
+
+  /** The leader does not know the disks of the others, so they compact when theirs demands it. */
+  get #proposes(): boolean {
+    if (this.#events.leads()) return true;
+    const { store, archive } = this.#events.machine();
+    const historyBytes = store.stateBytes - store.liveBytes + archive.bytes;
+    return historyBytes > this.#events.disk.roomBytes / 2;
   }
 
   tick(): void {
@@ -47,10 +59,11 @@ export class Compactions {
     const due = this.#schedule.tick({
       revision: store.revision,
       compactRevision: store.compactRevision,
+      sweptRevision: store.sweptRevision,
       historyBytes: store.stateBytes - store.liveBytes,
       historyBytesMax: this.#roomBytes / 2 - Math.min(archive.bytes, this.#roomBytes / 4),
     });
-    this.#target = this.#events.leads() ? Math.max(this.#target, due ?? 0) : 0;
+    this.#target = this.#proposes ? Math.max(this.#target, due ?? 0) : 0;
     this.#proposeNext(0);
     this.#expire();
   }
@@ -81,22 +94,26 @@ export class Compactions {
     return Math.min(this.#options.archiveBytes, Math.floor(this.#roomBytes / 4));
   }
 
-  /** @param written the events since the last command. The next one archives more, or it would never catch up. */
+  /** @param written the steps added since the last command. The next one archives more, or it would never catch up. */
   #proposeNext(written: number): void {
     const command = this.#isProposed ? undefined : this.#command(stepsMin + 2 * written);
     if (command === undefined) return;
-    const { events } = this.#events.machine().store;
-    const before = events.length;
+    const { store } = this.#events.machine();
+    const [events, bytes] = [store.events.length, store.stateBytes];
+    const added = (): number =>
+      store.events.length -
+      events +
+      Math.floor(Math.max(0, store.stateBytes - bytes) / bytesPerStep);
     this.#isProposed = true;
     this.#events.propose(command, (outcome) => {
       this.#isProposed = false;
       // The next tick repeats a failed proposal.
-      if (outcome.ok && outcome.reply.type === 'done') this.#proposeNext(events.length - before);
+      if (outcome.ok && outcome.reply.type === 'done') this.#proposeNext(added());
     });
   }
 
   #command(stepsMax: number): Command | undefined {
-    if (!this.#events.leads()) return undefined;
+    if (!this.#proposes) return undefined;
     const { store, archive } = this.#events.machine();
     const isDue = this.#target > store.compactRevision || archive.exceeds(this.#bytesMax);
     return isDue ? this.commandFor(this.#target, stepsMax) : undefined;

@@ -12,7 +12,7 @@ export interface QuotaState {
 }
 
 /** The alarm is cleared below the quota, so that it does not toggle with every write. */
-const clearedAt = 0.9;
+export const clearedAt = 0.9;
 const warnedAt = 0.8;
 /** The part of the quota for the leases of one user, who may have no permission to write keys. */
 const leasesOfUserMax = 0.25;
@@ -56,6 +56,6 @@ export class Quota {
   }
 }
 
-function mebibytes(bytes: number): string {
+export function mebibytes(bytes: number): string {
   return (bytes / (1024 * 1024)).toFixed(1);
 }

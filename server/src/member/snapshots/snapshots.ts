@@ -136,6 +136,16 @@ export class Snapshots {
     if (grown >= Math.min(enough, this.#logBytesMax)) this.saveNow(machine, now);
   }
 
+  /** The size of the last snapshot that this member has made. */
+  get lastBytes(): number {
+    return this.#lastBytes;
+  }
+
+  /** How much of the snapshot in progress is written. */
+  get writtenBytes(): number {
+    return this.#saving?.bytes ?? 0;
+  }
+
   get isBusy(): boolean {
     return this.#saving !== undefined || this.#received !== undefined;
   }

@@ -1,4 +1,5 @@
 import type { Disk, DiskFile } from '../../ports.ts';
+import { measureRoom } from '../disk-room.ts';
 import { asError } from '../errors.ts';
 import { segmentName } from './segment.ts';
 
@@ -18,7 +19,8 @@ export interface PreparedSegment {
  */
 export class SegmentFiller {
   readonly #disk: Disk;
-  readonly #segmentBytes: number;
+  readonly #segmentBytesMax: number;
+  #segmentBytes: number;
   readonly #onChange: () => void;
   #ready: PreparedSegment | undefined;
   #failure: Error | undefined;
@@ -28,9 +30,10 @@ export class SegmentFiller {
   /**
    * @param onChange is called when a segment is ready, when its preparation has failed, and when closing is complete.
    */
-  constructor(disk: Disk, segmentBytes: number, onChange: () => void) {
+  constructor(disk: Disk, segmentBytesMax: number, onChange: () => void) {
     this.#disk = disk;
-    this.#segmentBytes = segmentBytes;
+    this.#segmentBytesMax = segmentBytesMax;
+    this.#segmentBytes = segmentBytesMax;
     this.#onChange = onChange;
   }
 
@@ -40,6 +43,11 @@ export class SegmentFiller {
 
   get failure(): Error | undefined {
     return this.#failure;
+  }
+
+  /** The size of the latest segment. */
+  get segmentBytes(): number {
+    return this.#segmentBytes;
   }
 
   get busy(): boolean {
@@ -61,6 +69,7 @@ export class SegmentFiller {
   prepare(sequence: number): void {
     if (this.#filling || this.#ready !== undefined || this.#closed) return;
     this.#filling = true;
+    this.#segmentBytes = measureRoom(this.#disk, this.#segmentBytesMax).segmentBytes;
     this.#failure = undefined;
     const temporary = segmentName(sequence) + fillerSuffix;
     const create = (error?: Error): void => {

@@ -2,6 +2,7 @@ import { assert } from '../../core/base/assert.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
 import { doubling, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
 import type { Disk, DiskFile } from '../../ports.ts';
+import { type DiskRoom, measureRoom } from '../disk-room.ts';
 import { frameBytes } from '../frame.ts';
 import type { StorageIdentity } from '../identity.ts';
 import { Batch, type LogPoint } from './batch.ts';
@@ -11,7 +12,7 @@ import { segmentHeaderBytes, segmentName } from './segment.ts';
 import { type PreparedSegment, SegmentFiller } from './segment-filler.ts';
 
 export interface WalOptions {
-  /** Size of a segment file; default 64 MiB. */
+  /** Size of a segment file if the disk is large enough; default 64 MiB. */
   readonly segmentBytes?: number;
   /** Maximum size of a write; default 8 MiB. A larger entry has its own write. */
   readonly batchBytesMax?: number;
@@ -99,7 +100,18 @@ export class Wal {
 
   /** The free space of the disk that would be left after one more segment. */
   get spareBytes(): number {
-    return (this.#disk.freeBytes?.() ?? Infinity) - this.#segmentBytes;
+    return (this.#disk.freeBytes?.() ?? Infinity) - this.#filler.segmentBytes;
+  }
+
+  measureRoom(): DiskRoom {
+    return measureRoom(this.#disk, this.#segmentBytes);
+  }
+
+  /** While this returns true, the log begins no new segment. {@link resume} makes it ask again. */
+  waitsForRoom: () => boolean = () => false;
+
+  resume(): void {
+    this.#startNext();
   }
 
   /** Call `openWal` or `createWal` instead. */
@@ -115,10 +127,7 @@ export class Wal {
     this.#seed = checksumSeed(identity);
     this.#onFailure = options.onFailure;
     this.#monotonicMs = options.monotonicMs;
-    this.#batchBytesMax = Math.min(
-      options.batchBytesMax ?? 8 * mebibyte,
-      segmentBytes - segmentHeaderBytes,
-    );
+    this.#batchBytesMax = options.batchBytesMax ?? 8 * mebibyte;
     const { active } = start;
     this.#active = active;
     this.#older = [...start.older];
@@ -226,9 +235,12 @@ export class Wal {
     return Math.max(index, ...this.#older.slice(0, last + 1).map(({ indexMax }) => indexMax));
   }
 
-  /** Deletes the segments that contain only entries up to `index`. */
-  release(index: number, done: () => void = () => {}): void {
-    if (this.#isClosed) return;
+  get isReleasing(): boolean {
+    return this.#releasing > 0;
+  }
+
+  /** Returns how many segments {@link release} would delete. */
+  releasable(index: number): number {
     let count = 0;
     for (const { sequence, indexMax } of this.#older) {
       // The hard state in this segment is still needed until the header of the next segment, which contains it, is
@@ -236,7 +248,13 @@ export class Wal {
       if (indexMax > index || sequence >= this.#durable.sequence) break;
       count++;
     }
-    const released = this.#older.splice(0, count);
+    return count;
+  }
+
+  /** Deletes the segments that contain only entries up to `index`. */
+  release(index: number, done: () => void = () => {}): void {
+    if (this.#isClosed) return;
+    const released = this.#older.splice(0, this.releasable(index));
     if (released.length === 0) {
       done();
       return;
@@ -255,12 +273,14 @@ export class Wal {
   close(done: () => void = () => {}): void {
     assert(this.#closing === undefined, 'the log is already closed');
     this.#closing = done;
+    this.resume();
     this.#closeIfIdle();
   }
 
   #openBatch(bytes: number): Batch {
     const open = this.#queue.at(-1);
-    if (open !== undefined && (open.isEmpty || open.length + bytes <= this.#batchBytesMax)) {
+    const bytesMax = Math.min(this.#batchBytesMax, this.#filler.segmentBytes - segmentHeaderBytes);
+    if (open !== undefined && (open.isEmpty || open.length + bytes <= bytesMax)) {
       return open;
     }
     const batch = new Batch(this.#last, this.#spares.pop());
@@ -345,6 +365,7 @@ export class Wal {
    * is.
    */
   #startSegment(): boolean {
+    if (this.#closing === undefined && this.waitsForRoom()) return false;
     const prepared = this.#filler.take();
     const next = this.#active.sequence + 1;
     if (prepared === undefined) {

@@ -1,0 +1,20 @@
+import type { Disk } from '../ports.ts';
+
+const mebibyte = 1024 * 1024;
+/** The log is released in whole segments, so a small disk needs small ones. */
+const segmentsPerDisk = 32;
+
+export interface DiskRoom {
+  readonly freeBytes: number;
+  /** The free space and the files of the member. */
+  readonly totalBytes: number;
+  /** The size of a new log segment. */
+  readonly segmentBytes: number;
+}
+
+export function measureRoom(disk: Disk, segmentBytesMax: number): DiskRoom {
+  const freeBytes = disk.freeBytes?.() ?? Infinity;
+  const totalBytes = freeBytes + (disk.usedBytes?.() ?? 0);
+  const mebibytes = Math.max(1, Math.floor(totalBytes / segmentsPerDisk / mebibyte));
+  return { freeBytes, totalBytes, segmentBytes: Math.min(segmentBytesMax, mebibytes * mebibyte) };
+}
