@@ -82,6 +82,7 @@ export const processIo: Io = {
 
 /** Node aborts at its exit if it cannot restore the settings of a terminal that was closed. */
 function replaceClosedTerminals(): void {
+  if (process.platform === 'win32') return;
   for (const fd of [0, 1, 2]) {
     if (!fstatSync(fd).isCharacterDevice() || isatty(fd)) continue;
     closeSync(fd);

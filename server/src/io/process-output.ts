@@ -128,7 +128,8 @@ export const standardError = new ProcessOutput(2);
 
 /** A blocked write would also block the exit of the process. Returns a descriptor that reports EAGAIN instead. */
 function openWithoutBlocking(fd: 1 | 2): number {
-  if (isatty(fd) || fstatSync(fd).isFIFO()) {
+  // Only Linux opens the file anew. macOS duplicates the descriptor, and Windows has no such path.
+  if (process.platform === 'linux' && (isatty(fd) || fstatSync(fd).isFIFO())) {
     try {
       // Child processes share the descriptor `fd`, and Node lets it block again when it starts them.
       return openSync(`/dev/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK);
