@@ -5,6 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { connect, createServer, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { openApis } from '../../test/support/apis.ts';
+import { onLinux } from '../../test/support/on-linux.ts';
 import { TcpPeerNetwork } from '../src/io/tcp-peer-network.ts';
 
 /** Lets each host name resolve to these IPv4 addresses. */
@@ -27,7 +28,9 @@ async function listening(t: TestContext, host: string): Promise<Server & { port:
   return Object.assign(server, { port: bound.port });
 }
 
-test('every port listens on all addresses of a host name', async (t) => {
+const linux = onLinux('127.0.0.2');
+
+test('every port listens on all addresses of a host name', linux, async (t) => {
   // This machine does not have the last address.
   resolveTo(t, '127.0.0.1', '127.0.0.1', '127.0.0.2', '192.0.2.1');
   const { apis } = await openApis(t, { listen: 'both.test:0' });
@@ -51,7 +54,7 @@ test('every port listens on all addresses of a host name', async (t) => {
   }
 });
 
-test('a port that another process uses on one of the addresses is refused', async (t) => {
+test('a port that another process uses on one of the addresses is refused', linux, async (t) => {
   const { port } = await listening(t, '127.0.0.2');
   resolveTo(t, '127.0.0.1', '127.0.0.2');
   await assert.rejects(openApis(t, { listen: `both.test:${port}` }), /is already in use/);

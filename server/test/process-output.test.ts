@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { onLinux } from '../../test/support/on-linux.ts';
 
 const start = `
 import { standardOutput } from '@lockstep/server/process-output';
@@ -18,6 +19,8 @@ process.stdin.resume();
 `;
 
 const packageDirectory = fileURLToPath(new URL('..', import.meta.url));
+
+const linux = onLinux('prlimit');
 
 test('lines above the limit are dropped, and their number is reported when the reader continues', async (t) => {
   const child = spawn(process.execPath, ['--input-type=module', '--eval', writesMuch], {
@@ -60,7 +63,7 @@ process.stdin.on('data', (text) => {
 });
 `;
 
-test('a line that was written in part stays a line of its own', async (t) => {
+test('a line that was written in part stays a line of its own', linux, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-output-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'log');

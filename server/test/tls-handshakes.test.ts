@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { openApis } from '../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../test/support/certificates.ts';
+import { onLinux } from '../../test/support/on-linux.ts';
 import { turn } from '../../test/support/turn.ts';
 import { apiLimits, openPort } from '../src/api/connections/listen.ts';
 import { https } from './support/tls-calls.ts';
@@ -48,7 +49,9 @@ async function version(socket: TLSSocket): Promise<string> {
   return String((await once(socket, 'data'))[0]).slice(0, 12);
 }
 
-test('a client may connect to two addresses from the same local port', async (t) => {
+const linux = onLinux('127.0.0.2');
+
+test('a client may connect to two addresses from the same local port', linux, async (t) => {
   const { ca, port, otherPort } = await open(t, { firstRequestMs: 300 });
   const first = await tcp(t, port);
   const { localPort = 0 } = first;
@@ -60,7 +63,7 @@ test('a client may connect to two addresses from the same local port', async (t)
   for (const socket of both) assert.equal(await version(socket), 'HTTP/1.1 200');
 });
 
-test('idle connections do not block new TLS clients', async (t) => {
+test('idle connections do not block new TLS clients', linux, async (t) => {
   const { ca, port } = await open(t, { handshakesMax: 2 });
   const silent = [await tcp(t, port), await tcp(t, port), await tcp(t, port)];
   assert.equal((await https(port, '/version', { ca })).status, 200);
@@ -68,20 +71,24 @@ test('idle connections do not block new TLS clients', async (t) => {
   assert.ok(!silent[2]?.closed, 'the oldest connections are closed first');
 });
 
-test('a new client over the handshake limit replaces an idle connection, or the oldest handshake if there is none', async (t) => {
-  const { ca, port } = await open(t, { handshakesMax: 2 });
-  const begun = await tcp(t, port);
-  begun.write(hello);
-  const silent = await tcp(t, port);
-  // Let the server read the first bytes before the next client connects.
-  for (let turns = 0; turns < 10; turns++) await turn();
-  assert.equal((await https(port, '/version', { ca })).status, 200);
-  await closed(silent);
-  const later = await tcp(t, port);
-  later.write(hello);
-  for (let turns = 0; turns < 10; turns++) await turn();
-  assert.ok(!begun.closed);
-  assert.equal((await https(port, '/version', { ca })).status, 200);
-  await closed(begun);
-  assert.ok(!later.closed);
-});
+test(
+  'a new client over the handshake limit replaces an idle connection, or the oldest handshake if there is none',
+  linux,
+  async (t) => {
+    const { ca, port } = await open(t, { handshakesMax: 2 });
+    const begun = await tcp(t, port);
+    begun.write(hello);
+    const silent = await tcp(t, port);
+    // Let the server read the first bytes before the next client connects.
+    for (let turns = 0; turns < 10; turns++) await turn();
+    assert.equal((await https(port, '/version', { ca })).status, 200);
+    await closed(silent);
+    const later = await tcp(t, port);
+    later.write(hello);
+    for (let turns = 0; turns < 10; turns++) await turn();
+    assert.ok(!begun.closed);
+    assert.equal((await https(port, '/version', { ca })).status, 200);
+    await closed(begun);
+    assert.ok(!later.closed);
+  },
+);

@@ -8,7 +8,7 @@ import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { connectionsTo } from './connections.ts';
 
 test('the kernel lists a connection to a port, also of a service that no longer listens', {
-  skip: process.platform !== 'linux',
+  skip: process.platform !== 'linux' && 'the agent needs Linux',
 }, async (t) => {
   const server = createServer().listen(0);
   await once(server, 'listening');

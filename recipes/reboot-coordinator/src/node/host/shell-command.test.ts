@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { onLinux } from '../../../../../test/support/on-linux.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { failureOf, firstLine, runProgram, runShell } from './shell-command.ts';
 
@@ -22,6 +23,8 @@ function runningWith(word: string): string[] {
 /** Returns a unique argument for `sleep`, by which its process can be found. */
 let sleepers = 0;
 const ownSleep = (): string => `${600 + ++sleepers}.${process.pid}`;
+
+const linux = onLinux('/proc');
 
 test('runShell returns the exit code and the output', async () => {
   const end = await runShell('echo one; echo two; echo wrong >&2; exit 3', patient);
@@ -65,7 +68,7 @@ test('failureOf removes control characters from the output', async () => {
   assert.equal(failureOf(end), 'exit code 1: a [31mred b c');
 });
 
-test('a command is terminated with all its child processes at the timeout', async () => {
+test('a command is terminated with all its child processes at the timeout', linux, async () => {
   const seconds = ownSleep();
   const line = `sleep ${seconds} & (sleep ${seconds}) & sleep ${seconds}`;
   const end = await runShell(line, { timeoutMs: 50 });
@@ -73,7 +76,7 @@ test('a command is terminated with all its child processes at the timeout', asyn
   assert.deepEqual(runningWith(seconds), []);
 });
 
-test('a process group that ignores SIGTERM is killed after the grace period', async (t) => {
+test('a process group that ignores SIGTERM is killed after the grace period', linux, async (t) => {
   const pipe = new FakeRoot(t).pipe('ready');
   const seconds = ownSleep();
   const controller = new AbortController();
@@ -89,17 +92,21 @@ test('a process group that ignores SIGTERM is killed after the grace period', as
   assert.deepEqual(runningWith(seconds), []);
 });
 
-test('a child process that ignores SIGTERM is killed after its shell has exited', async (t) => {
-  const pipe = new FakeRoot(t).pipe('ready');
-  const seconds = ownSleep();
-  const controller = new AbortController();
-  const line = `(trap '' TERM; echo ready > ${pipe}; sleep ${seconds}; true) & wait`;
-  const ended = runShell(line, { ...patient, graceMs: 50, signal: controller.signal });
-  await readFile(pipe);
-  controller.abort();
-  await ended;
-  assert.deepEqual(runningWith(seconds), []);
-});
+test(
+  'a child process that ignores SIGTERM is killed after its shell has exited',
+  linux,
+  async (t) => {
+    const pipe = new FakeRoot(t).pipe('ready');
+    const seconds = ownSleep();
+    const controller = new AbortController();
+    const line = `(trap '' TERM; echo ready > ${pipe}; sleep ${seconds}; true) & wait`;
+    const ended = runShell(line, { ...patient, graceMs: 50, signal: controller.signal });
+    await readFile(pipe);
+    controller.abort();
+    await ended;
+    assert.deepEqual(runningWith(seconds), []);
+  },
+);
 
 test('a terminated command can clean up, and has no exit code even when it exits with 0', async (t) => {
   const root = new FakeRoot(t);

@@ -6,7 +6,7 @@ import { installCommand } from './install-command.ts';
 import { LinuxInstaller } from './linux-installer.ts';
 
 const facts = { id: 'a', group: 'web', grant: '7', reason: '', packages: ['nginx=2'] };
-const onLinux = { skip: process.platform !== 'linux' };
+const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** Returns the installer of an agent that has just started in this boot. */
 function installerOf(root: FakeRoot, line: string, boot = 'boot-1') {

@@ -11,7 +11,7 @@ import { switchTrialsOff, switchTrialsOn, whyNoTrials } from './grub-settings.ts
 const [old, next] = ['6.1.0-58-amd64', '6.1.0-59-amd64'];
 const emptyBlock = '# GRUB Environment Block\nrecordfail=1\n'.padEnd(1024, '#');
 const facts = { id: 'a', group: 'web', grant: '1', reason: '' };
-const onLinux = { skip: process.platform !== 'linux' };
+const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** A host on the old kernel, with the new one installed. */
 function debian(t: TestContext) {
