@@ -67,6 +67,8 @@ async function keepOwner(file: FileHandle, { uid, gid }: Stats): Promise<void> {
 }
 
 export async function syncDirectory(directory: string): Promise<void> {
+  // Windows cannot sync a directory, but NTFS journals directory changes.
+  if (process.platform === 'win32') return;
   const handle = await open(directory, 'r');
   await handle.sync().finally(() => handle.close());
 }
