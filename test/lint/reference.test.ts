@@ -1,21 +1,31 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { folder, referencePages } from '../reference/pages.ts';
+// The libraries are read from the build.
+import '../support/built-command.ts';
 import { read } from './sources.ts';
 
-for (const [name, text] of await referencePages()) {
+const pages = await referencePages();
+
+for (const [name, text] of pages) {
   test(`${folder}/${name} is up to date`, () => {
     const renewed = read(`${folder}/${name}`) === text;
     assert.ok(renewed, `${folder}/${name} differs from the code: run "npm run generate:reference"`);
   });
 }
 
-test('the pages of the reference are complete', async () => {
-  const pages = await referencePages();
+test('the pages of the reference are complete', () => {
   const rowsOf = (name: string): number => pages.get(name)?.match(/^\| `/gm)?.length ?? 0;
   assert.ok(rowsOf('settings.md') > 40 && rowsOf('metrics.md') > 40 && rowsOf('errors.md') > 100);
   for (const [name, text] of pages) {
     const empty = text.split('\n').filter((line) => /\| (undefined)? ?\|$/.test(line));
     if (name !== 'errors.md') assert.deepEqual(empty, [], name);
   }
+});
+
+test('the reference of the libraries has comments and members, but no old or inner names', () => {
+  const text = `${pages.get('libraries/client.md')}${pages.get('libraries/locks.md')}`;
+  assert.match(text, /\*\/\nclass Mutex extends Lockable \{\n {2}readonly name: string;/);
+  assert.match(text, /assertHeld/);
+  assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|claimsOf|#private|@deprecated/);
 });

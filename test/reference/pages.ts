@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { documentText } from '../system/etcd-compatibility/document.ts';
 import { commandsPage } from './commands.ts';
 import { errorsPage } from './errors.ts';
+import { libraryPages } from './libraries.ts';
 import { logEventsPage, metricsPage } from './metrics.ts';
 import { settingsPage } from './settings.ts';
 
@@ -17,5 +18,6 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     ['log-events.md', logEventsPage()],
     ['errors.md', await errorsPage(clientErrors)],
     ['etcd-compatibility.md', documentText()],
+    ...libraryPages(),
   ]);
 }

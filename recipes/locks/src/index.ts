@@ -12,7 +12,10 @@ export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './holder
 export { Lock, type LockEnd, type Ownership } from './lock.ts';
 export { type AcquireOptions, Lockable, type RunOptions, type TryOptions } from './lockable.ts';
 export { inspectMutex, Mutex } from './mutex.ts';
-export { checkedName } from './name.ts';
+export {
+  /** @deprecated Not meant for applications. */
+  checkedName,
+} from './name.ts';
 export {
   inspectRwLock,
   type ReadLocks,

@@ -5,6 +5,8 @@ import { API, type Checker, type Symbol as Declared, SymbolFlags } from 'typescr
 export interface DeclaredExport {
   readonly name: string;
   readonly symbol: Declared;
+  /** The name in the list of exports, which may have a comment of its own. */
+  readonly exported: Declared;
   /** False for a class that is exported with `export type`. */
   readonly isValue: boolean;
 }
@@ -56,6 +58,7 @@ function exportsOf(checker: Checker, module: Declared): DeclaredExport[] {
   return checker.getExportsOfModule(module).map((symbol) => ({
     name: symbol.name,
     symbol: originalOf(checker, symbol),
+    exported: symbol,
     isValue: values.has(symbol.name),
   }));
 }

@@ -1,0 +1,99 @@
+/** The reference of the libraries, from the declarations of the build. */
+import { type Node, SyntaxKind } from 'typescript/unstable/ast';
+import { type DeclaredExport, readDeclarations } from '../released/surface/declarations.ts';
+import { code, page, table } from './markdown.ts';
+
+/** The entry points for applications, and what they are for. */
+const libraries = {
+  client: 'keys, watches, transactions, sessions and live configuration',
+  locks: 'mutexes, read-write locks and semaphores',
+  election: 'elections and scheduled jobs',
+  rendezvous: 'groups and barriers',
+  redis: 'a replacement for Redlock, fencing, and a mirror of keys',
+  'reboot-coordinator': 'the coordinator and the agent of reboots',
+  server: 'a member within your process',
+  'server/testing': 'a cluster in virtual time, for your tests',
+};
+
+const hiddenTag = /@(deprecated|internal)\b/;
+
+/** Returns an index, and a page for each library, by file name. */
+export function libraryPages(): [string, string][] {
+  const names = Object.keys(libraries);
+  const fileOf = (name: string): string => `libraries/${name.replace('/', '-')}.md`;
+  const rows = Object.entries(libraries).map(([name, use]) => [
+    `[${code(`lockstep/${name}`)}](${fileOf(name)})`,
+    use,
+  ]);
+  const index = page(
+    '# Libraries',
+    'These pages are generated from the types and comments that your editor shows. They leave out old names, which keep working.',
+    table(['import from', 'for'], rows),
+  );
+  return readDeclarations(
+    names.map((name) => `@lockstep/${name}`),
+    (found) => [
+      ['libraries.md', index],
+      ...names.map((name): [string, string] => {
+        const exports = found.get(`@lockstep/${name}`);
+        if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
+        return [fileOf(name), libraryPage(name, exports)];
+      }),
+    ],
+  );
+}
+
+function libraryPage(library: string, exports: readonly DeclaredExport[]): string {
+  const shown = exports.filter(isForApplications).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const values = shown.filter(({ isValue }) => isValue);
+  return page(
+    `# ${code(`lockstep/${library}`)}`,
+    values.map(({ name }) => `[${name}](#${name.toLowerCase()})`).join(', '),
+    '## Classes, functions and constants',
+    ...values.map(sectionOf),
+    '## Types',
+    ...shown.filter(({ isValue }) => !isValue).map(sectionOf),
+  );
+}
+
+function isForApplications({ symbol, exported }: DeclaredExport): boolean {
+  return ![...nodesOf(symbol), ...nodesOf(exported)].some(hasHiddenTag);
+}
+
+function sectionOf({ name, symbol }: DeclaredExport): string {
+  const text = nodesOf(symbol)
+    .map(publicText)
+    .join('\n')
+    .replace(/^(export )?(declare )?/gm, '')
+    .replace(/\{@link ([^}]+)\}/g, '`$1`')
+    .replace(/\bimport\(["'][^)]+\)\./g, '')
+    .replace(/^( {4})+/gm, (indent) => indent.slice(indent.length / 2));
+  return `### ${name}\n\n\`\`\`typescript\n${text}\n\`\`\``;
+}
+
+/** The comment of a constant belongs to its statement. */
+function nodesOf({ declarations }: DeclaredExport['symbol']): Node[] {
+  return declarations
+    .flatMap((declaration) => declaration.resolve() ?? [])
+    .map((node) => (node.kind === SyntaxKind.VariableDeclaration ? node.parent.parent : node));
+}
+
+/** Returns a declaration with its own comment, and without the members that applications do not use. */
+function publicText(node: Node): string {
+  const { members = [] } = node as { members?: readonly Node[] };
+  let text = node.getText();
+  for (const member of members) {
+    const isInner = /^(#|private |protected |(\w+ )?\[(?!Symbol\.)\w+\])/.test(member.getText());
+    if (isInner || hasHiddenTag(member)) text = text.replace(member.getFullText(), '');
+  }
+  return `${commentOf(node)}\n${text}`.trim();
+}
+
+function hasHiddenTag(node: Node): boolean {
+  return hiddenTag.test(commentOf(node));
+}
+
+function commentOf(node: Node): string {
+  const before = node.getFullText().slice(0, -node.getText().length);
+  return before.match(/\/\*\*[\s\S]*?\*\//g)?.at(-1) ?? '';
+}
