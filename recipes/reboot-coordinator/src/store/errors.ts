@@ -22,5 +22,6 @@ export function troubleText(
       ? `${message}: start this process again with another user or password`
       : `${message}: the store requires a login, start this process again with a user`;
   }
-  return error instanceof DeniedError ? `${message}: the user needs ${rights}` : message;
+  // The error names the key, which differs with each attempt; logs drop only equal sentences.
+  return error instanceof DeniedError ? `permission denied: the user needs ${rights}` : message;
 }
