@@ -69,6 +69,8 @@ test('a renamed folder keeps its schema', async (t) => {
   await run('rename', 'a', 'b', '--yes');
   assertPrints(await run('schema', 'list'), 'b/\n');
   assertEnds(await run('put', 'b/replicas', 'many'), 1, /must be integer/);
+  for (const folder of ['a/', 'b/']) await run('revert', folder, '--change', '4', '--yes');
+  assertPrints(await run('schema', 'list'), 'a/\n');
 });
 
 test('import --delete leaves a held lock alone, and needs --all-keys for an empty prefix', async (t) => {
@@ -101,7 +103,7 @@ test('only its owner may read a new export', async (t) => {
   assertPrints(await run('export', 'a', path, '--upcase'), '');
   assert.deepEqual(
     [readFileSync(path, 'utf8'), statSync(path).mode & 0o777],
-    ["PASSWORD='secret'\n", 0o600],
+    ['PASSWORD=secret\n', 0o600],
   );
 });
 
@@ -117,19 +119,23 @@ test('a section fills in an empty default, and a mistyped prefix beside defaults
     resources: { cpu: 2 },
     proxy: { port: 1 },
   });
+  const good = readFileSync(path, 'utf8');
+  assertEnds(await files('wbe'), 1, /"wbe\/"; the files stay as they are/);
+  assert.equal(readFileSync(path, 'utf8'), good);
+  rmSync(path);
   assert.match(
     (await files('wbe')).stderr,
     /no key begins with "wbe\/", so only the defaults are written/,
   );
+  await pipe('yaml', 'proxy: 1', 'common', '--yes');
+  assert.equal((await files('wbe')).exitCode, 0);
+  assert.equal(JSON.parse(readFileSync(path, 'utf8')).proxy, 1);
 });
 
 test('a large change whose response is lost has its revision all the same', async (t) => {
   const { member, pipe } = await start(t);
-  // The command first tries its right to write types, and then the size of the change.
-  const rehearsed = member
-    .next('kv.txn')
-    .then(() => member.next('kv.txn'))
-    .then(() => member.swallowNext('kv.txn'));
+  // The command first tries the size of the change.
+  const rehearsed = member.next('kv.txn').then(() => member.swallowNext('kv.txn'));
   const document = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`k${at}`, at]));
   const importing = pipe('json', JSON.stringify(document), 'a', '--yes', '--keys-only');
   await rehearsed;
@@ -148,13 +154,54 @@ test('a value of a .env file that begins with "#" is refused, because readers di
   );
 });
 
-test('an import says when it makes a name both a value and a section', async (t) => {
-  const { pipe } = await start(t);
-  await pipe('json', '{"db": "url"}', 'a', '--yes');
-  assert.match(
-    (await pipe('json', '{"db": {"host": "h"}}', 'a', '--yes')).stderr,
-    /no place for a\/db/,
-  );
+test('no command makes a name both a value and a section', async (t) => {
+  const { pipe, run, member } = await start(t);
+  await pipe('yaml', '{db: url, tls: {verify: false}}', 'a', '--yes');
+  await pipe('yaml', '{tls: false}', 'b', '--yes');
+  for (const { exitCode, stderr } of [
+    await pipe('yaml', '{db: {host: h}}', 'a', '--yes'),
+    await pipe('yaml', '{host: h}', 'a/db', '--yes'),
+    await run('copy', 'b', 'a', '--yes'),
+    await run('copy', 'b/tls', 'a/tls', '--exact', '--yes'),
+  ]) {
+    assert.match(stderr, /would be both a value and a section/);
+    assert.deepEqual([exitCode, member.store.revision], [1, 3]);
+  }
+});
+
+test('import --delete deletes a section that version 1.1 has left below a value', async (t) => {
+  const { pipe, run, member } = await start(t);
+  for (const file of ['{tls: false}', '{tls: {cert: x}}']) {
+    await run('del', 't/', '--prefix');
+    member.put('t/tls/verify', 'false');
+    member.put('t/tls', 'false');
+    member.put('t/.lockstep-document', '{"indent":"  ","shape":{"tls":0}}');
+    await pipe('yaml', file, 't', '--delete', '--yes');
+    assert.deepEqual(await member.pairs({ key: 't/tls/verify' }), []);
+  }
+});
+
+test('another order of names is a difference', async (t) => {
+  const { pipe, run } = await start(t);
+  await pipe('yaml', '{admin: deny, all: allow}', 's', '--yes');
+  await pipe('yaml', '{all: allow, admin: deny}', 'p', '--yes');
+  const { exitCode, stdout } = await run('copy', 's', 'p', '--check');
+  assert.match(`${stdout}`, /^~ p\/: another order of names$/m);
+  assert.equal(exitCode, 5);
+});
+
+test('text from JSON does not take the place of a word without quotes', async (t) => {
+  const { pipe, run } = await start(t);
+  await pipe('yaml', '{country: NO}', 'w', '--yes');
+  await pipe('json', '{"country": "no"}', 'w', '--yes');
+  assertPrints(await run('export', 'w', '--format', 'yaml'), 'country: "no"\n');
+});
+
+test('put warns if its input is empty', async (t) => {
+  const { run } = await start(t);
+  const { exitCode, stderr } = await run('put', 'a');
+  assert.match(stderr, /the input is empty/);
+  assert.deepEqual([exitCode, (await run('put', 'a', '')).stderr], [0, '']);
 });
 
 test('undoing a change also undoes its types, and none of a later change', async (t) => {
@@ -282,7 +329,7 @@ test('defaults give the same settings in a flat file and in a directory as in a 
   await write('all');
   assert.deepEqual(
     ['env', 'all/proxy', 'all/res/cpu'].map((name) => readFileSync(join(folder, name), 'utf8')),
-    ["PROXY='null'\nRES_CPU='1'\n", 'null', '1'],
+    ['PROXY=null\nRES_CPU=1\n', 'null', '1'],
   );
 });
 
@@ -312,8 +359,8 @@ describe('with users', () => {
     const load = (folder: string, user: string, document: object) =>
       pipe('json', JSON.stringify(document), folder, '--yes', '--user', `${user}:secret`);
     for (const [user, db] of [
-      ['db', { port: 5, pin: 2, deep: { n: 1 } }],
-      ['db', { port: '7', pin: 2, deep: { n: '1' } }],
+      ['db', { port: 6, pin: 2, deep: { n: 2 } }],
+      ['db', { port: '7', pin: 2, deep: { n: '2' } }],
       ['root', { port: 7, pin: '2', deep: { n: 1 } }],
     ] as const) {
       await (user === 'db' ? load('p/db', user, db) : load('p', user, { db, name: 'x' }));
@@ -323,7 +370,7 @@ describe('with users', () => {
     }
   });
 
-  test('a user who cannot read the types changes none of the values that it leaves alone', async (t) => {
+  test('a user who cannot read the types is refused until it may, and then changes only one value', async (t) => {
     const as = (user: string, words: string[], input?: string) =>
       lockstep([...words, '--user', `${user}:secret`], { env: member.env, input });
     const read = async (folder: string, format: string) =>
@@ -331,34 +378,33 @@ describe('with users', () => {
     const doubt = /may not read p\/.lockstep-document/;
     const file = (port: number) =>
       `db:\n  pin: "1234"\n  port: ${port}\n  tls: yes\n  v: "1.10"\nname: x\n`;
-    for (const format of ['json', 'yaml', 'env']) {
-      await as('root', ['del', 'p/', '--prefix']);
-      await as('root', ['import', '-', 'p', '--format', 'yaml', '--yes'], file(5));
-      for (const port of [6, 7]) {
-        const { stdout, stderr } = await as('db', ['export', 'p/db', '--format', format]);
-        if (format !== 'env') assert.match(stderr, doubt);
-        const edited = `${stdout}`.replace(String(port - 1), String(port));
-        const added = format === 'env' ? 'added=a\n' : '';
-        await as('db', ['import', '-', 'p/db', '--format', format, '--yes'], edited + added);
-        await as('db', ['del', 'p/db/added']);
-        assert.equal(await read('p', 'yaml'), file(port), format);
-        assert.equal(JSON.parse(await read('p/db', 'json')).pin, '1234');
-      }
-    }
     const root = new Client({
       endpoints: member.env.LOCKSTEP_ENDPOINTS,
       auth: { name: 'root', password: 'secret' },
     });
     t.after(() => root.close());
-    const { revision } = (await root.range('p/name')).header;
-    await as('root', ['put', 'p/db/v', '2']);
-    assert.match(
-      (await as('db', ['revert', 'p/db', '--rev', `${revision}`, '--yes'])).stderr,
-      doubt,
-    );
+    const auth = new Auth(root);
+    for (const format of ['json', 'yaml', 'env']) {
+      await root.delete({ prefix: 'p/' });
+      await as('root', ['import', '-', 'p', '--format', 'yaml', '--yes'], file(5));
+      const edit = async () => {
+        const { stdout } = await as('db', ['export', 'p/db', '--format', format]);
+        return as(
+          'db',
+          ['import', '-', 'p/db', '--format', format, '--yes'],
+          `${stdout}`.replace('5', '6'),
+        );
+      };
+      assertEnds(await edit(), 1, doubt);
+      assert.equal(await read('p', 'yaml'), file(5), format);
+      await auth.grantPermission('db', 'read', 'p/.lockstep-document');
+      await edit();
+      assert.equal(await read('p', 'yaml'), file(6), format);
+      await auth.revokePermission('db', 'p/.lockstep-document');
+    }
   });
 
-  test('a user of sections keeps the types of what it moves and undoes, or is warned', async (t) => {
+  test('a user of sections keeps the types of what it moves and undoes, or is refused', async (t) => {
     const as = (user: string, words: string, input?: string) =>
       lockstep([...words.split(' '), '--user', `${user}:secret`], { env: member.env, input });
     const load = (user: string, folder: string, document: object) =>
@@ -382,7 +428,7 @@ describe('with users', () => {
     const doubt = /may not read q\/.lockstep-document/;
     assert.match((await as('db', 'export q/a')).stderr, doubt);
     assert.match((await as('db', 'copy q/a q/b --yes')).stderr, doubt);
-    assert.equal((await read()).b.tls, false);
+    assert.deepEqual((await read()).b, { tls: 'auto' });
 
     await auth.grantPermission('db', 'read', 'q/.lockstep-document');
     await start();

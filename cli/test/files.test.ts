@@ -206,7 +206,7 @@ test('files stay if the store has lost its data, and are deleted with the last k
     assert.equal(lost.exitCode, 1);
     assert.match(lost.stderr, /no key begins with "config\/"; the files stay as they are/);
   }
-  assert.deepEqual([read(home, 'a'), read(home, 'app.env')], ['3', "a='3'\n"]);
+  assert.deepEqual([read(home, 'a'), read(home, 'app.env')], ['3', 'a=3\n']);
   const json = [join(home, 'empty.json'), '--format', 'json', '--once'];
   for (const args of [json, json]) {
     const { exitCode, stderr } = await run(...args, '--endpoints', empty.address);
@@ -214,6 +214,66 @@ test('files stay if the store has lost its data, and are deleted with the last k
   }
   member.delete({ key: 'config/a' });
   assert.equal((await run(home, '--once')).stdout.toString(), 'deleted a\n');
+});
+
+test('files stay if a store with another history has passed their revision, or has only leased keys', async (t) => {
+  const { member, home, run, follow } = await start(t);
+  const empty = await FakeMember.start();
+  t.after(() => empty.stop());
+  [member.historyId, empty.historyId] = ['1', '2'];
+  member.put('config/host', 'a');
+  for (let count = 0; count < 9; count++) empty.put('other', '');
+  const running = follow(home, '--endpoints', `${member.address},${empty.address}`);
+  await running.seen('wrote host');
+  await member.stop();
+  await running.said('the files stay as they are');
+  running.stop('SIGINT');
+  await running.done;
+  await using client = new Client({ endpoints: empty.address });
+  await client.put('config/address', '', { lease: (await client.leases.grant({ ttl: 60 })).id });
+  assert.equal((await run(home, '--once', '--endpoints', empty.address)).exitCode, 1);
+  assert.equal(read(home, 'host'), 'a');
+});
+
+test('a file that was equal from the start is deleted with its key', async (t) => {
+  const { member, home, run } = await start(t);
+  writeFileSync(join(home, 'revoked'), 'b');
+  member.put('config/revoked', 'b');
+  assert.equal((await run(home, '--once', '--', 'false')).exitCode, 0);
+  member.delete({ key: 'config/revoked' });
+  assert.equal(`${(await run(home, '--once')).stdout}`, 'deleted revoked\n');
+});
+
+test('files tries again if it cannot write its record', async (t) => {
+  const { member, home, follow } = await start(t);
+  member.put('config/a', '1');
+  const running = follow(home);
+  await running.seen('wrote a');
+  const record = join(home, '.lockstep-files.json');
+  rmSync(record);
+  mkdirSync(record);
+  member.put('config/b', '2');
+  await running.said(`cannot write ${record}`);
+  rmSync(record, { recursive: true });
+  await running.seen('wrote b');
+  running.stop('SIGINT');
+  assert.equal((await running.done).exitCode, 0);
+});
+
+test('an env file with needless quotes causes no reload', async (t) => {
+  const { member, home, run } = await start(t);
+  writeFileSync(join(home, 'a.env'), "A='1'\nB='a b'\n");
+  member.put('config/A', '1');
+  member.put('config/B', 'a b');
+  const { exitCode, stdout } = await run(
+    join(home, 'a.env'),
+    '--format',
+    'env',
+    '--once',
+    '--',
+    'false',
+  );
+  assert.deepEqual([exitCode, `${stdout}`], [0, '']);
 });
 
 test('after the store has lost its data, defaults do not take the place of the own values', async (t) => {
@@ -289,7 +349,7 @@ test('a command that does not end is reported', async (t) => {
   await running;
 });
 
-test('a file with --format leaves out a key that it cannot hold, until the key is mended', async (t) => {
+test('a file with --format keeps the last value of a key that it cannot hold, until the key is mended', async (t) => {
   const { member, home, run, follow } = await start(t);
   const file = join(home, 'app.env');
   const env = ['--format', 'env'];
@@ -298,17 +358,20 @@ test('a file with --format leaves out a key that it cannot hold, until the key i
   const { exitCode, stderr } = await run(file, ...env, '--once');
   assert.equal(exitCode, 1);
   assert.match(stderr, /cannot write config\/bad-name to the file: "bad-name" is not a variable/);
-  assert.deepEqual([readdirSync(home), read(home, 'app.env')], [['app.env'], "color='blue'\n"]);
+  assert.deepEqual([readdirSync(home), read(home, 'app.env')], [['app.env'], 'color=blue\n']);
   const running = follow(file, ...env);
   await running.said('bad-name');
   member.put('config/color', 'red');
   await running.seen('wrote app.env');
-  assert.equal(read(home, 'app.env'), "color='red'\n");
+  assert.equal(read(home, 'app.env'), 'color=red\n');
   member.put('config/color', 'it\'s "red"');
   await running.said('cannot write config/color');
+  member.put('config/size', '1');
+  await running.seen('wrote app.env\n'.repeat(2));
+  assert.equal(read(home, 'app.env'), 'color=red\nsize=1\n');
   member.put('config/color', 'green');
   await running.seen('wrote app.env\n'.repeat(3));
-  assert.equal(read(home, 'app.env'), "color='green'\n");
+  assert.equal(read(home, 'app.env'), 'color=green\nsize=1\n');
   running.stop('SIGTERM');
   await running.done;
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { AmbiguousError } from '@lockstep/client';
 import { GuardedWrite, planOf } from '@lockstep/editing';
 import { DocumentFile } from '@lockstep/editing/read';
 import { createTestCluster } from '@lockstep/server/testing';
@@ -37,3 +38,21 @@ for (const [what, isChanged] of [
     assert.equal(attempts, 2);
   });
 }
+
+test('a change conflicts with a new type in its folder, but not with a change of another section', async (t) => {
+  const cluster = await createTestCluster({ members: 1 });
+  t.after(() => cluster.close());
+  const client = cluster.client();
+  const planned = async (prefix: string, text: string): Promise<GuardedWrite> => {
+    const file = new DocumentFile(Buffer.from(text), 'yaml', prefix);
+    const comparison = await file.comparison(client, false, () => {});
+    return new GuardedWrite(client, await planOf(client, comparison, () => {}));
+  };
+  await (await planned('d/', '{a: {n: 1}, b: {n: 1}}')).run();
+  for (const write of [await planned('d/a/', 'm: 1'), await planned('d/b/', 'm: 1')])
+    await write.run();
+  const number = await planned('d/a/', 'n: 2');
+  await (await planned('d/a/', 'n: "1"')).run();
+  await assert.rejects(number.run(), /d\/a\/.lockstep-document was written/);
+  assert.equal(number.progress(new AmbiguousError('late')), 'the change may have been written');
+});

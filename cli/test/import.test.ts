@@ -218,7 +218,10 @@ test('import lists all files that it cannot import, and writes nothing', async (
   assert.match(outcome.stderr, /large: the file has 1572864 bytes; a value can have 1572\d+\n/);
   assert.match(outcome.stderr, /cannot read .*broken: no such file or directory\n/);
   assert.match(outcome.stderr, /caf\\xe9: the name is not valid UTF-8; rename the file\n/);
-  assert.equal(member.seen.length, 0);
+  assert.deepEqual(
+    member.seen.map(({ method }) => method),
+    ['maintenance.limits'],
+  );
 });
 
 test('import writes the values of a file to keys, after showing the differences', async (t) => {

@@ -75,6 +75,9 @@ test('defaults fill in what the folder lacks, with their own types', async (t) =
   await load('web', { db: { port: 2 }, proxy: { host: 'p' }, tls: false });
   const live = await LiveDocument.open(client, 'web', { defaults: 'common' });
   assert.deepEqual(live.value, { db: { pin: '1', port: 2 }, proxy: { host: 'p' }, tls: false });
+  await client.put('web/db/pin', 'false');
+  assert.equal((await settled(live)).db.pin, false);
+  await client.delete('web/db/pin');
   await client.delete('web/db/port');
   assert.deepEqual((await settled(live)).db, { pin: '1', port: 1 });
   await assert.rejects(LiveDocument.open(client, 'web', { defaults: 'web/db' }), /same keys/);
@@ -145,6 +148,20 @@ describe('with users', () => {
     assert.match(warned.mock.calls[0].arguments[0], doubt);
     assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
+
+    await member.at('put', 'c/app/late/host', 'h', '--user', 'root:secret');
+    const folder = mkdtempSync(join(tmpdir(), 'lockstep-live-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const path = join(folder, 'late.json');
+    const files = startLockstep(
+      ['files', 'c/app/late', path, '--format', 'json', '--nested', '--user', 'app:secret'],
+      { env: member.env },
+    );
+    await files.seen('wrote');
+    await member.at('put', 'c/app/late/tag', '1.10', '--user', 'root:secret');
+    await files.said('cannot tell whether c/app/late/tag');
+    files.stop('SIGINT');
+    await files.done;
   });
 });
 

@@ -23,7 +23,11 @@ describe('the records of jobs, semaphores and reboots between settings', () => {
     await runJobNow(client, `${folder}bill`);
     await pauseJob(client, `${folder}bill`);
     await Promise.all([job.stop(), running]);
-    await new Operator(client, { by: 'tester' }).setGroup('web', { limit: { count: limit } });
+    for (const fleet of ['reboot', `${folder}machines`]) {
+      const operator = new Operator(client, { fleet, by: 'tester' });
+      await operator.setGroup('web', { limit: { count: limit } });
+      await operator.pause('fleet', 'bad kernel');
+    }
   }
 
   async function records(): Promise<string[]> {
@@ -68,6 +72,13 @@ describe('the records of jobs, semaphores and reboots between settings', () => {
     assert.deepEqual(readdirSync(directory).sort(), ['.lockstep-files.json', 'color']);
     await using document = await LiveDocument.open(client, 'staging/');
     assert.deepEqual(document.value, { color: 'red' });
+  });
+
+  test('are told from settings with similar names', async () => {
+    for (const key of ['db.history/days', 'db/hosts/a', 'rate/limit', 'sync.last-run'])
+      await member.client.put(`alike/${key}`, '1');
+    await using document = await LiveDocument.open(member.client, 'alike/');
+    assert.deepEqual(Object.keys(document.value), ['db.history', 'db', 'rate', 'sync.last-run']);
   });
 
   test('are copied if the user names them', async () => {

@@ -72,3 +72,37 @@ test('a schema describes keys, whichever names and folder the imported file had'
   );
   assert.match((await imported({ 'db/port': 'x' })).stderr, /app\/db\/port must be integer/);
 });
+
+test('a schema sees a name with a slash as programs get it', async (t) => {
+  const { file, run } = await start(t);
+  const load = (document: object, schema: object) =>
+    run(
+      'import',
+      file('a.json', JSON.stringify(document)),
+      'r',
+      '--yes',
+      '--schema',
+      file('s.json', JSON.stringify(schema)),
+    );
+  const routes = { additionalProperties: { properties: { timeout: { type: 'integer' } } } };
+  assert.match(
+    (await load({ '/api': { timeout: 'soon' } }, routes)).stderr,
+    /timeout must be integer/,
+  );
+  const labels = { additionalProperties: { type: 'string' } };
+  assert.equal((await load({ 'app.kubernetes.io/name': 'web' }, labels)).exitCode, 0);
+});
+
+test('a schema and its values change in one step, which one command undoes', async (t) => {
+  const { file, run } = await start(t);
+  const schemaOf = (name: string) => file('s.json', `{"required": ["${name}"]}`);
+  const load = (name: string, ...words: string[]) =>
+    run('import', file('a.json', `{"${name}": 1}`), 'a', '--delete', '--yes', ...words);
+  await load('old', '--schema', schemaOf('old'));
+  assert.match((await load('new')).stderr, /--schema SCHEMA/);
+  assert.match((await run('schema', 'set', 'a', schemaOf('new'))).stderr, /--schema SCHEMA/);
+  const { stdout } = await load('new', '--schema', schemaOf('new'));
+  assert.match(`${stdout}`, /to undo: lockstep revert a\/ --change 3\n$/);
+  await run('revert', 'a/', '--change', '3', '--yes');
+  assertPrints(await run('schema', 'get', 'a'), '{"required": ["old"]}\n');
+});

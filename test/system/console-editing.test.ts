@@ -317,6 +317,23 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(JSON.parse(stdout), { name: 'a', web: { on: true } });
   });
 
+  test('undoes a rename together with the move of its schema', async (t) => {
+    const [schema, old, recent] = ['{"required":["pool"]}', 'ruled/old/', 'ruled/new/'];
+    await suite.put({ [`${old}pool`]: '1', [`.lockstep-schema/${old}`]: schema });
+    await suite.client.txn({
+      success: [
+        op.delete(`${old}pool`),
+        op.delete(`.lockstep-schema/${old}`),
+        op.put(`${recent}pool`, '1'),
+        op.put(`.lockstep-schema/${recent}`, schema),
+      ],
+    });
+    const page = await suite.open(t, `keys/${recent}`);
+    await page.locator('.log .undo').first().click();
+    await confirm(page, 'Undo');
+    assert.deepEqual(await suite.values('.lockstep-schema/ruled/'), { 'old/': schema });
+  });
+
   test('undoes a whole change, also the keys that the page does not list, and shows its deletions first', async (t) => {
     const names = Array.from({ length: 250 }, (_, at) => `k${at}`);
     await suite.client.txn({
@@ -461,7 +478,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await suite.values('page/'), await suite.values('command/'));
     await button(page, 'Export').click();
     await page.getByText('.env', { exact: true }).click();
-    await shows(page.locator('.plan'), [`DB_PORT='5432' DB_VERSION='1.10' HOSTS='["a","b"]'`]);
+    await shows(page.locator('.plan'), [`DB_PORT=5432 DB_VERSION=1.10 HOSTS='["a","b"]'`]);
     await page.getByText('YAML', { exact: true }).click();
     await shows(page.locator('#summary'), ['page.yaml']);
     const [download] = await Promise.all([

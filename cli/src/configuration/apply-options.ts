@@ -13,8 +13,8 @@ export const applyOptions = {
 export type ApplyOptions = OptionsOf<typeof applyOptions>;
 
 export const guardHelp = `
-Up to 10,000 keys are written in one transaction; behind a gateway 120. A transaction fails if a key
-that was compared, or that would be deleted, was modified after the differences were shown.`;
+Up to 10,000 keys are written in one transaction; behind a gateway about 120. A transaction fails if
+a key that was compared, or that would be deleted, was modified after the differences were shown.`;
 
 /** Called before anything is read. @throws UsageError */
 export function checkApplyOptions(options: ApplyOptions): void {

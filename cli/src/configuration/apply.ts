@@ -1,11 +1,10 @@
-import { type Client, DeniedError } from '@lockstep/client';
-import { describedFolder, foldersAbove } from '@lockstep/client/internal';
+import type { Client } from '@lockstep/client';
+import { describedFolder, foldersAbove, isReserved } from '@lockstep/client/internal';
 import {
   type Change,
   type Comparison,
   type Difference,
   GuardedWrite,
-  isOfShape,
   keyIn,
   mayWrite,
   type Plan,
@@ -17,7 +16,6 @@ import {
   type Answer,
   type Context,
   coloursOf,
-  counted,
   exitCodes,
   type Io,
   isAffirmed,
@@ -118,38 +116,39 @@ async function write({ io }: Context, client: Client, plan: Plan): Promise<Answe
   try {
     await writing.run(stopping.signal);
   } catch (error) {
-    const rest = 'run the command again to see what is left';
-    warn(io, `${writing.written} of ${counted(plan.changes.length, 'key')} were written; ${rest}`);
-    if (error instanceof DeniedError) await warnOfShapes(io, client, plan);
+    warn(io, `${writing.progress(error)}; run the command again to see what is left`);
+    if (writing.revisions.length > 0)
+      warn(io, `to undo this part: ${undoCommand(rangesOf(plan), writing.revisions)}`);
     throw error;
   } finally {
     release?.();
   }
   const { written, revisions } = writing;
   const [first = 1, revision = first] = [revisions[0], revisions.at(-1)];
-  const change = revisionList(revisions);
-  const undo = (await rangesToUndo(client, plan))
-    .map((one) => `lockstep revert ${revertOperands(one)} --change ${change}`)
-    .join(' && ');
+  const undo = undoCommand(await rangesToUndo(client, plan), revisions);
   return {
     json: { written, revision, previousRevision: first - 1 },
     text: `written at revision ${revision}; to undo: ${undo}\n`,
   };
 }
 
-/** The differences do not show the shapes, so a user cannot tell that a right to one is missing. */
-async function warnOfShapes(io: Io, client: Client, { changes }: Plan): Promise<void> {
-  for (const { key } of changes.filter(isOfShape)) {
-    if (await mayWrite(client, [key])) continue;
-    warn(io, `this user may not write ${printable(key)}, which holds the types of the values`);
-  }
+function undoCommand(ranges: readonly Range[], revisions: readonly number[]): string {
+  return ranges
+    .map((one) => `lockstep revert ${revertOperands(one)} --change ${revisionList(revisions)}`)
+    .join(' && ');
+}
+
+/** Leaves out shapes and schemas, which are undone with their folder. */
+function rangesOf({ comparison: { selectors } }: Plan): readonly Range[] {
+  const ranges = selectors.filter(
+    (one) => 'prefix' in one || (describedFolder(one.key) === undefined && !isReserved(one.key)),
+  );
+  return ranges.length > 0 ? ranges : selectors;
 }
 
 /** Returns the folder around several ranges if the user may read it, so that the undo is one change too. */
-async function rangesToUndo(client: Client, { comparison }: Plan): Promise<readonly Range[]> {
-  const ranges = comparison.selectors.filter(
-    (one) => 'prefix' in one || describedFolder(one.key) === undefined,
-  );
+async function rangesToUndo(client: Client, plan: Plan): Promise<readonly Range[]> {
+  const ranges = rangesOf(plan);
   const starts = ranges.map((one) => ('key' in one ? one.key : one.prefix));
   const prefix = foldersAbove(starts[0] ?? '').findLast((folder) =>
     starts.every((start) => start.startsWith(folder)),

@@ -3,7 +3,7 @@ import { accessSync, constants, type Dirent, readdirSync, type Stats, statSync }
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
-import { listed, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
+import { listed, type Room, type Target, type TargetPair, valueBytesMax } from '@lockstep/editing';
 import { directoriesOf, nameFault } from '../files/file-names.ts';
 import { printable, printableText, textOf, UsageError } from '../shell/index.ts';
 
@@ -12,6 +12,7 @@ export interface DirectoryOptions {
   readonly hidden: boolean;
   /** Remove one line break at the end of each value. */
   readonly trimNewline: boolean;
+  readonly room: Room;
 }
 
 /** Bounds the memory for values. */
@@ -149,7 +150,7 @@ export class Directory implements Target {
   }
 
   #fits(path: string, { size }: Stats): boolean {
-    const most = valueBytesMax(Buffer.from(this.#prefix + path));
+    const most = valueBytesMax(Buffer.from(this.#prefix + path), this.#options.room);
     if (size <= most) return true;
     const shown = printableText(path);
     this.#problems.push(`${shown}: the file has ${size} bytes; a value can have ${most}`);

@@ -1,7 +1,8 @@
 import { createReadStream } from 'node:fs';
+import type { Client } from '@lockstep/client';
 import { DocumentError, folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { listed } from '@lockstep/editing';
+import { type Comparison, listed, roomAt, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
 import {
@@ -14,21 +15,36 @@ import {
 } from '../shell/index.ts';
 import { apply } from './apply.ts';
 import type { ApplyOptions } from './apply-options.ts';
-import { Directory } from './directory.ts';
+import { Directory, type DirectoryOptions } from './directory.ts';
+import { changeBoth, isViolation, requireSchemas, schemaToSet } from './schema.ts';
 
 interface Source {
   readonly path: string;
   readonly prefix: string;
   /** Whether keys are deleted that the source does not have. */
   readonly deletes: boolean;
+  /** The file of a schema that is set in the same transaction. */
+  readonly schema: string | undefined;
+}
+
+async function withSchema(
+  client: Client,
+  { prefix, schema }: Source,
+  comparison: Comparison,
+): Promise<Comparison> {
+  if (schema === undefined) return comparison;
+  const { key, text } = await schemaToSet(prefix, schema);
+  await requireSchemas(client);
+  return withValues(comparison, new Map([[key, text]]));
 }
 
 export async function importDocument(
   context: Context,
-  { path, prefix, deletes }: Source,
+  source: Source,
   format: DocumentFormat | undefined,
   options: ApplyOptions,
 ): Promise<number> {
+  const { path, prefix, deletes } = source;
   if (format === undefined) {
     throw new UsageError(
       `the name of ${path} does not tell its format: set --format to json, yaml or env, or write the file to one key with "lockstep put KEY < FILE"`,
@@ -59,9 +75,12 @@ export async function importDocument(
   if (deletes && document.isEmpty) throw deletesAll(name, 'values');
   if (document.isEmpty) warn(context.io, `${name} has no values`);
   for (const note of document.notes) warn(context.io, printableText(note));
-  return apply(context, options, (client, note) =>
-    document.comparison(client, deletes, note).catch(refuse),
-  );
+  return apply(context, options, async (client, note) =>
+    withSchema(client, source, await document.comparison(client, deletes, note).catch(refuse)),
+  ).catch((error: unknown) => {
+    if (source.schema === undefined && isViolation(error)) warn(context.io, changeBoth);
+    throw error;
+  });
 }
 
 /** Stops soon after the limit, which the reader of the format then reports. */
@@ -81,26 +100,27 @@ async function readAll(
 
 export async function importDirectory(
   context: Context,
-  { path, prefix: given, deletes }: Source,
-  reading: ConstructorParameters<typeof Directory>[2],
+  source: Source,
+  reading: Omit<DirectoryOptions, 'room'>,
   options: ApplyOptions,
 ): Promise<number> {
-  const prefix = folderPrefix(given);
-  const directory = new Directory(path, prefix, reading);
-  if (directory.skipped.length > 0) {
-    const names = directory.skipped.map(printableText);
-    warn(context.io, `skipped ${listed(names, ', ')}`);
-  }
-  if (deletes && directory.fileCount === 0) {
-    throw deletesAll(path, 'files');
-  }
+  const { path, deletes } = source;
+  const prefix = folderPrefix(source.prefix);
   return apply(context, options, async (client, note) => {
+    const directory = new Directory(path, prefix, { ...reading, room: await roomAt(client) });
+    if (directory.skipped.length > 0) {
+      const names = directory.skipped.map(printableText);
+      warn(context.io, `skipped ${listed(names, ', ')}`);
+    }
+    if (deletes && directory.fileCount === 0) {
+      throw deletesAll(path, 'files');
+    }
     const stored = new Set<string>();
     for await (const { keyBytes } of deletes ? client.scan({ prefix }, { keysOnly: true }) : []) {
       const name = textOf(keyBytes)?.slice(prefix.length) ?? '';
       for (const one of [name, ...foldersAbove(name)]) stored.add(one);
     }
-    return {
+    return withSchema(client, source, {
       selectors: [{ prefix }],
       target: directory,
       includes: ({ type, current }) => {
@@ -110,7 +130,7 @@ export async function importDirectory(
         if (reason !== undefined) note(`kept ${printable(current.keyBytes)}: ${reason}`);
         return reason === undefined;
       },
-    };
+    });
   });
 }
 

@@ -21,6 +21,7 @@ export const importVerb = verb({
     },
     '--delete': 'delete keys that are not in the file or directory',
     '--all-keys': 'permit --delete with an empty prefix',
+    '--schema <file>': 'set this JSON Schema for the prefix in the same transaction',
     '--hidden': 'include hidden files and backups of editors',
     '--trim-newline': 'remove one line break at the end of each value',
     ...applyOptions,
@@ -61,7 +62,7 @@ cat app.json | lockstep import - app/ --format json --yes`,
     if (path !== '-' && stats === undefined)
       throw new UsageError(`cannot read ${printableText(path)}: no such file or directory`);
     const { importDirectory, importDocument } = await import('./import-files.ts');
-    const source = { path, prefix, deletes };
+    const source = { path, prefix, deletes, schema: options.schema };
     if (stats?.isDirectory()) {
       if (format !== undefined) throw new UsageError(`--format is for a file, and not for ${path}`);
       return importDirectory(context, source, { hidden, trimNewline }, options);

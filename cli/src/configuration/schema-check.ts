@@ -10,7 +10,9 @@ import {
 } from '@lockstep/client/protocol';
 import { type Change, newValues, type Plan, startOf } from '@lockstep/editing';
 import type { SchemaJob } from '@lockstep/server/internal';
-import { printableText, textOf } from '../shell/index.ts';
+import { printable, printableText, textOf } from '../shell/index.ts';
+
+type Checked = Pick<KeyValue, 'keyBytes' | 'valueBytes'> & Pick<SchemaJob, 'isNewSchema'>;
 
 interface CheckOptions {
   /** Whether the plan is about to be written, so that the members check it, too. */
@@ -31,23 +33,35 @@ export async function checkSchemas(
   const { schemas, areAll } = await readSchemas(client, plan);
   if (!areAll && !isWritten)
     note('not all schemas were checked, because this user may not read them');
+  const moved = plan.changes.filter(({ key }) => bytesFromArray(key).startsWith(schemaKeyStart));
+  if (plan.transactions.length > 1 && moved.some(({ type }) => type === 'change'))
+    throw new Error(
+      'nothing was written: the change takes several transactions, so it cannot replace a schema; delete the schema first',
+    );
   // A schema that is written or deleted does not apply to the steps in between.
-  const moved = new Set(plan.changes.map(({ key }) => bytesFromArray(key)));
-  const kept = schemas.filter(({ keyBytes }) => !moved.has(bytesFromArray(keyBytes)));
+  const movedKeys = new Set(moved.map(({ key }) => bytesFromArray(key)));
+  const kept: Checked[] = schemas
+    .filter(({ keyBytes }) => !movedKeys.has(bytesFromArray(keyBytes)))
+    .map(({ keyBytes, valueBytes }) => ({ keyBytes, valueBytes, isNewSchema: false }));
+  const texts = await newValues(moved, plan);
+  for (const [at, { key: keyBytes }] of moved.entries()) {
+    const valueBytes = texts[at];
+    if (valueBytes !== undefined) kept.push({ keyBytes, valueBytes, isNewSchema: true });
+  }
   if (kept.length === 0) return;
   const { SchemaThread, checkJob } = await import('@lockstep/server/internal');
   const thread = new SchemaThread();
   try {
     for (const schema of kept) {
-      await checkSchema(client, schema, plan, (job) => checkJob(thread, job)).catch(
-        (error: unknown) => {
-          if (!(error instanceof DeniedError)) throw error;
-          if (!isWritten)
-            note(
-              `${printableText(schema.key)} was not checked, because this user may not read all of its keys`,
-            );
-        },
-      );
+      await checkSchema(client, schema, plan, async (job) => {
+        for (const remark of await checkJob(thread, job)) note(remark);
+      }).catch((error: unknown) => {
+        if (!(error instanceof DeniedError)) throw error;
+        if (!isWritten)
+          note(
+            `${printable(schema.keyBytes)} was not checked, because this user may not read all of its keys`,
+          );
+      });
     }
   } finally {
     await thread.close();
@@ -80,8 +94,8 @@ async function readSchemas(
 
 async function checkSchema(
   client: Client,
-  { keyBytes, valueBytes }: KeyValue,
-  { transactions, comparison }: Plan,
+  { keyBytes, valueBytes, isNewSchema }: Checked,
+  plan: Plan,
   check: (job: SchemaJob) => Promise<void>,
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
@@ -90,9 +104,9 @@ async function checkSchema(
   const shapes = foldersAbove(start).map((folder) => folder + shapeName);
   const isRead = ({ key }: Change): boolean =>
     bytesFromArray(key).startsWith(start) || shapes.includes(bytesFromArray(key));
-  const steps = transactions
-    .map((changes) => changes.filter(isRead))
-    .filter(({ length }) => length > 0);
+  const steps = isNewSchema
+    ? [plan.changes.filter(isRead)]
+    : plan.transactions.map((changes) => changes.filter(isRead)).filter(({ length }) => length > 0);
   if (steps.length === 0 || !start.endsWith('/')) return;
   const values = new Map<ByteString, ByteString>();
   for await (const kv of client.scan({ prefix }, { limit: 2 * limits.schemaKeysMax + 1 })) {
@@ -109,13 +123,13 @@ async function checkSchema(
   const job = {
     prefix: name,
     schema: bytesFromArray(valueBytes),
-    isNewSchema: false,
+    isNewSchema,
     values,
     written,
   };
   let between: Error | undefined;
   for (const changes of steps) {
-    const read = await newValues(changes, comparison.target);
+    const read = await newValues(changes, plan);
     for (const [at, { key }] of changes.entries()) {
       const value = read[at];
       written.set(bytesFromArray(key), value && bytesFromArray(value));

@@ -6,6 +6,7 @@ import {
   readGivenFile,
   UsageError,
   verb,
+  warn,
   withClient,
 } from '../shell/index.ts';
 
@@ -34,16 +35,13 @@ A missing "/" at the end of PREFIX is added.`,
       examples: `${flagsSchema}
 lockstep put flags/search true`,
       async run(context, { prefix: given, file }) {
-        const { prefix, key } = await placeOf(given);
-        const { Maintenance } = await import('@lockstep/client');
-        const { schemaText } = await import('@lockstep/editing/schema');
-        const text = schemaText(await readGivenFile(file), prefix);
+        const { prefix, key, text } = await schemaToSet(given, file);
         const set = async (client: Client): Promise<PutReply> => {
-          const { clusterVersion = 0 } = await new Maintenance(client).status();
-          if (clusterVersion >= enforcedSince) return client.put(key, text);
-          throw new Error(
-            'this store would not enforce the schema: it is an etcd, or has members before version 1.0',
-          );
+          await requireSchemas(client);
+          return client.put(key, text).catch((error: unknown) => {
+            if (isViolation(error)) warn(context.io, changeBoth);
+            throw error;
+          });
         };
         const { header } = await withClient(context, set, { exactlyOnce: true });
         return {
@@ -98,6 +96,32 @@ lockstep schema delete flags/`,
     }),
   ],
 });
+
+export const changeBoth =
+  'to change a schema and its values in one step: lockstep import FILE PREFIX --schema SCHEMA';
+
+export function isViolation(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'schema_violation';
+}
+
+export async function schemaToSet(
+  given: string,
+  file: string,
+): Promise<{ prefix: string; key: string; text: string }> {
+  const place = await placeOf(given);
+  const { schemaText } = await import('@lockstep/editing/schema');
+  return { ...place, text: schemaText(await readGivenFile(file), place.prefix) };
+}
+
+/** @throws Error if the store does not enforce schemas. */
+export async function requireSchemas(client: Client): Promise<void> {
+  const { Maintenance } = await import('@lockstep/client');
+  const { clusterVersion = 0 } = await new Maintenance(client).status();
+  if (clusterVersion >= enforcedSince) return;
+  throw new Error(
+    'this store would not enforce the schema: it is an etcd, or has members before version 1.0',
+  );
+}
 
 /** Returns the folder, and the key of its schema. */
 async function placeOf(given: string): Promise<{ prefix: string; key: string }> {

@@ -1,17 +1,21 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from '../shell/index.ts';
 import { replaceFile } from './atomic-file.ts';
+import { isSource, type Source } from './data-loss.ts';
 import { nameFault } from './file-names.ts';
 
 interface Content {
   readonly prefix: string;
-  /** The files that the command has written, relative to the directory. */
+  /** The files that the command has written or found equal, relative to the directory. */
   readonly files: readonly string[];
   /** Whether files have changed since the last successful run of the command after "--". */
   readonly needsRun: boolean;
   /** The revision of the store at the last change of files. */
   readonly revision: number;
+  /** Undefined before the first update, and in the records of version 1.1. */
+  readonly source?: Source | undefined;
 }
 
 /** A file that tells the next start which files belong to the command. It exists only while it says something. */
@@ -62,14 +66,34 @@ export class FileRecord {
     return this.#content.revision;
   }
 
+  get source(): Source | undefined {
+    return this.#content.source;
+  }
+
+  /** Notes a successful run. If the disk is full, only a restart runs the command once more. */
+  async ran(): Promise<void> {
+    try {
+      await this.change({ needsRun: false });
+    } finally {
+      this.#content = { ...this.#content, needsRun: false };
+    }
+  }
+
   /** Writes the changes to the disk, if there are any. */
   async change(changes: Partial<Content>): Promise<void> {
     const next = { ...this.#content, ...changes };
     if (JSON.stringify(next) === JSON.stringify(this.#content)) return;
-    if (next.files.length === 0 && !next.needsRun) await rm(this.#path, { force: true });
+    // With defaults, a single file does not show whether its prefix had keys.
+    const hasDefaults = Object.keys(next.source?.folders ?? {}).length > 1;
+    if (next.files.length === 0 && !next.needsRun && !hasDefaults)
+      await rm(this.#path, { force: true });
     else {
       const attributes = { before: undefined, mode: 0o600 };
-      await replaceFile(this.#path, Buffer.from(`${JSON.stringify(next)}\n`), attributes);
+      await replaceFile(this.#path, Buffer.from(`${JSON.stringify(next)}\n`), attributes).catch(
+        (error: unknown) => {
+          throw new Error(`cannot write ${this.#path}: ${messageOf(error)}`);
+        },
+      );
     }
     this.#content = next;
   }
@@ -77,12 +101,12 @@ export class FileRecord {
 
 function parsed(text: string): Content | undefined {
   try {
-    const { prefix, files, needsRun, revision } = JSON.parse(text);
+    const { prefix, files, needsRun, revision, source } = JSON.parse(text);
     const isName = (name: unknown) => typeof name === 'string' && nameFault(name) === undefined;
     const areNames = Array.isArray(files) && files.every(isName);
     const areFlags = typeof needsRun === 'boolean' && typeof revision === 'number';
     if (typeof prefix !== 'string' || !areNames || !areFlags) return undefined;
-    return { prefix, files, needsRun, revision };
+    return { prefix, files, needsRun, revision, source: isSource(source) ? source : undefined };
   } catch {
     return undefined;
   }

@@ -21,7 +21,7 @@ export const files = verb({
   },
   help: `
 A missing "/" at the end of PREFIX is added. Files are replaced atomically, and keep their owner and
-mode. A deleted key deletes its file; files that this command has not written stay. The names of its
+mode. A deleted key deletes its file; files that never had a key stay. The names of the command's
 files are in PATH/.lockstep-files.json. While the store does not answer, or if it has lost its data,
 all files stay as they are.
 
@@ -33,10 +33,11 @@ key is both a file and a directory, as "a" and "a/b", the key that was created f
 
 If the keys come from "lockstep import FILE", --format json and yaml write the same document. Other
 keys become strings with their whole name, unless --nested turns names into objects, and values that
-are JSON into numbers, lists and so on. A key that the format cannot hold is left out and reported.
+are JSON into numbers, lists and so on. A key that the format cannot hold is reported, and keeps the
+value that it has in the file.
 
-In an env file, names must be variable names, or become one with --upcase. Names that a shell or the
-loader acts on, such as PATH, IFS, UID, RANDOM and LD_PRELOAD, are left out and reported. A shell,
+In an env file, names must be variable names, or become one with --upcase. Names that a shell or a
+runtime acts on, such as PATH, IFS, UID, LD_PRELOAD and NODE_OPTIONS, cannot be written. A shell,
 Node and dotenv libraries read the same value; python-dotenv needs interpolate=False for "\${", and
 reads two backslashes as one.`,
   examples: `

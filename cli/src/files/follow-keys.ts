@@ -6,10 +6,13 @@ import {
   type FollowedFolders,
   folderPrefix,
   followFolders,
-  isProgramRecord,
+  historyOf,
+  messageOf,
   outerIn,
   reservedStart,
+  settingsIn,
 } from '@lockstep/client/internal';
+import { noLease } from '@lockstep/client/protocol';
 import {
   isValue,
   type Layout,
@@ -35,6 +38,7 @@ import {
   untilStopped,
   warn,
 } from '../shell/index.ts';
+import { emptiedFolder, type Filling, isOtherHistory, type Source } from './data-loss.ts';
 import { filePerKey } from './file-names.ts';
 import { FileRecord } from './file-record.ts';
 import { WrittenFiles } from './written-files.ts';
@@ -65,10 +69,12 @@ interface Job {
   readonly file: string | undefined;
   /** Whether the files have types. */
   readonly withShapes: boolean;
-  layout(own: Folder, defaults: Folder | undefined): Layout;
+  layout(own: Folder, defaults: Folder | undefined, present: Buffer): Layout;
 }
 
 interface Folder {
+  readonly prefix: string;
+  readonly filling: Filling;
   readonly values: readonly NamedValue[];
   /** What the shapes of the folders above say about the keys. */
   readonly outer: Shape | undefined;
@@ -85,7 +91,7 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
   const command = words === undefined ? undefined : new HookCommand(words, context.io);
   const destination = { directory, record, mode, deletesFiles: file === undefined };
   // The formats need large libraries, which files of single keys do not.
-  const rendering = format === undefined ? undefined : await import('@lockstep/editing/write');
+  const rendering = format === undefined ? undefined : await import('./single-file.ts');
   const defaults = request.defaults === undefined ? undefined : folderPrefix(request.defaults);
   const job: Job = {
     prefix,
@@ -97,11 +103,11 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
     file: file === undefined ? undefined : join(directory, file),
     files: new WrittenFiles({ ...destination, hasCommand: command !== undefined }),
     withShapes: format === 'json' || format === 'yaml',
-    layout: ({ values, outer }, defaults) => {
+    layout: ({ values, outer }, defaults, present) => {
       if (document === undefined || file === undefined || rendering === undefined) {
         return filePerKey(layeredValues(values, defaults?.values ?? []).flat());
       }
-      return rendering.renderedFile(file, values, { ...document, outer, defaults });
+      return rendering.singleFile(file, values, { ...document, outer, defaults }, present);
     },
   };
   let stoppedBy: StopSignal | undefined;
@@ -151,16 +157,23 @@ async function follow(
   const queue = new RunQueue<undefined>({ ...job.policy, retries: true });
   const stop = (): void => queue.end();
   signal.addEventListener('abort', stop, { once: true });
+  const progress: Progress = { said: [], read: historyOf(client), written: undefined };
   const following = (async (): Promise<void> => {
-    for await (const _ of cache.changes({ signal })) await queue.add('', undefined);
+    for await (const _ of cache.changes({ signal })) {
+      progress.read = historyOf(client);
+      await queue.add('', undefined);
+    }
   })().finally(stop);
   following.catch(() => {}); // Awaited below.
-  const progress: Progress = { problems: [], revision: undefined, filled: [] };
   try {
-    warnAtStart(context, { cache, hidden }, job);
     let run: Run<undefined> | undefined = { key: '', item: undefined, bytes: 0, failures: 0 };
     for (; run !== undefined; run = await queue.take()) {
-      const { exitCode, failures, canRetry } = await update(context, cache, job, progress);
+      const { exitCode, failures, canRetry } = await update(
+        context,
+        { client, cache, hidden },
+        job,
+        progress,
+      );
       if (signal.aborted) return exitCodes.ok;
       if (job.once && !(canRetry && exitCode === exitCodes.commandFailed)) {
         for (const failure of failures) warn(context.io, failure);
@@ -203,64 +216,75 @@ async function openCache(
   }
 }
 
-function warnAtStart({ io }: Context, { cache, hidden }: FollowedFolders, job: Job): void {
-  const { prefix, defaults } = job;
-  for (const one of defaults === undefined ? [prefix] : [prefix, defaults]) {
-    const { values, outer } = folderIn(cache, one);
-    // With defaults, the files have content although one of the two prefixes is mistyped.
-    if (values.length === 0 && defaults !== undefined)
-      warn(
-        io,
-        `no key begins with "${one}", so ${one === prefix ? 'only the defaults are' : 'no default is'} written`,
-      );
-    const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
-    const doubt = doubtOfTypes(one, { values: texts, outer }, hidden);
-    if (doubt !== undefined) warn(io, printableText(doubt));
-  }
+function folderIn(cache: LiveCache, prefix: string): Folder {
+  const own = settingsIn(cache, prefix);
+  const values = own.map((kv) => namedValue(kv, prefix));
+  const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
+  const filling = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
+  return { prefix, filling, values, outer: outerIn(cache, prefix) };
 }
 
-function folderIn(cache: LiveCache, folder: string): Folder {
-  const start = Buffer.from(folder);
-  const own = [...cache.entries()].filter(
-    ({ keyBytes, wireKey, wireValue }) =>
-      start.equals(keyBytes.subarray(0, start.length)) &&
-      !isProgramRecord(wireKey, wireValue, folder),
-  );
-  return { values: own.map((kv) => namedValue(kv, folder)), outer: outerIn(cache, folder) };
+function warningsOf(
+  folders: readonly Folder[],
+  hidden: readonly string[],
+  isFirst: boolean,
+): string[] {
+  // With defaults, the files have content although one of the two prefixes is mistyped.
+  const results =
+    folders.length > 1
+      ? [', so only the defaults are written', ', so no default is written']
+      : [''];
+  return folders.flatMap(({ prefix, values, outer }, at) => {
+    if (values.length === 0 && isFirst) return `no key begins with "${prefix}"${results[at]}`;
+    if (hidden.length === 0) return [];
+    const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
+    const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
+    return doubt === undefined ? [] : printableText(doubt);
+  });
 }
+
+type History = ReturnType<typeof historyOf>;
 
 interface Progress {
-  /** The problems that have been printed. */
-  problems: readonly string[];
-  /** The revision of the last update; undefined before the first. */
-  revision: number | undefined;
-  /** The folders that had values at that update. */
-  filled: readonly string[];
+  /** The warnings of the last update, which are not printed again. */
+  said: readonly string[];
+  /** The history of the keys in the cache. The client knows of a new history before it reads them. */
+  read: History;
+  /** The history of the keys in the files; undefined before the first update. */
+  written: History;
 }
 
-/**
- * Returns a folder that has no values for files that exist, if this is no result of deletes: the store has lost its data, or the
- * prefix is wrong.
- * @param filled the folders that have values.
- */
-async function lostFolder(
-  cache: LiveCache,
-  filled: readonly string[],
-  { prefix, record, file }: Job,
-  progress: Progress,
-): Promise<string | undefined> {
-  if (progress.revision !== undefined) {
-    // The keys stay lost when writes of other keys pass the old revision.
-    if (cache.revision < progress.revision) progress.revision = Infinity;
-    return progress.revision === Infinity
-      ? progress.filled.find((one) => !filled.includes(one))
-      : undefined;
-  }
-  if (filled.length > 0) return undefined;
-  if (file === undefined)
-    return record.files.length > 0 && cache.revision < record.revision ? prefix : undefined;
-  const content = await readFile(file, 'utf8').catch(() => '');
-  return ['', '{}'].includes(content.trim()) ? undefined : prefix;
+/** Returns a folder whose keys are gone although nobody has deleted them. */
+function lostFolder(
+  { client, cache }: Followed,
+  now: Source,
+  { record }: Job,
+  { written }: Progress,
+): string | undefined {
+  const { source, revision } = record;
+  const isReplaced =
+    cache.revision < revision ||
+    (source !== undefined && isOtherHistory(source, now)) ||
+    (written !== undefined && written !== historyOf(client));
+  return isReplaced ? emptiedFolder(source, now) : undefined;
+}
+
+/** Returns an empty folder that may have filled a present file: its keys are lost, or its name is wrong. */
+function doubtedFolder(
+  { folders }: Source,
+  { record }: Job,
+  present: Buffer,
+  { files }: Layout,
+): string | undefined {
+  const [next = present] = files.values();
+  if (['', '{}'].includes(`${present}`.trim()) || present.equals(next)) return undefined;
+  const empty = Object.keys(folders).filter((one) => folders[one] === 'nothing');
+  const areAll = empty.length === Object.keys(folders).length;
+  return empty.find((one) => areAll || record.source?.folders[one] === undefined);
+}
+
+interface Followed extends FollowedFolders {
+  readonly client: Client;
 }
 
 interface Outcome {
@@ -272,36 +296,42 @@ interface Outcome {
 /** Writes the files, and runs the command if files have changed since its last success. */
 async function update(
   context: Context,
-  cache: LiveCache,
+  followed: Followed,
   job: Job,
   progress: Progress,
 ): Promise<Outcome> {
   const { io } = context;
-  const { prefix, record, command, policy } = job;
+  const { cache, hidden } = followed;
+  const { prefix, record, command, policy, file } = job;
+  const none = Buffer.alloc(0);
+  const present = file === undefined ? none : await readFile(file).catch(() => none);
   const own = folderIn(cache, prefix);
   const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults);
-  const { revision } = cache;
-  const filled = [
-    ...(own.values.some(isValue) ? [prefix] : []),
-    ...(defaults?.values.some(isValue) ? [job.defaults ?? ''] : []),
-  ];
-  const lost = await lostFolder(cache, filled, job, progress);
-  const { files, problems } =
+  const folders = defaults === undefined ? [own] : [own, defaults];
+  const source: Source = {
+    history: [progress.read?.clusterId, progress.read?.historyId].flatMap((id) => id ?? []),
+    folders: Object.fromEntries(folders.map((one) => [one.prefix, one.filling])),
+  };
+  const isFirst = progress.written === undefined;
+  const layout = job.layout(own, defaults, present);
+  const { files, problems } = layout;
+  const lost =
+    (file === undefined || present.length > 0
+      ? lostFolder(followed, source, job, progress)
+      : undefined) ?? (isFirst ? doubtedFolder(source, job, present, layout) : undefined);
+  const warnings =
     lost === undefined
-      ? job.layout(own, defaults)
-      : {
-          files: undefined,
-          problems: [`no key begins with "${lost}"; the files stay as they are`],
-        };
-  for (const problem of problems) if (!progress.problems.includes(problem)) warn(io, problem);
-  progress.problems = problems;
-  if (files === undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
-  if (own.values.length === 0 && defaults === undefined && progress.revision === undefined) {
-    warn(io, `no key begins with "${prefix}"`);
-  }
-  progress.revision = revision;
-  progress.filled = filled;
-  const { written: names, deleted, failures } = await job.files.update(files, revision);
+      ? [...warningsOf(folders, hidden, isFirst), ...problems]
+      : [`no key begins with "${lost}"; the files stay as they are until it has settings again`];
+  for (const warning of warnings) if (!progress.said.includes(warning)) warn(io, warning);
+  progress.said = warnings;
+  if (lost !== undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
+  progress.written = progress.read;
+  const {
+    written: names,
+    deleted,
+    failures,
+  } = await job.files.update(files, cache.revision, source);
   const rows = [
     ...names.map((name) => `wrote ${name}`),
     ...deleted.map((name) => `deleted ${name}`),
@@ -315,7 +345,7 @@ async function update(
       const failures = [`the command failed after a change of files: ${failure}`];
       return { exitCode: exitCodes.commandFailed, failures, canRetry: policy.retries };
     }
-    await record.change({ needsRun: false });
+    await record.ran().catch((error: unknown) => warn(io, messageOf(error)));
   }
   const exitCode = problems.length > 0 ? exitCodes.refused : exitCodes.ok;
   return { exitCode, failures: [], canRetry: false };

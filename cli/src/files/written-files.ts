@@ -1,8 +1,10 @@
 import type { Stats } from 'node:fs';
 import { chmod, lstat, mkdir, readFile, realpath, rmdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@lockstep/client/internal/base';
 import { removeLeftovers, replaceFile, syncDirectory } from './atomic-file.ts';
+import type { Source } from './data-loss.ts';
 import type { FileRecord } from './file-record.ts';
 
 export interface Destination {
@@ -16,10 +18,12 @@ export interface Destination {
   readonly hasCommand: boolean;
 }
 
+type Files = ReadonlyMap<string, Uint8Array>;
+
 export interface Update {
-  readonly written: readonly string[];
-  readonly deleted: readonly string[];
-  readonly failures: readonly string[];
+  readonly written: string[];
+  readonly deleted: string[];
+  readonly failures: string[];
 }
 
 interface Place {
@@ -31,7 +35,7 @@ interface Place {
 /** A link, directory or special file is at the place of a file. */
 class OccupiedError extends Error {}
 
-/** Makes files equal to the given ones, and deletes others that it has written. */
+/** Makes files equal to the given ones, and deletes others that were once among them. */
 export class WrittenFiles {
   readonly #destination: Destination;
   #root: string | undefined;
@@ -40,8 +44,16 @@ export class WrittenFiles {
     this.#destination = destination;
   }
 
-  /** @param revision the revision of the store that has these files. */
-  async update(files: ReadonlyMap<string, Uint8Array>, revision: number): Promise<Update> {
+  /** Never rejects. @param revision the revision of the store that has these files. */
+  async update(files: Files, revision: number, source: Source): Promise<Update> {
+    const update: Update = { written: [], deleted: [], failures: [] };
+    await this.#update(files, revision, source, update).catch((error: unknown) => {
+      update.failures.push(messageOf(error));
+    });
+    return update;
+  }
+
+  async #update(files: Files, revision: number, source: Source, update: Update): Promise<void> {
     const { record, hasCommand, directory, deletesFiles } = this.#destination;
     // It may have been deleted since the last update.
     await mkdir(directory, { recursive: true });
@@ -53,7 +65,6 @@ export class WrittenFiles {
       ]);
       for (const one of directories) await removeLeftovers(one);
     }
-    const update = { written: [] as string[], deleted: [] as string[], failures: [] as string[] };
     const attempt = async (
       what: string,
       name: string,
@@ -81,16 +92,22 @@ export class WrittenFiles {
       });
     }
     const changes: (Place & { readonly name: string; readonly content: Uint8Array })[] = [];
+    const owned = new Set(record.files);
     for (const [name, content] of files) {
       await attempt('write', name, async () => {
         const place = await this.#place(name);
         if (!(await this.#isEqual(place, content))) changes.push({ ...place, name, content });
+        if (deletesFiles) owned.add(name);
       });
     }
-    if (changes.length === 0) return update;
-    const names = deletesFiles ? changes.map(({ name }) => name) : [];
-    const all = [...new Set([...record.files, ...names])].sort();
-    await record.change({ files: all, needsRun, revision });
+    const isNew = owned.size > record.files.length || !isDeepStrictEqual(source, record.source);
+    if (changes.length === 0 && !isNew && revision >= record.revision) return;
+    await record.change({
+      files: [...owned].sort(),
+      needsRun: changes.length > 0 ? needsRun : record.needsRun,
+      revision,
+      source,
+    });
     for (const { name, path, stats, content } of changes) {
       await attempt('write', name, async () => {
         await mkdir(dirname(path), { recursive: true });
@@ -98,7 +115,6 @@ export class WrittenFiles {
         update.written.push(name);
       });
     }
-    return update;
   }
 
   #at(name: string): string {

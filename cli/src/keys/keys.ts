@@ -93,5 +93,10 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
       throw new UsageError('the value is too large: the limit for a key and its value is 1.5 MiB');
     }
   }
+  if (size === 0)
+    warn(
+      io,
+      `no value was given and the input is empty, so the value is empty; if you mean that: lockstep put KEY ''`,
+    );
   return Buffer.concat(chunks);
 }

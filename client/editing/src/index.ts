@@ -9,13 +9,16 @@ export {
   overlap,
   type Plan,
   type Range,
+  type Room,
   startOf,
   type Target,
   type TargetPair,
+  withValues,
 } from './differences/difference.ts';
-export { GuardedWrite, mayWrite, newValues, valueBytesMax } from './differences/guarded-write.ts';
+export { GuardedWrite, newValues } from './differences/guarded-write.ts';
 export { planOf, summary } from './differences/plan.ts';
 export { StoredKeys } from './differences/stored-keys.ts';
+export { mayWrite, roomAt, valueBytesMax } from './differences/transactions.ts';
 export {
   byAge,
   isValue,

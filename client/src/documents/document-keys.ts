@@ -12,6 +12,7 @@ import {
   joined,
   type Kind,
   kindsIn,
+  living,
   nested,
   overridden,
   type Shape,
@@ -116,7 +117,11 @@ function isEmpty(value: DocumentValue): boolean {
 
 /** Joins the descriptions of all documents below the prefix. That of an outer folder wins unless it is overridden, but `outer` itself comes last. */
 export function wholeShape(values: Values, outer?: Shape): Shape {
-  const own = shapeOf(values.get(shapeName));
+  const shapeIn = (folder: string): Shape | undefined => {
+    const shape = shapeOf(values.get(folder + shapeName));
+    return shape && living(shape, (name) => values.has(folder + name));
+  };
+  const own = shapeIn('');
   const names: MutableObject = new Map(own?.names);
   const plainNames = new Set(own?.plainNames);
   const folders = [...values.keys()].flatMap((name) => describedFolder(name) || []);
@@ -124,7 +129,7 @@ export function wholeShape(values: Values, outer?: Shape): Shape {
   for (const folder of folders.sort(
     (one, other) => one.split('/').length - other.split('/').length,
   )) {
-    const inner = shapeOf(values.get(folder + shapeName));
+    const inner = shapeIn(folder);
     if (inner === undefined || folder.split('/').length > depthMax) continue;
     const part = { ...inner, names: nested(folder.slice(0, -1), inner.names) };
     parts.push(part);
@@ -132,5 +137,14 @@ export function wholeShape(values: Values, outer?: Shape): Shape {
     for (const name of inner.plainNames) plainNames.add(name);
   }
   const { indent } = own ?? outer ?? emptyShape;
-  return joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
+  const whole = joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
+  // A section with a shape of its own keeps the place that the document around it gives it.
+  const inOrder = (all: DocumentValue, order: DocumentValue, folder: string): DocumentValue => {
+    if (!isObject(all) || !isObject(order) || values.has(folder + shapeName)) return all;
+    const ordered = new Map(order);
+    for (const [name, value] of all)
+      ordered.set(name, inOrder(value, order.get(name) ?? '', `${folder}${name}/`));
+    return ordered;
+  };
+  return { ...whole, names: inOrder(whole.names, outer?.names ?? '', '') as DocumentObject };
 }

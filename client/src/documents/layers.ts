@@ -1,9 +1,11 @@
 /** A folder with the folder of its defaults, as programs and files follow it. */
 
+import { bytesFromWire } from '@lockstep/client/protocol';
 import { type LiveCache, openCache } from '../cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import { DeniedError, invalid } from '../errors.ts';
+import type { KeyValue } from '../key-value.ts';
 import type { LockFilterOption } from '../watch/lock-filter.ts';
 import {
   type DocumentObject,
@@ -11,10 +13,23 @@ import {
   describedFolder,
   foldersAbove,
   isObject,
+  isReserved,
   shapeName,
 } from './document.ts';
 import { type Assembled, documentOf, type Values, wholeShape } from './document-keys.ts';
-import { describedBy, joined, kindsIn, type Shape, shapeOf, textKind, valueIn } from './shape.ts';
+import { recordFilter } from './records.ts';
+import {
+  changedKinds,
+  joined,
+  kindsIn,
+  outerShape,
+  type Shape,
+  shapeOf,
+  stringIn,
+  textKind,
+  unknownKind,
+  valueIn,
+} from './shape.ts';
 
 export interface Layer {
   readonly values: Values;
@@ -72,28 +87,52 @@ export async function deniedAmong<Key extends string | { readonly prefix: string
   return (await Promise.all(denied)).flat();
 }
 
+/** Returns the keys of a folder in their order, without schemas and the records of programs. */
+export function settingsIn(cache: LiveCache, folder: string): KeyValue[] {
+  const start = bytesFromWire(folder) ?? '';
+  const isRecord = recordFilter(folder);
+  return [...cache.entries()]
+    .map((kv) => ({ kv, key: bytesFromWire(kv.wireKey) ?? '' }))
+    .filter(({ key }) => key.startsWith(start) && !isReserved(key))
+    .sort((one, other) => (one.key < other.key ? -1 : 1))
+    .flatMap(({ kv }) => (isRecord(kv.wireKey, kv.wireValue) ? [] : kv));
+}
+
 export function outerIn(cache: LiveCache, folder: string): Shape | undefined {
   const above = foldersAbove(folder).flatMap((one) => {
     const text = cache.get(one + shapeName)?.wireValue;
     const shape = typeof text === 'string' ? shapeOf(text) : undefined;
     return shape === undefined ? [] : [[one, shape] as const];
   });
-  return describedBy(new Map(above), folder);
+  return outerShape(new Map(above), folder, (key) => cache.has(key));
 }
 
 /**
- * Returns a warning if a folder may be part of a document whose types the user cannot read. A document at the root is rare, and
- * hidden from nearly all users, so it does not count.
+ * Returns why the user may not know the types of a folder, with the grant that cures this. A
+ * document at the root is rare, and hidden from nearly all users, so it does not count.
  */
+export function cureOfDoubt(folder: string, hidden: readonly string[]): string | undefined {
+  const keys = hidden.filter(
+    (one) => one !== shapeName && folder.startsWith(one.slice(0, -shapeName.length)),
+  );
+  if (keys.length === 0) return undefined;
+  const grants = keys.map((key) => grantCommand('read', key)).join(' && ');
+  return `because this user may not read ${keys.join(' and ')}, where an import keeps types. This grant helps even if there is no such key: ${grants}`;
+}
+
+export function grantCommand(right: 'read' | 'readwrite', key: string): string {
+  const word = /^[\w./-]+$/.test(key) ? key : `'${key.replaceAll("'", "'\\''")}'`;
+  return `lockstep role grant-permission ROLE ${right} ${word}`;
+}
+
+/** Returns a warning if a folder may be part of a document whose types the user cannot read. */
 export function doubtOfTypes(
   folder: string,
   { values, outer }: Layer,
   hidden: readonly string[],
 ): string | undefined {
-  const key = hidden.findLast(
-    (one) => one !== shapeName && folder.startsWith(one.slice(0, -shapeName.length)),
-  );
-  if (key === undefined) return undefined;
+  const cure = cureOfDoubt(folder, hidden);
+  if (cure === undefined) return undefined;
   const kinds = kindsIn(wholeShape(values, outer));
   const isInDoubt = ([name, text]: readonly [string, string]): boolean =>
     !kinds.has(name) &&
@@ -101,7 +140,7 @@ export function doubtOfTypes(
     valueIn(text) !== valueIn(text, textKind);
   const [name] = [...values].find(isInDoubt) ?? [];
   if (name === undefined) return undefined;
-  return `cannot tell whether ${folder}${name} and other values are text, because this user may not read ${key}: grant the right to read that key`;
+  return `cannot tell whether ${folder}${name} and other values are text, ${cure}`;
 }
 
 /** Returns the document of the own keys, in which the defaults have the names that it lacks. Each value keeps its type. */
@@ -111,11 +150,9 @@ export function layeredDocument(
 ): Omit<Assembled, 'placed'> {
   if (defaults === undefined) return documentOf(own.values, own.outer);
   const below = documentOf(defaults.values, defaults.outer);
-  // An own value that no shape knows has the type of its default.
-  const above = documentOf(
-    own.values,
-    own.outer === undefined ? below.shape : joined(below.shape, own.outer),
-  );
+  // An own value that no shape knows has the place of its default, but the type that a schema saw.
+  const places = { ...below.shape, names: changedKinds(below.shape.names, () => unknownKind) };
+  const above = documentOf(own.values, own.outer ? joined(places, own.outer) : places);
   return { ...above, document: withDefaults(above.document, below.document) as DocumentObject };
 }
 
@@ -128,27 +165,30 @@ function withDefaults(value: DocumentValue, defaults: DocumentValue | undefined)
   return all;
 }
 
-/**
- * Returns the own and the default names that a flat file or a directory has, by the rule of {@link layeredDocument}: an own value
- * replaces a section of the defaults and the reverse, but an own `{}` only stands for the section.
- */
+/** Returns the own and the default names that a flat file or a directory has. */
 export function layeredNames(
   own: Values,
   defaults: Iterable<string>,
 ): { readonly own: Set<string>; readonly defaults: Set<string> } {
-  const sectionsOf = (name: string): string[] =>
-    foldersAbove(name)
-      .slice(1)
-      .map((folder) => folder.slice(0, -1));
-  const sections = new Set([...own.keys()].flatMap(sectionsOf));
-  const isReplaced = (name: string): boolean =>
-    own.has(name) ||
-    sections.has(name) ||
-    sectionsOf(name).some((one) => (own.get(one) ?? '{}') !== '{}');
-  const left = [...defaults].filter((name) => !isReplaced(name));
-  const filled = new Set(left.flatMap(sectionsOf));
+  const above = documentOf(
+    new Map([...own].map(([name, text]) => [name, text === '{}' ? text : '0'])),
+  );
+  const left = new Set<string>();
+  const collect = (value: DocumentValue): void => {
+    const name = stringIn(value);
+    if (name !== undefined && !own.has(name)) left.add(name);
+    if (isObject(value)) value.forEach(collect);
+  };
+  // Each default has its name as its value. A flat file can hold both `a` and `a/b`, so the names
+  // without a place in one document make up the next.
+  for (let names: readonly string[] = [...defaults], count = 0; names.length !== count; ) {
+    const below = documentOf(new Map(names.map((name) => [name, JSON.stringify(name)])));
+    collect(withDefaults(above.document, below.document));
+    [names, count] = [below.displaced, names.length];
+  }
+  const filled = new Set([...left].flatMap(foldersAbove));
   return {
-    own: new Set([...own.keys()].filter((name) => !filled.has(name))),
-    defaults: new Set(left),
+    own: new Set([...own.keys()].filter((name) => !filled.has(`${name}/`))),
+    defaults: left,
   };
 }

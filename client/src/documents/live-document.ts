@@ -7,9 +7,16 @@ import { invalid } from '../errors.ts';
 import { checkedClient } from '../for-recipes.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
-import { folderPrefix, isReserved, jsonText } from './document.ts';
-import { doubtOfTypes, followFolders, type Layer, layeredDocument, outerIn } from './layers.ts';
-import { isProgramRecord } from './records.ts';
+import { folderPrefix, jsonText } from './document.ts';
+import {
+  doubtOfTypes,
+  type FollowedFolders,
+  followFolders,
+  type Layer,
+  layeredDocument,
+  outerIn,
+  settingsIn,
+} from './layers.ts';
 
 export interface DocumentOptions extends CallOptions {
   /** A second folder, whose document has the values that the first one lacks. */
@@ -37,6 +44,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   readonly #clock: Clock;
   /** The folder, and that of the defaults. */
   readonly #folders: readonly string[];
+  readonly #hidden: readonly string[];
+  /** The folders about whose types the program was warned. */
+  readonly #doubted = new Set<string>();
   #content: Content<Value> | undefined;
   #isOutdated = true;
 
@@ -60,20 +70,22 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       withShapes: true,
     });
     const folders = others === undefined ? [prefix] : [prefix, others];
-    for (const one of folders) {
-      const doubt = doubtOfTypes(one, layerIn(cache, one, []), hidden);
-      if (doubt !== undefined) warn(`${what} ${doubt}`);
-    }
-    return new LiveDocument(cache, folders, client.clock);
+    return new LiveDocument({ cache, hidden }, folders, client.clock);
   }
 
-  private constructor(cache: LiveCache, folders: readonly string[], clock: Clock) {
+  private constructor(
+    { cache, hidden }: FollowedFolders,
+    folders: readonly string[],
+    clock: Clock,
+  ) {
     this.#clock = clock;
     this.#cache = cache;
     this.#folders = folders;
+    this.#hidden = hidden;
     cache.subscribe(() => {
       this.#isOutdated = true;
     });
+    this.#current();
   }
 
   /** The document of one revision. It is frozen, and stays the same object until it changes. @throws the error of the watch. */
@@ -144,7 +156,15 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   #current(): Content<Value> {
     if (this.#content !== undefined && !this.#isOutdated) return this.#content;
     const omitted: string[] = [];
-    const [own, defaults] = this.#folders.map((folder) => layerIn(this.#cache, folder, omitted));
+    const [own, defaults] = this.#folders.map((folder) => {
+      const layer = layerIn(this.#cache, folder, omitted);
+      const doubt = !this.#doubted.has(folder) && doubtOfTypes(folder, layer, this.#hidden);
+      if (doubt) {
+        this.#doubted.add(folder);
+        warn(`LiveDocument ${doubt}`);
+      }
+      return layer;
+    });
     const { document, displaced } = layeredDocument(own as Layer, defaults);
     for (const name of displaced) omitted.push(this.#folders[0] + name);
     const text = jsonText(document);
@@ -160,13 +180,10 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
 function layerIn(cache: LiveCache, folder: string, omitted: string[]): Layer {
   const values: [string, string][] = [];
-  for (const { wireKey: key, wireValue: value, lease } of cache.entries()) {
-    if (typeof key !== 'string' || !key.startsWith(folder) || isReserved(key) || lease !== noLease)
-      continue;
-    if (isProgramRecord(key, value, folder)) continue;
+  for (const { wireKey: key, wireValue: value, lease } of settingsIn(cache, folder)) {
+    if (typeof key !== 'string' || lease !== noLease) continue;
     if (typeof value === 'string') values.push([key.slice(folder.length), value]);
     else omitted.push(key);
   }
-  values.sort(([one], [other]) => (one < other ? -1 : 1));
   return { values: new Map(values), outer: outerIn(cache, folder) };
 }

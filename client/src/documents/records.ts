@@ -23,17 +23,42 @@ export function isProgramRecord(
 ): boolean {
   if (typeof key !== 'string' || key === selected) return false;
   if (ofReboots.test(key)) return !ofReboots.test(selected);
-  if (key.endsWith('.once/start')) return true;
+  if (/.\.(?:job-pause|once\/(?:start|runs))$/s.test(key)) return true;
+  // Settings may have the next two names, too.
   if (typeof value !== 'string') return false;
   if (key.endsWith('/limit')) return hasFields(value, ['limit', 'declared']);
-  return jobOfKey(key) !== undefined && hasFields(value, ['number', 'startedAt'], ['pausedBy']);
+  return jobOfKey(key) !== undefined && hasFields(value, ['number', 'startedAt']);
 }
 
-/** Returns whether a text is a JSON object with all fields of one of the lists. */
-function hasFields(text: string, ...lists: readonly (readonly string[])[]): boolean {
+/** Only a fleet has such keys. They sort before its other keys, and begin with its name. */
+const fleetMark = /^(.+)\.(?:history\/\d{15}-[^/]+|coordinator\.door)$/s;
+/** What follows the name of a fleet in the keys of its records. */
+const afterFleet =
+  /^(?:\.(?:history|notified|untold)\/|\.(?:coordinator\.door|webhook-secret)$|\/(?:fleet|guard|store)$|\/(?:groups|hosts|alive|now|pauses|paces|conditions|breakers|failures)\/)/;
+
+/**
+ * Returns a function like {@link isProgramRecord} that also knows fleets with other names. It must
+ * get the keys in their order.
+ */
+export function recordFilter(
+  selected: string,
+): (key: WireBytes | undefined, value: WireBytes | undefined) => boolean {
+  const fleets = new Set<string>();
+  return (key, value) => {
+    if (typeof key !== 'string') return false;
+    const fleet = fleetMark.exec(key)?.[1];
+    if (fleet?.startsWith(selected)) fleets.add(fleet);
+    for (const name of fleets)
+      if (key.startsWith(name) && afterFleet.test(key.slice(name.length))) return true;
+    return isProgramRecord(key, value, selected);
+  };
+}
+
+/** Returns whether a text is a JSON object with these fields. */
+function hasFields(text: string, names: readonly string[]): boolean {
   try {
     const value: object = Object(JSON.parse(text));
-    return lists.some((names) => names.every((name) => name in value));
+    return names.every((name) => name in value);
   } catch {
     return false;
   }

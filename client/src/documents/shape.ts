@@ -169,6 +169,35 @@ export function changedKinds(
   return changed;
 }
 
+/**
+ * Returns a shape without the names of deleted keys, which must not hide what another shape says.
+ * Sections keep their places.
+ */
+export function living(shape: Shape, exists: (name: string) => boolean): Shape {
+  const kept = (names: DocumentObject, before: string): DocumentObject => {
+    const object = new Map<string, DocumentValue>();
+    for (const [name, value] of names) {
+      if (isObject(value)) object.set(name, kept(value, `${before}${name}/`));
+      else if (exists(before + name)) object.set(name, value);
+    }
+    return object;
+  };
+  return { ...shape, names: kept(shape.names, '') };
+}
+
+/** Like {@link describedBy}, for the keys that exist. */
+export function outerShape(
+  above: ReadonlyMap<string, Shape>,
+  prefix: string,
+  exists: (key: string) => boolean,
+): Shape | undefined {
+  const all = describedBy(above, prefix);
+  const shapes = [...above].map(
+    ([folder, shape]) => [folder, living(shape, (name) => exists(folder + name))] as const,
+  );
+  return all && { ...all, names: (describedBy(new Map(shapes), prefix) ?? emptyShape).names };
+}
+
 /** Returns the part of a shape that describes one of its folders; undefined if it has none. */
 function partOf(shape: Shape, folder: string): Shape | undefined {
   const below = (names: DocumentObject, rest: string): DocumentObject => {
@@ -236,8 +265,13 @@ export function addNames(
 ): Map<string, DocumentValue> {
   for (const [name, value] of more) {
     const now = all.get(name);
-    if (now === undefined || (now === unknownKind && !isObject(value))) all.set(name, value);
+    if (now === undefined || (!isObject(value) && isVacant(now))) all.set(name, value);
     else if (isObject(now) && isObject(value)) all.set(name, joinedNames(value, now));
   }
   return all;
+}
+
+function isVacant(value: DocumentValue): boolean {
+  const isBare = (one: DocumentValue): boolean => isObject(one) && [...one.values()].every(isBare);
+  return value === unknownKind || isBare(value);
 }

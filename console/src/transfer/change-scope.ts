@@ -15,12 +15,12 @@ export async function scopeOfChange(
   client: Client,
   readable: readonly KeyRange[],
   { key, modRevision }: { readonly key: ByteString; readonly modRevision: number },
-): Promise<{ readonly from: string; readonly exact: boolean; readonly hasSchema: boolean }> {
+): Promise<{ readonly from: string; readonly exact: boolean }> {
   const keys = new Set([key]);
-  let hasSchema = false;
   const note = (kv: KeyValue, { from, to }: KeyRange): void => {
     const written = bytesOf(kv.wireKey);
-    if (written.startsWith(schemaKeyStart)) hasSchema = true;
+    if (written.startsWith(schemaKeyStart))
+      keys.add(written.slice(schemaKeyStart.length) as ByteString);
     // The change of a shape may give any key of its folder another type. Some users may read the shape, but not its folder.
     else if (describedFolder(written) === undefined ? !isInternal(kv) : to !== after(from))
       keys.add(written);
@@ -40,5 +40,5 @@ export async function scopeOfChange(
   let folder = folderOf(key);
   for (const one of keys) while (!one.startsWith(folder)) folder = parentOf(folder);
   const exact = keys.size === 1;
-  return { from: textFromBytes(exact ? key : folder) ?? '', exact, hasSchema };
+  return { from: textFromBytes(exact ? key : folder) ?? '', exact };
 }

@@ -28,8 +28,6 @@ export type Job =
       readonly exact?: boolean;
       /** For `revert`: the change to undo. For the `restore` of a key: the version to return to. */
       readonly revision?: number;
-      /** For `revert`: whether the change has also set or moved a schema. */
-      readonly hasSchema?: boolean;
     }
   | { readonly kind: 'undo'; readonly comparison: Comparison };
 
@@ -74,10 +72,6 @@ export async function comparisonOf(
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
   if (kind === 'delete') return deletion(from, leftOut);
-  if (job.hasSchema === true)
-    note(
-      'This change has also set or moved a schema, which stays as it is. To undo a rename with its schema, rename the folder back.',
-    );
   if (kind === 'restore' || kind === 'revert') return reversal(client, job, choices, noteOf);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
@@ -99,7 +93,7 @@ export async function comparisonOf(
   });
 }
 
-/** Compares as `lockstep revert` does with `--at` or `--change`, but leaves the schemas alone. */
+/** Compares as `lockstep revert` does with `--at` or `--change`. A restore leaves schemas alone. */
 async function reversal(
   client: Client,
   { kind, from, exact, revision }: Exclude<Job, { kind: 'undo' }>,
@@ -112,6 +106,7 @@ async function reversal(
   const selector = exact ? { key: from } : { prefix: from };
   const request = { selector, moment, until, isPartial, note };
   const comparison = await revertComparison(client, request);
+  if (kind === 'revert') return comparison;
   const isOfSchema = (one: Difference): boolean =>
     isReserved(textFromBytes(bytesFromArray(keyIn(one))) ?? '');
   return { ...comparison, includes: (one) => !isOfSchema(one) && comparison.includes(one) };

@@ -1,32 +1,19 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
-import {
-  changedKinds,
-  describedBy,
-  describedFolder,
-  foldersAbove,
-  isAlwaysText,
-  joined,
-  type Shape,
-  shapeName,
-  shapeText,
-} from '@lockstep/client/internal';
 import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { printable, printableText, textOf } from '../printable.ts';
-import { type Comparison, isRecordAmong, type Range, withValues } from './difference.ts';
-import { mayWrite } from './guarded-write.ts';
-import { StoredKeys, type StoredPair } from './stored-keys.ts';
+import { byName, type Content, merged } from '../entries/entries.ts';
 import {
   currentKey,
-  doubtOfWrite,
-  fixedAbove,
-  hiddenShapesAbove,
-  Kinds,
-  retypedBy,
-  type Shapes,
-  shapesAbove,
-  shapesAmong,
-} from './stored-shapes.ts';
+  type Folder,
+  readEntries,
+  refuseDoubt,
+  settingsAmong,
+} from '../entries/read-entries.ts';
+import { writeEntries } from '../entries/write-entries.ts';
+import { printable, printableText } from '../printable.ts';
+import { type Comparison, type Range, withValues } from './difference.ts';
+import { StoredKeys, type StoredPair } from './stored-keys.ts';
+import { mayWrite } from './transactions.ts';
 
 export interface CopyRequest {
   /** Prefixes, or keys if `exact` is set. They must not overlap. */
@@ -58,8 +45,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
   const comparison: Comparison<StoredPair> = {
     selectors: (renames ? [from, to] : [to]).map(selectorOf),
     revision,
-    retypedBy,
-    ignoresOrder: true,
+    ignoresForm: true,
     target: source,
     includes: ({ type, current, target }) => {
       if (type === 'delete')
@@ -78,80 +64,42 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       return false;
     },
   };
-  const shapes = await shapesAfter(client, request, { source, revision, selector: selectorOf(to) });
-  const schemas = exact ? [] : await schemasAfter(client, request, count === 0);
-  return withValues(comparison, new Map([...shapes, ...schemas]));
-}
-
-/** Returns the shapes that the target needs, by their keys. */
-async function shapesAfter(
-  client: Client,
-  { from, to, exact, deletes, note }: CopyRequest,
-  {
-    source,
-    revision,
-    selector,
-  }: { readonly source: StoredKeys; readonly revision: number; readonly selector: Range },
-): Promise<Map<string, string>> {
-  const read = currentKey(client, revision);
-  const copied = new Set<string>();
-  async function* notingKeys(): AsyncGenerator<StoredPair> {
-    for await (const pair of source.pairs()) {
-      if (pair.lease === noLease && !isRecordAmong([selector], pair))
-        copied.add(textOf(pair.key) ?? '');
-      yield pair;
-    }
-  }
-  // These have the folders of the target.
-  const moved = await shapesAmong(notingKeys());
-  if (deletes && [...copied].every((key) => describedFolder(key) !== undefined))
+  const folderAt = async (selector: Range): Promise<Folder> => {
+    const pairs = new StoredKeys(client, { selector, revision }).pairs();
+    return readEntries(
+      selector,
+      await settingsAmong(pairs, selector),
+      currentKey(client, revision),
+    );
+  };
+  const [origin, now] = [await folderAt(selectorOf(from)), await folderAt(selectorOf(to))];
+  if (deletes && origin.entries.size === 0)
     throw new Error(
       `${printableText(from)} has no values, so all keys of ${printableText(to)} would be deleted`,
     );
-  const above = await shapesAbove(read, exact ? `${from}.` : from);
-  const outer = exact ? undefined : describedBy(above, from);
-  const own = moved.get(to);
-  if (outer !== undefined) moved.set(to, own === undefined ? outer : joined(outer, own));
-  const present =
-    exact || deletes
-      ? new Map()
-      : await shapesAmong(new StoredKeys(client, { selector, revision }).pairs());
-  const shapes: Shapes = new Map([...(await shapesAbove(read, exact ? `${to}.` : to)), ...present]);
-  const texts = new Map<string, string>();
-  for (const [folder, shape] of exact ? [] : moved) {
-    // A shape also has the names of deleted keys, which may exist at the target.
-    const names = changedKinds(shape.names, (path, kind) =>
-      copied.has(folder + path) ? kind : undefined,
-    );
-    const next: Shape = joined(shapes.get(folder), { ...shape, names });
-    shapes.set(folder, next);
-    texts.set(folder + shapeName, shapeText(next));
+  refuseDoubt(origin, origin.entries.values());
+  const wanted = { ...copied(origin, now, request), origin };
+  const schemas = exact ? new Map() : await schemasAfter(client, request, count === 0);
+  return withValues(await writeEntries(client, comparison, now, wanted), schemas);
+}
+
+/** Returns the content of the target after a copy. */
+function copied(origin: Folder, now: Folder, { to, exact, deletes }: CopyRequest): Content {
+  if (exact) {
+    const name = to.slice(now.prefix.length);
+    const renamed = [...origin.entries.values()].map((one) => ({ ...one, name, path: [name] }));
+    return { entries: merged(now.entries, byName(renamed)), forms: now.forms };
   }
-  const doubt = await doubtOfWrite(client, exact ? [`${from}.`, `${to}.`] : [from, to]);
-  if (shapes.size === 0 && above.size === 0 && doubt === undefined) return texts;
-  const home = exact ? (foldersAbove(`${to}.`).at(-1) ?? '') : to;
-  const fixed = await fixedAbove(client, shapes, home);
-  const hasHidden = (await hiddenShapesAbove(client, home)).length > 0;
-  const [before, after] = [
-    new Kinds(exact ? above : moved),
-    new Kinds(shapes, { fixed, hasHidden }),
-  ];
-  let isInDoubt = false;
-  for await (const pair of source.pairs()) {
-    const [key, text] = [textOf(pair.key), textOf(pair.value)];
-    if (
-      key === undefined ||
-      text === undefined ||
-      !copied.has(key) ||
-      describedFolder(key) !== undefined
-    )
-      continue;
-    const kind = exact ? before.of(from, '') : before.of(key, to);
-    isInDoubt ||= kind === undefined && !isAlwaysText(text);
-    after.keep(key, text, kind, home);
+  const brought = new Map(origin.forms);
+  if (origin.form !== undefined) brought.set('', origin.form);
+  if (deletes) return { entries: origin.entries, forms: brought };
+  const forms = new Map(now.forms);
+  for (const [folder, form] of brought) {
+    const old = forms.get(folder) ?? form;
+    const plainNames = [...new Set([...form.plainNames, ...old.plainNames])];
+    forms.set(folder, { indent: form.indent, plainNames, isFlat: form.isFlat && old.isFlat });
   }
-  if (isInDoubt && doubt !== undefined) note(doubt);
-  return new Map([...texts, ...after.corrected()]);
+  return { entries: merged(now.entries, origin.entries), forms };
 }
 
 /** Returns the schemas that move with a folder, by their keys. The keys that a target has already may need another one. */

@@ -1,5 +1,5 @@
 import { type Client, type KeyValue, type Operation, op } from '@lockstep/client';
-import { describedFolder, isProgramRecord } from '@lockstep/client/internal';
+import { describedFolder, recordFilter } from '@lockstep/client/internal';
 import { type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { textOf } from '../printable.ts';
@@ -34,12 +34,18 @@ export interface Change {
   readonly bytes: number;
   /** The size of the write in a request, with its quotes and escapes. */
   readonly wireBytes: number;
+  /** The value of a shape between two transactions, which the target does not have. */
+  readonly interim?: Uint8Array;
 }
 
 export type Range = { readonly key: string } | { readonly prefix: string };
 
 export function startOf(range: Range): string {
   return 'key' in range ? range.key : range.prefix;
+}
+
+export function isIn(range: Range, key: string): boolean {
+  return 'key' in range ? range.key === key : key.startsWith(range.prefix);
 }
 
 /** Returns whether two prefixes, or two keys, select common keys, so that a copy would be part of its source. */
@@ -53,21 +59,12 @@ export interface Comparison<Pair extends TargetPair = TargetPair> {
   readonly target: Target<Pair>;
   /** The revision of the keys from which the target was made. Default: the current one. */
   readonly revision?: number | undefined;
-  /** True if another order of the names is no difference while all values and types are equal. */
-  readonly ignoresOrder?: boolean | undefined;
-  /** Says what the differences of shapes mean for people. */
-  readonly retypedBy?:
-    | ((client: Client, shown: Shown, compared: Compared) => Promise<Retyped[]>)
-    | undefined;
+  /** True if another indent is no difference while all values, types and places are equal. */
+  readonly ignoresForm?: boolean | undefined;
+  /** What the differences of shapes mean for people. */
+  readonly retyped?: readonly Retyped[] | undefined;
   /** Selects the differences to show and write. */
   includes(difference: Difference<Pair>): boolean;
-}
-
-export interface Shown {
-  readonly changes: readonly Change[];
-  readonly ofShapes: readonly Difference[];
-  /** The old and the new text of changed keys, if both are short enough to be taken for a number or a boolean. */
-  readonly texts: ReadonlyMap<string, readonly [string, string]>;
 }
 
 /** A key that is read as another type afterwards, or a folder that is written to a file in another form. */
@@ -93,6 +90,13 @@ export interface Plan extends Compared {
   readonly changes: readonly Change[];
   readonly retyped: readonly Retyped[];
   readonly transactions: readonly (readonly Change[])[];
+  readonly room: Room;
+}
+
+/** What one request to a store can hold. */
+export interface Room {
+  readonly requestBytesMax: number;
+  readonly txnOperationsMax: number;
 }
 
 export function inKeyOrder(selectors: readonly Range[]): Range[] {
@@ -101,11 +105,16 @@ export function inKeyOrder(selectors: readonly Range[]): Range[] {
   );
 }
 
-/** Returns true for the record of a running program, which a change of the selected keys must leave alone. */
-export function isRecordAmong(selectors: readonly Range[], { key, value }: TargetPair): boolean {
-  const name = textOf(key) ?? '';
-  const selected = selectors.map(startOf).find((start) => name.startsWith(start));
-  return isProgramRecord(name, textOf(value), selected);
+/**
+ * Returns a function that tells the records of running programs, which a change of the selected
+ * keys must leave alone. It must get the pairs in the order of their keys.
+ */
+export function recordsAmong(selectors: readonly Range[]): (pair: TargetPair) => boolean {
+  const filters = selectors.map((range) => ({ range, isRecord: recordFilter(startOf(range)) }));
+  return ({ key, value }) => {
+    const name = textOf(key) ?? '';
+    return filters.find(({ range }) => isIn(range, name))?.isRecord(name, textOf(value)) === true;
+  };
 }
 
 /** Yields the included differences between one revision of the store and the target, in byte order of the keys. */
@@ -115,13 +124,14 @@ export async function* differencesOf<Pair extends TargetPair>(
   compared: Compared = { revision, kept: new Map() },
 ): AsyncGenerator<Difference<Pair>, void, undefined> {
   compared.revision = revision;
+  const isRecord = recordsAmong(selectors);
   for await (const [current, wanted] of sideBySide(
     scanAll(client, selectors, compared),
     ({ keyBytes }) => keyBytes,
     target.pairs(),
   )) {
     const sides = [current && { key: current.keyBytes, value: current.valueBytes }, wanted];
-    if (sides.some((pair) => pair && isRecordAmong(selectors, pair))) continue;
+    if (sides.some((pair) => pair && isRecord(pair))) continue;
     const difference = differenceOf(current, wanted);
     if (difference === undefined)
       current && compared.kept.set(bytesFromArray(current.keyBytes), current.modRevision);
@@ -186,8 +196,7 @@ export function withValues<Pair extends TargetPair>(
   values: ReadonlyMap<string, string | undefined>,
 ): Comparison {
   const { selectors, target, includes } = comparison;
-  const isInside = (key: string): boolean =>
-    selectors.some((one) => ('key' in one ? one.key === key : key.startsWith(one.prefix)));
+  const isInside = (key: string): boolean => selectors.some((one) => isIn(one, key));
   const isOwn = (key: Uint8Array): boolean => values.has(textOf(key) ?? '\0');
   const ownValue = (key: Uint8Array): Uint8Array | undefined => {
     const text = values.get(textOf(key) ?? '');

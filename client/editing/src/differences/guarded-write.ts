@@ -2,144 +2,21 @@ import {
   type Client,
   type Compare,
   compare,
-  DeniedError,
   EvictedReplyError,
   LockstepError,
   type Operation,
-  op,
   type Selector,
 } from '@lockstep/client';
-import {
-  arrayFromBytes,
-  type ByteString,
-  bytesFromArray,
-  limits,
-  schemaKeyStart,
-} from '@lockstep/client/protocol';
+import { describedFolder } from '@lockstep/client/internal';
+import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { listed, printable } from '../printable.ts';
-import { type Change, isOfShape, type Plan, scanAll, type Target, writeOf } from './difference.ts';
+import { type Change, type Plan, recordsAmong, scanAll, writeOf } from './difference.ts';
+import { batchesOf, guardedBytesMax, isLarge, sizeOf } from './transactions.ts';
 
-/** A gateway adds operations of its own to a transaction. */
-const operationsBehindGateway = 120;
-/** Leaves room for the conditions of other keys, and for what a gateway adds. */
-const guardedBytesMax = limits.requestBytesMax - 64 * 1024;
-/** The same for a large transaction, whose conditions may take six times their size in a request. */
-const largeBytesMax = limits.frameBytesMax - 256 * 1024;
 const conditionBytesMax = 32 * 1024;
 const rangesMax = 100;
 const attemptsMax = 50;
-
-/** The largest value of a key that fits in a transaction with its guard. */
-export function valueBytesMax(key: Uint8Array): number {
-  return limits.requestBytesMax - keyBytes(key);
-}
-
-/** The key is in the condition and in the write, and a range of its folder in another condition. */
-function keyBytes(key: Uint8Array): number {
-  return 3 * key.length;
-}
-
-/** Divides changes into as few transactions as the store takes. */
-export async function transactionsFor(
-  client: Client,
-  changes: readonly Change[],
-): Promise<(readonly Change[])[]> {
-  const batches = transactionsOf(changes, operationsBehindGateway);
-  const [first] = changes;
-  if (batches.length <= 1 || first === undefined) return batches;
-  const takes = (request: Rehearsal): Promise<boolean> =>
-    rehearse(client, first.key, request).then(
-      () => true,
-      (error: unknown) => {
-        if (error instanceof DeniedError) return true;
-        if (error instanceof LockstepError && refusals.includes(error.code)) return false;
-        throw error;
-      },
-    );
-  const success = [op.delete(first.key)];
-  const fitsLarge =
-    changes.length <= limits.largeTxnWritesMax &&
-    changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
-  if (fitsLarge && (await takes({ success, large: true }))) return [batches.flat()];
-  const reads = changes
-    .slice(1, limits.txnOperationsMax)
-    .map(({ key }) => op.get(key, { keysOnly: true }));
-  return (await takes({ success: [...success, ...reads] }))
-    ? transactionsOf(changes, limits.txnOperationsMax)
-    : batches;
-}
-
-/** How gateways and members of version 1.0 refuse what they do not take. */
-const refusals: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
-
-interface Rehearsal {
-  readonly success: readonly Operation<unknown>[];
-  readonly large?: true;
-}
-
-/** Sends operations under a condition that is never true. The store checks their number and the rights for them all the same. */
-async function rehearse(
-  client: Client,
-  key: Uint8Array | string,
-  request: Rehearsal,
-): Promise<void> {
-  await client.txn({ compare: [compare.version(key, '<', 0)], ...request });
-}
-
-/** Returns whether the user may write these keys, without changing one. */
-export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Promise<boolean> {
-  try {
-    for (let at = 0; at < keys.length; at += operationsBehindGateway) {
-      const some = keys.slice(at, at + operationsBehindGateway);
-      await rehearse(client, some[0] ?? '', { success: some.map((key) => op.delete(key)) });
-    }
-    return true;
-  } catch (error) {
-    if (error instanceof DeniedError) return false;
-    throw error;
-  }
-}
-
-/**
- * In the order of this rank, a renamed key always exists, no value lacks its type, and no schema is set while its folder is half
- * written.
- */
-function rankOf(change: Change): number {
-  const isSchema = bytesFromArray(change.key).startsWith(schemaKeyStart);
-  if (change.type === 'delete') return isSchema ? 3 : isOfShape(change) ? 5 : 4;
-  return isSchema ? 2 : isOfShape(change) ? 0 : 1;
-}
-
-function sizeOf(changes: readonly Change[]): number {
-  return changes.reduce((sum, { key, bytes }) => sum + keyBytes(key) + bytes, 0);
-}
-
-function isLarge(changes: readonly Change[]): boolean {
-  return changes.length > limits.txnOperationsMax || sizeOf(changes) > limits.requestBytesMax;
-}
-
-function transactionsOf(changes: readonly Change[], operationsMax: number): (readonly Change[])[] {
-  const ranked = changes
-    .map((change) => ({ change, rank: rankOf(change) }))
-    .sort((one, other) => one.rank - other.rank);
-  const isOne = sizeOf(changes) <= limits.requestBytesMax;
-  const transactions: Change[][] = [];
-  let last: Change[] = [];
-  let bytes = 0;
-  for (const { change } of ranked) {
-    const isFull =
-      last.length === operationsMax || (!isOne && bytes + sizeOf([change]) > guardedBytesMax);
-    if (transactions.length === 0 || isFull) {
-      last = [];
-      bytes = 0;
-      transactions.push(last);
-    }
-    last.push(change);
-    bytes += sizeOf([change]);
-  }
-  return transactions;
-}
 
 type Writes = readonly Operation<{ readonly revision: number }>[];
 
@@ -176,15 +53,23 @@ export class GuardedWrite {
     await this.#verify(0);
     for (const changes of this.#plan.transactions) {
       signal?.throwIfAborted();
-      const values = await newValues(changes, this.#plan.comparison.target);
+      const values = await newValues(changes, this.#plan);
       const success = changes.map((change, at) => writeOf(change, values[at]));
       const revision = await this.#write(changes, success);
       this.#revision = revision;
       this.revisions.push(revision);
-      this.written += changes.length;
+      this.written += changes.filter(({ interim }) => interim === undefined).length;
       for (const { type, key } of changes)
         this.#expected.set(bytesFromArray(key), type === 'delete' ? 0 : revision);
     }
+  }
+
+  /** Says how much was written before an error of {@link run}. */
+  progress(error: unknown): string {
+    const { length } = this.#plan.changes;
+    const count = `${this.written} of ${length} ${length === 1 ? 'key' : 'keys'} were written`;
+    if (!(error instanceof LockstepError && error.ambiguous)) return count;
+    return this.written === 0 ? 'the change may have been written' : `at least ${count}`;
   }
 
   /** Returns the revision of the writes. */
@@ -205,7 +90,7 @@ export class GuardedWrite {
       const reply = await this.#client.txn({
         compare: this.#conditions(changes),
         success,
-        large: isLarge(changes),
+        large: isLarge(changes, this.#plan.room),
       });
       const own = reply.succeeded ? reply.results[0]?.revision : undefined;
       return { isWritten: reply.succeeded, revision: own ?? reply.header.revision };
@@ -226,23 +111,20 @@ export class GuardedWrite {
 
   /** Returns the conditions that no key of the ranges is newer, and as many for single keys as fit beside them. */
   #conditions(changes: readonly Change[]): Compare[] {
+    const most = this.#plan.room.txnOperationsMax;
     const conditions = this.#plan.comparison.selectors
       .flatMap((one) =>
         'prefix' in one ? quietRanges(one.prefix, this.#expected, this.#busy) : [],
       )
       .sort((one, other) => other.count - one.count)
-      .slice(0, rangesMax)
+      .slice(0, Math.min(rangesMax, most))
       .map(({ range }) => compare.modRevision(range, '<', this.#revision + 1));
-    const large = isLarge(changes);
-    const most = Math.min(
-      Math.max(operationsBehindGateway, changes.length),
-      limits.txnOperationsMax,
-    );
+    const large = isLarge(changes, this.#plan.room);
     // A range covers the keys that do not exist, so these come last.
     const own = changes
       .toSorted((one, other) => Number(one.type === 'add') - Number(other.type === 'add'))
       .map(({ key }) => bytesFromArray(key));
-    let room = large ? conditionBytesMax : guardedBytesMax - sizeOf(changes);
+    let room = large ? conditionBytesMax : guardedBytesMax(this.#plan.room) - sizeOf(changes);
     for (const [at, key] of [...own, ...this.#plan.kept.keys()].entries()) {
       // The size of the changes includes their own conditions.
       const bytes = large || at >= own.length ? key.length : 0;
@@ -251,6 +133,15 @@ export class GuardedWrite {
       conditions.push(compare.modRevision(arrayFromBytes(key), '=', this.#expected.get(key) ?? 0));
     }
     return conditions;
+  }
+
+  /** Returns true for the key of a shape that may give a type to a key of the plan. */
+  #typesAChange(key: ByteString): boolean {
+    const folder = describedFolder(key);
+    return (
+      folder !== undefined &&
+      this.#plan.changes.some((one) => bytesFromArray(one.key).startsWith(folder))
+    );
   }
 
   /** Returns the other keys that have changed until a revision; 0 is the current one. @throws Error if one matters. */
@@ -262,13 +153,16 @@ export class GuardedWrite {
       [...this.#expected].flatMap(([key, revision]) => (revision === 0 ? [] : [key])),
     );
     const modified: string[] = [];
+    const isRecord = recordsAmong(selectors);
     for await (const current of scanAll(this.#client, selectors, at, true)) {
       const key = bytesFromArray(current.keyBytes);
       const expected = this.#expected.get(key);
       left.delete(key);
       const isOther = expected === undefined && current.modRevision > this.#revision;
+      const isSetting = !isRecord({ key: current.keyBytes, value: new Uint8Array() });
       const matters = isOther
-        ? includes({ type: 'delete', current, target: undefined })
+        ? this.#typesAChange(key) ||
+          (isSetting && includes({ type: 'delete', current, target: undefined }))
         : expected !== undefined && expected !== current.modRevision;
       if (isOther) others.push(key);
       if (matters)
@@ -312,12 +206,12 @@ function quietRanges(
 /** Returns the new value of each change; undefined for a delete. @throws Error if a value is not the one that was compared. */
 export async function newValues(
   changes: readonly Change[],
-  target: Target,
+  { comparison: { target }, room }: Plan,
 ): Promise<(Uint8Array | undefined)[]> {
-  const puts = changes.filter(({ type }) => type !== 'delete');
+  const puts = changes.filter(({ type, interim }) => type !== 'delete' && interim === undefined);
   const values = new Map<Change, Uint8Array | undefined>();
   // A target may read them in one transaction.
-  for (const some of transactionsOf(puts, operationsBehindGateway)) {
+  for (const some of batchesOf(puts, room)) {
     const read = await target.values(some.map(({ key }) => key));
     for (const [at, change] of some.entries()) values.set(change, read[at]);
   }
@@ -328,5 +222,5 @@ export async function newValues(
     throw new Error(
       `the new value has changed since the difference was shown: ${listed(modified, ', ')}`,
     );
-  return changes.map((change) => values.get(change));
+  return changes.map((change) => change.interim ?? values.get(change));
 }

@@ -7,51 +7,46 @@ import {
   type WatchEvent,
   type WatchSelector,
 } from '@lockstep/client';
-import {
-  changedKinds,
-  describedBy,
-  describedFolder,
-  foldersAbove,
-  isAlwaysText,
-  jobOfKey,
-  joined,
-  type Shape,
-  shapeName,
-  shapeText,
-  typeOf,
-  valueIn,
-} from '@lockstep/client/internal';
+import { deniedAmong, jobOfKey, shapeName, typeOf } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
   bytesFromArray,
   noLease,
+  schemaKeyStart,
 } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
+import {
+  byName,
+  type Content,
+  isSameKind,
+  merged,
+  only,
+  reordered,
+  typedValue,
+} from '../entries/entries.ts';
+import {
+  currentKey,
+  type Folder,
+  type ReadKey,
+  readEntries,
+  refuseDoubt,
+  settingsAmong,
+} from '../entries/read-entries.ts';
+import { writeEntries } from '../entries/write-entries.ts';
 import { listed, printable, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
   isOfShape,
-  isRecordAmong,
   keyIn,
   type Range,
+  recordsAmong,
   sideBySide,
   type Target,
   withValues,
 } from './difference.ts';
 import { StoredKeys, type StoredPair } from './stored-keys.ts';
-import {
-  currentKey,
-  doubtOfWrite,
-  fixedAbove,
-  Kinds,
-  type ReadKey,
-  retypedBy,
-  type Shapes,
-  shapesAbove,
-  shapesAmong,
-} from './stored-shapes.ts';
 
 export interface RevertRequest {
   readonly selector: Range;
@@ -78,127 +73,147 @@ export async function revertComparison(
   const { selector, until } = request;
   const { revision } = (await client.range(selector, { countOnly: true })).header;
   const target = new PastKeys(new KeyHistory(client), request);
-  const now = new StoredKeys(client, { selector, revision });
-  // The shapes above the range are not reset, and neither is a shape with later changes.
-  const inside = 'key' in selector ? `${selector.key}.` : selector.prefix;
-  const home = 'key' in selector ? (foldersAbove(inside).at(-1) ?? '') : selector.prefix;
-  let undone: Set<ByteString> | undefined;
-  if (until !== undefined) {
-    const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
-    const from = 'key' in selector ? '' : home;
-    undone = await keysToUndo(
-      await withTypes(target, (key) => target.earlierValue(key), inside, from),
-      await withTypes(changed, (key) => changed.earlierValue(key), inside, from),
-      await withTypes(now, currentKey(client, revision), inside, from),
-      await keysOfOthers(client, request),
-    );
-  }
-  const isWanted = (key: Uint8Array): boolean => undone?.has(bytesFromArray(key)) !== false;
+  const stateOf = async (keys: Pairs, read: ReadKey): Promise<State> => ({
+    keys,
+    folder: await readEntries(selector, await settingsAmong(keys.pairs(), selector), read),
+  });
+  const past = await stateOf(target, (key) => target.earlierValue(key));
+  const now = await stateOf(
+    new StoredKeys(client, { selector, revision }),
+    currentKey(client, revision),
+  );
+  const origin = past.folder;
   const comparison: Comparison<StoredPair> = {
     selectors: [selector],
     revision,
-    retypedBy,
+    target,
+    includes: (one) => target.includes(one),
+  };
+  const keyOf = (name: string): Uint8Array => bytesOfText(origin.prefix + name);
+  if (until === undefined) {
+    refuseDoubt(origin, origin.entries.values());
+    const staying = only(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
+    const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
+    const entries = merged(origin.entries, staying);
+    return writeEntries(client, comparison, now.folder, { entries, forms, origin });
+  }
+  const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
+  const after = await stateOf(changed, (key) => changed.earlierValue(key));
+  const undone = await keysToUndo(
+    withTypes(past),
+    withTypes(after),
+    withTypes(now),
+    await keysOfOthers(client, request),
+  );
+  const schemas = await schemasToUndo(client, request, revision);
+  if (undone.size + schemas.size + reordered(origin.entries, after.folder.entries).length === 0)
+    throw new Error(
+      'that change has not changed these keys; "lockstep history KEY" prints the revisions',
+    );
+  const isUndone = (key: Uint8Array): boolean => undone.has(bytesFromArray(key));
+  const ofChange: Comparison<StoredPair> = {
+    ...comparison,
     target: {
       // Later changes of other keys do not matter.
       async *pairs() {
-        for await (const pair of target.pairs()) if (isWanted(pair.key)) yield pair;
+        for await (const pair of target.pairs()) if (isUndone(pair.key)) yield pair;
       },
       values: (keys) => target.values(keys),
     },
-    includes: (one) => isWanted(keyIn(one)) && target.includes(one),
+    includes: (one) => isUndone(keyIn(one)) && target.includes(one),
   };
-  const past = await shapesAmong(target.pairs());
-  const shapes: Shapes = await shapesAbove(currentKey(client, revision), inside);
-  for (const [source, isReset] of [
-    [await shapesAmong(now.pairs()), false],
-    [past, true],
-  ] as const) {
-    for (const [folder, shape] of source)
-      if (isWanted(bytesOfText(folder + shapeName)) === isReset) shapes.set(folder, shape);
-  }
-  const earlier = new Map([
-    ...(await shapesAbove((key) => target.earlierValue(key), inside)),
-    ...past,
-  ]);
-  const keys = new Set<string>();
-  for await (const [key] of textsOf(comparison.target)) keys.add(key);
-  const restored = partOfLostDocument(earlier, shapes, home, keys);
-  if (restored !== undefined) shapes.set(home, restored);
-  const [before, after] = [
-    new Kinds(earlier),
-    new Kinds(shapes, { fixed: await fixedAbove(client, shapes, home) }),
-  ];
-  const staying = new Set(keys);
-  if (until !== undefined)
-    for await (const [key] of textsOf(now)) if (!isWanted(bytesOfText(key))) staying.add(key);
-  after.forget((key) => 'prefix' in selector && key.startsWith(home) && !staying.has(key));
-  after.restoreNames(earlier, keys);
-  let isInDoubt = false;
-  for await (const [key, text] of textsOf(comparison.target)) {
-    const kind = before.of(key, 'key' in selector ? '' : home);
-    isInDoubt ||= kind === undefined && !isAlwaysText(text);
-    after.keep(key, text, kind, home);
-  }
-  const doubt = isInDoubt ? await doubtOfWrite(client, [inside]) : undefined;
-  if (doubt !== undefined) request.note(doubt);
-  const texts = restored === undefined ? [] : [[home + shapeName, shapeText(restored)] as const];
-  return withValues(comparison, new Map([...texts, ...after.corrected()]));
+  const wanted = withoutChange(
+    origin,
+    after.folder,
+    now.folder,
+    (name) => isUndone(keyOf(name)) && !target.hasForgotten(keyOf(name)),
+  );
+  return withValues(
+    await writeEntries(client, ofChange, now.folder, { ...wanted, origin }),
+    schemas,
+  );
 }
 
-/** Returns a shape for the folder `home`, if only a document above it knew its keys, and that is gone. */
-function partOfLostDocument(
-  earlier: Shapes,
-  now: Shapes,
-  home: string,
-  keys: ReadonlySet<string>,
-): Shape | undefined {
-  const [was, is] = [earlier, now].map((shapes) =>
-    describedBy(
-      new Map([...shapes].filter(([folder]) => folder !== home && home.startsWith(folder))),
-      home,
+/** Returns the present content without what changed from `before` to `after`. */
+function withoutChange(
+  before: Folder,
+  after: Folder,
+  now: Folder,
+  isUndone: (name: string) => boolean,
+): Content {
+  refuseDoubt(before, only(before.entries, ({ name }) => isUndone(name)).values());
+  const earlier = [...before.entries.values()].flatMap((old) => {
+    const [changed, entry] = [after.entries.get(old.name), now.entries.get(old.name)];
+    const isUntouched =
+      entry?.text === old.text &&
+      changed?.text === old.text &&
+      changed.document === entry.document &&
+      isSameKind(changed.kind, entry.kind) &&
+      typeOf(typedValue(old)) === typeOf(typedValue(entry));
+    return isUndone(old.name) || isUntouched ? old : (entry ?? []);
+  });
+  const restored = byName(earlier);
+  const present = byName(
+    [...now.entries.values()].flatMap(
+      (entry) => restored.get(entry.name) ?? (isUndone(entry.name) ? [] : entry),
     ),
   );
-  if (was === undefined || is !== undefined) return undefined;
-  const names = changedKinds(was.names, (path, kind) => (keys.has(home + path) ? kind : undefined));
-  const own = now.get(home);
-  return names.size === 0
-    ? undefined
-    : own === undefined
-      ? { ...was, names }
-      : joined({ ...was, names }, own);
+  const hasLaterOrder = reordered(after.entries, now.entries).length > 0;
+  const entries = hasLaterOrder ? merged(restored, present) : merged(present, restored);
+  const used = new Set([...entries.values()].map(({ document }) => document));
+  const forms = new Map(now.forms);
+  for (const folder of new Set([...before.forms.keys(), ...after.forms.keys()])) {
+    const form = before.forms.get(folder);
+    const isReset = isUndone(folder + shapeName);
+    if (form !== undefined && (isReset || !forms.has(folder))) forms.set(folder, form);
+    else if (isReset && (folder === '' || !used.has(folder))) forms.delete(folder);
+  }
+  return { entries, forms };
 }
 
-/** Yields the keys and values that can be part of a document. */
-async function* textsOf(target: Pairs): AsyncGenerator<readonly [string, string]> {
-  for await (const pair of target.pairs()) {
-    const [key, text] = [textOf(pair.key), textOf(pair.value)];
-    if (
-      key !== undefined &&
-      text !== undefined &&
-      pair.lease === noLease &&
-      describedFolder(key) === undefined
-    )
-      yield [key, text];
+/** Returns the earlier values of the schemas of a folder that a change has written with its keys. */
+async function schemasToUndo(
+  client: Client,
+  request: RevertRequest,
+  revision: number,
+): Promise<Map<string, string | undefined>> {
+  const schemas = new Map<string, string | undefined>();
+  const { selector: folder, moment, until = 0 } = request;
+  if ('key' in folder || schemaKeyStart.startsWith(folder.prefix)) return schemas;
+  const all = { prefix: schemaKeyStart + folder.prefix };
+  const denied = await deniedAmong(client, [all, all.prefix]);
+  if (denied.length === 2) return schemas;
+  const selector = denied.length === 0 ? all : { key: all.prefix };
+  const own = { ...request, selector, isPartial: true, note: () => {} };
+  const [before, after] = [moment, until].map(
+    (one) => new PastKeys(new KeyHistory(client), { ...own, moment: one }),
+  ) as [PastKeys, PastKeys];
+  const now = new StoredKeys(client, { selector, revision });
+  for (const id of await keysToUndo(before, after, now, await keysOfOthers(client, own))) {
+    const key = arrayFromBytes(id);
+    const [value] = await before.values([key]);
+    if (!before.hasForgotten(key)) schemas.set(textOf(key) ?? '', value && textOf(value));
   }
+  return schemas;
 }
 
 type Pairs = Pick<Target<StoredPair>, 'pairs'>;
 
-/** Returns the pairs with the type after each value, so that a change of only the type is a difference. */
-async function withTypes(keys: Pairs, read: ReadKey, inside: string, home: string): Promise<Pairs> {
-  const kinds = new Kinds(
-    new Map([...(await shapesAbove(read, inside)), ...(await shapesAmong(keys.pairs()))]),
-  );
+/** The selected keys at one moment. */
+interface State {
+  readonly keys: Pairs;
+  readonly folder: Folder;
+}
+
+/** Returns the pairs with the type after each value, so that another type is a difference. */
+function withTypes({ keys, folder }: State): Pairs {
   return {
     async *pairs() {
       for await (const pair of keys.pairs()) {
-        const [key, text] = [textOf(pair.key), textOf(pair.value)];
-        if (key === undefined || text === undefined) yield pair;
-        else
-          yield {
-            ...pair,
-            value: bytesOfText(`${text} ${typeOf(valueIn(text, kinds.of(key, home)))}`),
-          };
+        const entry = folder.entries.get(textOf(pair.key)?.slice(folder.prefix.length) ?? '');
+        const text = textOf(pair.value);
+        if (entry === undefined || text === undefined) yield pair;
+        else yield { ...pair, value: bytesOfText(`${text} ${typeOf(typedValue(entry))}`) };
       }
     },
   };
@@ -258,10 +273,6 @@ async function keysToUndo(
     )
       changed.set(bytesFromArray(key), [old?.value, recent?.value]);
   }
-  if (changed.size === 0)
-    throw new Error(
-      'that change has not changed these keys; "lockstep history KEY" prints the revisions',
-    );
   const current = new Map<ByteString, Uint8Array>();
   for await (const { key, value } of now.pairs())
     if (changed.has(bytesFromArray(key))) current.set(bytesFromArray(key), value);
@@ -286,10 +297,11 @@ class PastKeys implements Target<StoredPair> {
   }
 
   async *pairs(): AsyncGenerator<StoredPair, void, undefined> {
+    const isRecord = recordsAmong([this.#request.selector]);
     for await (const chunk of this.#chunks(this.#request.selector)) {
       this.#check(chunk);
       for (const { keyBytes: key, valueBytes: value, lease } of chunk.kvs) {
-        if (!isRecordAmong([this.#request.selector], { key, value })) yield { key, value, lease };
+        if (!isRecord({ key, value })) yield { key, value, lease };
       }
     }
   }
@@ -305,6 +317,10 @@ class PastKeys implements Target<StoredPair> {
     return (await this.values([bytesOfText(key)]))[0];
   }
 
+  hasForgotten(key: Uint8Array): boolean {
+    return this.#unknown.size > 0 && this.#unknown.has(key.join());
+  }
+
   includes({ type, current, target }: Difference<StoredPair>): boolean {
     if (current !== undefined && current.lease !== noLease) {
       if (type === 'change')
@@ -313,7 +329,7 @@ class PastKeys implements Target<StoredPair> {
         );
       return false;
     }
-    if (type === 'delete') return !this.#unknown.has(current.keyBytes.join());
+    if (type === 'delete') return !this.hasForgotten(current.keyBytes);
     if (type === 'change' || target.lease === noLease) return true;
     // Without its lease, the key of a process that has ended would stay for ever.
     this.#request.note(`skipped ${printable(target.key)}, which had the lease ${target.lease}`);

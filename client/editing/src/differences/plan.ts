@@ -1,5 +1,4 @@
 import type { Client } from '@lockstep/client';
-import { textOf } from '../printable.ts';
 import {
   type Change,
   type Compared,
@@ -10,9 +9,7 @@ import {
   isOfShape,
   type Plan,
 } from './difference.ts';
-import { transactionsFor } from './guarded-write.ts';
-
-const scalarBytesMax = 64;
+import { transactionsFor } from './transactions.ts';
 
 /** Compares the store with a target. @param show is called with each difference of a value. */
 export async function planOf(
@@ -23,30 +20,16 @@ export async function planOf(
   const compared: Compared = { revision: 0, kept: new Map() };
   let changes: Change[] = [];
   const ofShapes: Difference[] = [];
-  const texts = new Map<string, readonly [string, string]>();
   for await (const difference of differencesOf(client, comparison, compared)) {
     const change = changeOf(difference);
     changes.push(change);
     if (isOfShape(change)) ofShapes.push(difference);
     else await show(difference);
-    const { current, target } = difference;
-    if (current && target && Math.max(current.valueBytes.length, change.bytes) <= scalarBytesMax)
-      texts.set(textOf(change.key) ?? '', [
-        textOf(current.valueBytes) ?? '',
-        textOf(target.value) ?? '',
-      ]);
   }
-  const retyped =
-    (await comparison.retypedBy?.(client, { changes, ofShapes, texts }, compared)) ?? [];
-  if (comparison.ignoresOrder && retyped.length === 0 && ofShapes.length === changes.length)
-    changes = [];
-  return {
-    ...compared,
-    comparison,
-    changes,
-    retyped,
-    transactions: await transactionsFor(client, changes),
-  };
+  const { retyped = [], ignoresForm } = comparison;
+  if (ignoresForm && retyped.length === 0 && ofShapes.length === changes.length) changes = [];
+  const batches = await transactionsFor(client, changes, ofShapes);
+  return { ...compared, ...batches, comparison, changes, retyped };
 }
 
 /** Returns for example "2 keys to add, 1 to delete". */

@@ -1,186 +1,174 @@
-/** Finds the keys that make a folder equal to a document. Keys that already have their value stay as they are, to the byte. */
+/** Finds the entries of a folder after an import. Keys that have their value already keep their bytes. */
 
 import {
   DocumentError,
   type DocumentObject,
   type DocumentValue,
   describedFolder,
-  documentOf,
   isAlwaysText,
   isObject,
-  isOfDocument,
   isSame,
-  joined,
-  jsonKind,
   jsonText,
-  type Kind,
   kindOf,
-  kindsIn,
-  type Shape,
-  shapeName,
-  shapeOf,
-  shapeText,
   storedText,
   stringIn,
+  textKind,
   unknownKind,
-  type Values,
   valueIn,
 } from '@lockstep/client/internal';
+import {
+  byName,
+  type Content,
+  type Entries,
+  type Entry,
+  type Form,
+  isSameKind,
+  merged,
+  only,
+  reordered,
+  sectionsOf,
+  typedValue,
+} from '../entries/entries.ts';
+import { type Folder, refuseDoubt } from '../entries/read-entries.ts';
 import type { DocumentFormat } from './formats.ts';
 import type { FileContent } from './read-document.ts';
 
-export interface Folder {
-  /** The keys whose name and value are text, in byte order. */
-  readonly values: Values;
-  /** What the shapes of the folders above say about it. */
-  readonly outer: Shape | undefined;
-  /** True if the user may not write the shapes above, and perhaps not read them. */
-  readonly isOuterFixed?: boolean | undefined;
+export interface Import {
+  readonly content: FileContent;
+  readonly format: DocumentFormat;
+  readonly deletes: boolean;
 }
 
-export interface DocumentChange {
-  /** The keys of the document, with its shape if that must be written. */
-  readonly values: Values;
-  /** The kind of each of them, if it is known. */
-  readonly kinds: ReadonlyMap<string, Kind>;
-  /** Keys whose value has become part of another. */
-  readonly merged: ReadonlySet<string>;
-  /** Keys that no export has, so that the document says nothing about them. */
-  readonly unseen: ReadonlySet<string>;
-}
-
-interface Leaf {
-  readonly text: string;
-  readonly kind: Kind;
+export interface DocumentChange extends Content {
+  /** The entries that the file has. */
+  readonly imported: Entries;
+  /** The entries that stay although the file lacks them, because no export has them. */
+  readonly unseen: Entries;
 }
 
 /**
- * Returns a key for each value that is not an object. A list is one value, because people edit it as a whole. So is an object
- * that the folder has as one key.
- * @throws DocumentError
+ * @param isOlder returns whether the first key was created before the second.
+ * @throws DocumentError; Error if a type is in doubt.
  */
 export function changeTo(
-  content: FileContent,
-  format: DocumentFormat,
-  folder: Folder,
-  deletes: boolean,
+  request: Import,
+  now: Folder,
+  isOlder: (one: Entry, other: Entry) => boolean,
 ): DocumentChange {
-  const current = documentOf(folder.values, folder.outer);
-  const oldKinds = kindsIn(current.shape);
-  const isEqual = equalityIn(format);
-  const leaves = new Map<string, Leaf>();
-  /** For each object that is one key: whether it is unchanged. */
-  const wholes = new Map<string, boolean>();
-  const leafOf = (path: string, value: DocumentValue): Leaf => {
-    const [stored, placed, oldKind] = [
-      folder.values.get(path),
-      current.placed.get(path),
-      oldKinds.get(path) ?? (folder.isOuterFixed === true ? unknownKind : jsonKind),
-    ];
-    const [text, kind] = [storedText(value), kindOf(value)];
-    // A `.env` file has no types, so it changes none.
-    if (format === 'env') return { text, kind: stored === undefined ? kind : oldKind };
-    if (stored === undefined || placed === undefined || !isEqual(placed, value))
-      return { text, kind };
-    // A shape above that the user cannot see may read the same text differently.
-    const isInDoubt = oldKind === unknownKind && !isAlwaysText(stored);
-    const takesKind = !isInDoubt && isSame(valueIn(stored, kind), placed);
-    return { text: stored, kind: takesKind ? kind : oldKind };
-  };
-  const add = (object: DocumentObject, before: string): DocumentObject =>
-    new Map(
-      [...object].map(([name, value]): [string, DocumentValue] => {
-        const path = before + name;
-        const placed = current.placed.get(path);
-        if (hasNames(value) && !(placed && hasNames(placed))) return [name, add(value, `${path}/`)];
-        if (leaves.has(path)) throw new DocumentError(`two values have the key ${path}`);
-        if (describedFolder(path) !== undefined)
-          throw new DocumentError(`the name ${path} is reserved`);
-        if (placed && hasNames(placed)) wholes.set(path, isEqual(placed, value));
-        const leaf = leafOf(path, value);
-        leaves.set(path, leaf);
-        return [name, leaf.kind];
-      }),
-    );
-  const names = add(content.value, '');
-  const values = new Map([...leaves].map(([name, { text }]) => [name, text]));
-  const [merged, unseen] = [new Set<string>(), new Set<string>()];
-  const others = [...folder.values].filter(
-    ([name]) => !leaves.has(name) && describedFolder(name) === undefined,
-  );
-  for (const [name, text] of others) {
-    const whole = [...name.matchAll(/\//g)]
-      .map(({ index }) => wholes.get(name.slice(0, index)))
-      .find((is) => is !== undefined);
-    if (!current.placed.has(name)) unseen.add(name);
-    else if (whole === true) values.set(name, text);
-    else if (whole === false) merged.add(name);
+  const { format, deletes } = request;
+  const { exported } = now;
+  const { imported, equal } = entriesOf(request, now);
+  const unseen = only(now.entries, (entry) => {
+    if (exported.has(entry.name) || imported.has(entry.name)) return false;
+    const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
+    // A section that an import has replaced by a value must not return later.
+    return outer
+      .filter(({ name }) => exported.has(name))
+      .every(
+        (one) => imported.has(one.name) && !(one.document !== undefined && isOlder(entry, one)),
+      );
+  });
+  const staying = only(now.entries, ({ name }) => {
+    if (imported.has(name) || unseen.has(name)) return true;
+    // An object that is one key takes in the keys below it when it changes.
+    const whole = sectionsOf(name).find((one) => imported.has(one) && hasNames(exported.get(one)));
+    return whole === undefined ? !deletes : equal.has(whole);
+  });
+  const reshapes = isReshaped(request, now, imported);
+  const changed = [...imported.values()].filter(({ name }) => !equal.has(name));
+  const needsKind = ({ name, kind }: Entry): boolean =>
+    now.hidden.length > 0 || !isSameKind(now.entries.get(name)?.kind ?? kind, kind);
+  if (!reshapes && !(format !== 'env' && changed.some(needsKind))) {
+    const entries = [...staying.values()].map((old) => ({
+      ...old,
+      text: (imported.get(old.name) ?? old).text,
+    }));
+    return { entries: byName(entries), forms: now.forms, imported, unseen };
   }
-  const drops = deletes && others.some(([name]) => !values.has(name) && !unseen.has(name));
-  if (needsNewShape(content, format, folder, { leaves, values, drops }))
-    values.set(shapeName, shapeText(newShape(content, format, folder, { names, deletes })));
-  const kinds = new Map(
-    [...leaves].flatMap(([name, { kind }]) =>
-      kind === unknownKind ? [] : [[name, kind] as const],
-    ),
+  // An exported `.env` file is sorted, so its order says nothing about the names that have a place.
+  const placed = only(
+    staying,
+    ({ name, document }) => imported.has(name) && document !== undefined,
   );
-  return { values, kinds, merged, unseen };
+  const ordered = format === 'env' ? new Map([...placed, ...imported]) : imported;
+  const forms = new Map(now.forms).set('', formAfter(request, now, reshapes));
+  return { entries: merged(staying, ordered), forms, imported, unseen };
+}
+
+/**
+ * Returns an entry for each value that is no object, and the names of the unchanged ones. A list is
+ * one value, because people edit it as a whole. So is an object that the folder has as one key.
+ */
+function entriesOf(
+  { content, format }: Import,
+  now: Folder,
+): { readonly imported: Entries; readonly equal: ReadonlySet<string> } {
+  const { exported } = now;
+  const imported = new Map<string, Entry>();
+  const equal = new Set<string>();
+  const entryOf = (name: string, path: readonly string[], value: DocumentValue): Entry => {
+    const entry = { name, path, text: storedText(value), kind: kindOf(value), document: '' };
+    const [old, shown] = [now.entries.get(name), exported.get(name)];
+    if (old === undefined) return entry;
+    // A `.env` file has no types, so it changes none.
+    if (format === 'env') {
+      const changed = { ...entry, kind: old.kind };
+      if (old.text !== entry.text) refuseDoubt(now, [changed]);
+      return changed;
+    }
+    if (shown === undefined || !isEqualIn(format, shown, value)) return entry;
+    equal.add(name);
+    // The file may be an export in which this user got the wrong type.
+    if (format === 'yaml' || !isSame(shown, valueIn(old.text, textKind))) refuseDoubt(now, [old]);
+    const isGuess = old.kind === unknownKind && now.hidden.length > 0 && !isAlwaysText(old.text);
+    const takesKind = !isGuess && isSame(valueIn(old.text, entry.kind), shown);
+    return { ...entry, text: old.text, kind: takesKind ? entry.kind : old.kind };
+  };
+  const add = (object: DocumentObject, before: readonly string[]): void => {
+    for (const [last, value] of object) {
+      const path = [...before, last];
+      const name = path.join('/');
+      if (hasNames(value) && !hasNames(exported.get(name))) add(value, path);
+      else if (imported.has(name)) throw new DocumentError(`two values have the key ${name}`);
+      else if (describedFolder(name) !== undefined)
+        throw new DocumentError(`the name ${name} is reserved`);
+      else imported.set(name, entryOf(name, path, value));
+    }
+  };
+  add(content.value, []);
+  return { imported, equal };
 }
 
 /** Only YAML tells words from text. */
-function equalityIn(format: DocumentFormat): (one: DocumentValue, other: DocumentValue) => boolean {
-  return format === 'yaml' ? isSame : (one, other) => jsonText(one) === jsonText(other);
+function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentValue): boolean {
+  return format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
 }
 
-interface Written {
-  readonly leaves: ReadonlyMap<string, Leaf>;
-  readonly values: Values;
-  /** True if keys of the folder are deleted. */
-  readonly drops: boolean;
-}
-
-function needsNewShape(
-  content: FileContent,
-  format: DocumentFormat,
-  folder: Folder,
-  { leaves, values, drops }: Written,
-): boolean {
-  const own = shapeOf(folder.values.get(shapeName));
-  const adds = [...leaves.keys()].some((name) => !folder.values.has(name));
-  if (adds || (drops && own !== undefined)) return true;
+/** Returns whether new bytes alone would not give an export the names, types and order of the file. */
+function isReshaped({ content, format }: Import, now: Folder, imported: Entries): boolean {
+  for (const entry of imported.values()) {
+    const old = now.entries.get(entry.name);
+    if (old === undefined) return true;
+    if (isSameKind(old.kind, entry.kind)) continue;
+    if (!isSame(valueIn(entry.text, old.kind), typedValue(entry))) return true;
+  }
   if (format === 'env') return false;
-  // A shape above that the user cannot see may give a new value another type.
-  const isChanged = [...leaves].some(([name, { text }]) => folder.values.get(name) !== text);
-  if (folder.isOuterFixed === true && !own?.overrides && isChanged) return true;
-  if (isChanged && (own ?? folder.outer) === undefined && isFlatList(content.value)) return true;
-  const kept = [...folder.values].flatMap(([name, text]) =>
-    values.has(name) || describedFolder(name) !== undefined
-      ? [[name, values.get(name) ?? text] as const]
-      : [],
-  );
-  const { document, shape } = documentOf(new Map(kept), folder.outer);
-  const isQuotedAlike = format !== 'yaml' || hasSameNames(content, shape.plainNames);
-  return !(isQuotedAlike && equalityIn(format)(document, content.value));
+  const stored = [now.form, ...now.forms.values()].flatMap((form) => form?.plainNames ?? []);
+  if (format === 'yaml' && !hasSameNames(content, [...new Set(stored)])) return true;
+  return reordered(now.entries, imported).length > 0;
 }
 
-function newShape(
-  content: FileContent,
-  format: DocumentFormat,
-  folder: Folder,
-  { names, deletes }: { readonly names: DocumentObject; readonly deletes: boolean },
-): Shape {
-  const own = shapeOf(folder.values.get(shapeName));
-  const plainNames = content.plainNames ?? own?.plainNames ?? [];
-  const old =
-    own && format === 'yaml'
-      ? { ...own, plainNames: withoutNamesOf(content.value, own.plainNames) }
-      : own;
-  const indent = format === 'env' ? (own?.indent ?? content.indent) : content.indent;
-  const overrides = folder.isOuterFixed === true;
-  const isFlat =
-    ![own, folder.outer].some(isOfDocument) &&
-    (format === 'env' || (folder.values.size > 0 && isFlatList(content.value)));
-  return joined(deletes ? undefined : old, { indent, names, plainNames, overrides, isFlat });
+function formAfter({ content, format, deletes }: Import, now: Folder, reshapes: boolean): Form {
+  const own = now.forms.get('');
+  const old = own?.plainNames ?? [];
+  const others = deletes ? [] : withoutNamesOf(content.value, old);
+  const staysFlat =
+    !reshapes || format === 'env' || (now.entries.size > 0 && isFlatList(content.value));
+  return {
+    indent: format === 'env' ? (own?.indent ?? content.indent) : content.indent,
+    plainNames: content.plainNames === undefined ? old : [...content.plainNames, ...others],
+    isFlat: now.form?.isFlat !== false && staysFlat,
+  };
 }
 
 /** Returns true for the form in which `lockstep files` writes keys that come from no document. */
@@ -188,8 +176,8 @@ function isFlatList(document: DocumentObject): boolean {
   return [...document.values()].every((value) => stringIn(value) !== undefined);
 }
 
-function hasNames(value: DocumentValue): value is DocumentObject {
-  return isObject(value) && value.size > 0;
+function hasNames(value: DocumentValue | undefined): value is DocumentObject {
+  return value !== undefined && isObject(value) && value.size > 0;
 }
 
 /** Returns whether an export would write the same names of the file without quotes. */

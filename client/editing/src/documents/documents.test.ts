@@ -4,13 +4,17 @@ import { parseEnv } from 'node:util';
 import {
   DocumentError,
   documentOf,
+  emptyShape,
   jsonText,
   shapeName,
+  shapeText,
   type Values,
   valueIn,
 } from '@lockstep/client/internal';
 import fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
+import { treeOf } from '../entries/leaves.ts';
+import { folderOf } from '../entries/read-entries.ts';
 import { changeTo } from './document-change.ts';
 import { readEnv } from './env.ts';
 import { commentsNote } from './formats.ts';
@@ -24,10 +28,11 @@ function keys(
   values: Values = new Map(),
 ): Values {
   const content = readDocument(Buffer.from(text), format);
-  return new Map([
-    ...values,
-    ...changeTo(content, format, { values, outer: undefined }, false).values,
-  ]);
+  const now = folderOf({ prefix: '' }, values, { around: new Map(), hidden: [] });
+  const { entries } = changeTo({ content, format, deletes: false }, now, () => false);
+  const shape = { ...emptyShape, indent: content.indent, names: treeOf(entries.values()) };
+  const texts = new Map([...entries].map(([name, { text }]) => [name, text]));
+  return texts.set(shapeName, shapeText(shape));
 }
 
 function pairs(text: string | Buffer, format: 'json' | 'yaml' | 'env'): object {
@@ -129,7 +134,7 @@ test('changed, new and deleted keys have their place in the document', () => {
 test('documents that share a prefix, or lie below one, keep their texts and order', () => {
   const one = keys('{"v": "1", "b": 1}', 'json');
   const both = keys('{"a": "2"}', 'json', one);
-  assert.equal(jsonText(documentOf(both).document), '{"a":"2","v":"1","b":1}');
+  assert.equal(jsonText(documentOf(both).document), '{"v":"1","b":1,"a":"2"}');
   const below = new Map([...one].map(([name, value]) => [`x/y/${name}`, value]));
   assert.equal(jsonText(documentOf(below).document), '{"x":{"y":{"v":"1","b":1}}}');
 });
@@ -187,6 +192,8 @@ test('what cannot be stored is refused with its line', () => {
     ['json', '[1]', /^it must be an object with names$/],
     ['json', '', /^line 1: this is not JSON: value expected$/],
     ['json', '['.repeat(100_000), /^it is nested more than 256 deep$/],
+    ['yaml', 'a: &a {x: 1}\nb: &b {x: 2}\nc:\n  <<: *a\n  <<: *b', /^line 5: readers differ/],
+    ['json', '\n```json\n{}\n```', /^line 2: remove the fence of Markdown/],
     ['json', '{"a": {"b": 1}, "a/b": 2}', /^two values have the key a\/b$/],
     ['json', Buffer.from('{\n"a": "\xfc"}', 'latin1'), /^line 2: this is not UTF-8/],
     ['yaml', 'a: 1\nb: !Ref x', /^line 2: .*!Ref/],

@@ -74,6 +74,10 @@ function withoutBlanks(text: string): string {
 const interpreted =
   /^(?:_|PATH|CDPATH|FPATH|IFS|PS[0-4]|PROMPT_COMMAND|SHELLOPTS|GLOBIGNORE|S?RANDOM|OPTIND|HISTCMD|MAILCHECK|SECONDS|LINENO|EPOCH(?:SECONDS|REALTIME)|E?UID|PPID|GROUPS|FUNCNAME|DIRSTACK|PIPESTATUS|BASH(?:OPTS|PID|_\w+)?|(?:LD_(?:PRELOAD|AUDIT|LIBRARY_PATH)|DYLD_\w+)|GCONV_PATH)$/;
 
+/** Variables that make Node, Python, Perl, Ruby or Java load code. */
+const ofRuntimes =
+  /^(?:NODE_(?:OPTIONS|PATH)|PYTHON(?:PATH|HOME|STARTUP)|PERL(?:5OPT|5?LIB|5DB)|RUBY(?:OPT|LIB)|(?:JAVA_TOOL|JDK_JAVA|_JAVA)_OPTIONS)$/;
+
 export function isInterpreted(variable: string): boolean {
-  return interpreted.test(variable);
+  return interpreted.test(variable) || ofRuntimes.test(variable);
 }

@@ -1,7 +1,13 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import { doubtOfTypes, isProgramRecord, isReserved, type Shape } from '@lockstep/client/internal';
+import {
+  doubtOfTypes,
+  isReserved,
+  outerShape,
+  recordFilter,
+  type Shape,
+} from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { currentKey, hiddenShapesAbove, outerShape } from '../differences/stored-shapes.ts';
+import { currentKey, shapesAround } from '../entries/read-entries.ts';
 import { printableText, textOf } from '../printable.ts';
 import { type NamedValue, namedValue } from './named-value.ts';
 
@@ -26,24 +32,16 @@ export async function readFolder(
 ): Promise<ExportedFolder> {
   const values: NamedValue[] = [];
   const scan = client.scan({ prefix }, { signal });
+  const isRecord = recordFilter(prefix);
   for await (const kv of scan) {
+    if (isRecord(kv.wireKey, kv.wireValue)) continue;
     if (kv.lease !== noLease || isReserved(textOf(kv.keyBytes) ?? '')) continue;
-    if (isProgramRecord(kv.wireKey, kv.wireValue, prefix)) continue;
     onKey?.(kv);
     values.push(namedValue(kv, prefix));
   }
-  const outer = await outerShape(currentKey(client, scan.revision), prefix);
-  return { values, outer, doubt: await doubtAbout(client, prefix, values, outer) };
-}
-
-async function doubtAbout(
-  client: Client,
-  prefix: string,
-  values: readonly Pick<NamedValue, 'name' | 'value'>[],
-  outer: Shape | undefined,
-): Promise<string | undefined> {
+  const { around, hidden } = await shapesAround({ prefix }, currentKey(client, scan.revision));
   const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
-  const denied = await hiddenShapesAbove(client, prefix);
-  const doubt = doubtOfTypes(prefix, { values: texts, outer }, denied);
-  return doubt && printableText(doubt);
+  const outer = outerShape(around, prefix, (key) => texts.has(key.slice(prefix.length)));
+  const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
+  return { values, outer, doubt: doubt && printableText(doubt) };
 }

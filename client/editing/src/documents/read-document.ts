@@ -25,6 +25,9 @@ export function readDocument(bytes: Uint8Array, format: DocumentFormat): FileCon
     );
   }
   const text = decode(bytes);
+  const fence = /^\s*```/.exec(text)?.[0].split('\n').length;
+  if (fence !== undefined)
+    throw new DocumentError(`line ${fence}: remove the fence of Markdown here and at the end`);
   const read =
     format === 'env' ? readEnv(text) : format === 'json' ? readJson(text) : readYaml(text);
   const { value } = read;

@@ -24,7 +24,7 @@ test('renderedFile writes names in order, and all values as strings', () => {
     '{\n  "color": "1.10",\n  "db/host": "h",\n  "z": "no"\n}\n',
   );
   assert.equal(render('yaml', values), '"color": "1.10"\n"db/host": "h"\n"z": "no"\n');
-  assert.equal(render('env', values, true), "COLOR='1.10'\nDB_HOST='h'\nZ='no'\n");
+  assert.equal(render('env', values, true), 'COLOR=1.10\nDB_HOST=h\nZ=no\n');
   assert.deepEqual(
     [render('json', {}), render('yaml', {}), render('env', {})],
     ['{}\n', '{}\n', ''],
@@ -38,11 +38,12 @@ test('renderedFile leaves out and reports a value or name that does not fit the 
     ['env', { a: 'it\'s "x"' }, /use --format json/],
     ['env', { a: 'x\r\n' }, /use --format json/],
     ['env', { a: 'c:\\' }, /use --format json/],
+    ['env', { NODE_OPTIONS: '--import=x' }, /would act on NODE_OPTIONS/],
     ['env', { a: '\0' }, /zero byte/],
   ] as const) {
     const rendered = render(format, { ...values, fine: 'x' });
     assert.match(rendered, why);
-    assert.ok(rendered.startsWith(format === 'env' ? "fine='x'\n" : '{\n  "fine": "x"\n}\n'));
+    assert.ok(rendered.startsWith(format === 'env' ? 'fine=x\n' : '{\n  "fine": "x"\n}\n'));
   }
   assert.match(render('env', { '1a': '' }, true), /"1A" is not a variable name$/);
   assert.match(render('env', { 'a-b': '', 'a/b': '' }, true), /p\/a-b is written as A_B, too/);

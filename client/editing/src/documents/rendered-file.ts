@@ -40,6 +40,8 @@ export interface FileOptions {
   readonly outer?: Shape | undefined;
   /** The keys for the names that the others lack. */
   readonly defaults?: Pick<ExportedFolder, 'values' | 'outer'> | undefined;
+  /** Returns what the present file has for a name whose new value cannot be written. */
+  readonly lastGood?: ((name: string) => string | undefined) | undefined;
 }
 
 /** A value or name that the format cannot hold. */
@@ -90,7 +92,8 @@ export function renderedFile(
 }
 
 /** Of two keys with the same name in the file, the one that was created first keeps its place. */
-function writablePairs(values: readonly NamedValue[], { format, upcase }: FileOptions): Writable {
+function writablePairs(values: readonly NamedValue[], options: FileOptions): Writable {
+  const { format, upcase } = options;
   const problems: string[] = [];
   const pairs = new Map<string, Pair>();
   const isFlat = format === 'env';
@@ -106,11 +109,28 @@ function writablePairs(values: readonly NamedValue[], { format, upcase }: FileOp
       pairs.set(written, { key, order, name: written, value });
     } catch (error) {
       if (!(error instanceof FormatError)) throw error;
-      problems.push(`cannot write ${printable(named.key)} to the file: ${error.message}`);
+      const old = lastGoodPair(named, options);
+      const isKept = old !== undefined && !pairs.has(old.name);
+      if (isKept) pairs.set(old.name, old);
+      const kept = isKept ? '; the file keeps its last value' : '';
+      problems.push(`cannot write ${printable(named.key)} to the file: ${error.message}${kept}`);
     }
   }
   const inOrder = [...pairs.values()].sort((a, b) => compareBytes(a.key, b.key));
   return { pairs: inOrder, problems };
+}
+
+function lastGoodPair(
+  { key, name }: NamedValue,
+  { format, upcase, lastGood }: FileOptions,
+): Pair | undefined {
+  if (name === undefined) return undefined;
+  const written = format === 'env' && upcase ? upcased(name) : name;
+  const value = lastGood?.(written);
+  if (value === undefined) return undefined;
+  // Somebody else may have written the present file.
+  if (format === 'env' && !(isVariable(written) && quoted(value) !== undefined)) return undefined;
+  return { key, order: bytesOfText(name), name: written, value };
 }
 
 function textPair({ key, name, value }: NamedValue): Pair {
@@ -137,13 +157,21 @@ const rowOf: Readonly<Record<DocumentFormat, (pair: Pair) => string>> = {
   env: ({ name, value }) => `${name}=${envText(value)}`,
 };
 
+function upcased(name: string): string {
+  return name.toUpperCase().replace(/[^A-Z0-9_]/g, '_');
+}
+
+function isVariable(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name);
+}
+
 function variableName(name: string, upcase: boolean): string {
-  const variable = upcase ? name.toUpperCase().replace(/[^A-Z0-9_]/g, '_') : name;
+  const variable = upcase ? upcased(name) : name;
   if (isInterpreted(variable))
     throw new FormatError(
       `a shell or the loader of programs would act on ${variable}; rename the key`,
     );
-  if (/^[A-Za-z_][A-Za-z0-9_]*$/.test(variable)) return variable;
+  if (isVariable(variable)) return variable;
   const next = upcase ? '' : '; --upcase writes db/host as DB_HOST';
   throw new FormatError(`"${printable(bytesOfText(variable))}" is not a variable name${next}`);
 }
@@ -152,10 +180,17 @@ function variableName(name: string, upcase: boolean): string {
  * Quotes a value so that a shell and the dotenv libraries read the same. These libraries know no escaped quotes, and
  * take "\r\n" for "\n" and a backslash before the last quote for an escape.
  */
+function quoted(value: string): string | undefined {
+  // Docker and kubectl take quotes for a part of the value.
+  if (/^[\w./:@-]+$/.test(value)) return value;
+  if (!/['\r]|\\$/.test(value)) return `'${value}'`;
+  return /["$`\\\r]/.test(value) ? undefined : `"${value}"`;
+}
+
 function envText(value: string): string {
   if (value.includes('\0')) throw new FormatError('a variable cannot contain a zero byte');
-  if (!/['\r]|\\$/.test(value)) return `'${value}'`;
-  if (!/["$`\\\r]/.test(value)) return `"${value}"`;
+  const text = quoted(value);
+  if (text !== undefined) return text;
   throw new FormatError(
     'shells and dotenv libraries read its quotes, backslashes or carriage returns differently; use --format json',
   );

@@ -1,8 +1,16 @@
 import {
+  type Assembled,
   DocumentError,
+  type DocumentObject,
   describedFolder,
   documentByKeys,
+  documentOf,
+  foldersAbove,
   jsonText,
+  outerShape,
+  recordFilter,
+  type Shape,
+  shapeName,
   shapeOf,
   type Values,
 } from '@lockstep/client/internal';
@@ -30,6 +38,26 @@ export interface Problem {
   readonly sentence: string;
 }
 
+/** Schemas of versions before 1.2 saw a level at each "/", also within a name. */
+const readings = { exported: exportedDocument, byKeys: documentByKeys } as const;
+export type Reading = keyof typeof readings;
+
+/** Returns the document that programs get. @param values with the shapes of the folders above. */
+function exportedDocument(values: Values, prefix: string): Assembled {
+  const [own, above] = [new Map<string, string>(), new Map<string, Shape>()];
+  const isRecord = recordFilter(prefix);
+  for (const folder of foldersAbove(prefix)) {
+    const shape = shapeOf(values.get(folder + shapeName));
+    if (shape !== undefined) above.set(folder, shape);
+  }
+  for (const [key, text] of [...values].sort(([one], [other]) => (one < other ? -1 : 1)))
+    if (key.startsWith(prefix) && !isRecord(key, text)) own.set(key.slice(prefix.length), text);
+  return documentOf(
+    own,
+    outerShape(above, prefix, (key) => values.has(key)),
+  );
+}
+
 /** The JSON Schema of a prefix. It describes the document that the keys with the prefix make up. */
 export class Schema {
   readonly #validate: ValidateFunction;
@@ -44,7 +72,11 @@ export class Schema {
    * if it has `problemsMax` entries or more.
    * @param stored all keys with the prefix, and the shapes of the folders above.
    */
-  problems(prefix: string, stored: ReadonlyMap<ByteString, ByteString>): Problem[] {
+  problems(
+    prefix: string,
+    stored: ReadonlyMap<ByteString, ByteString>,
+    reading: Reading = 'exported',
+  ): Problem[] {
     const values = new Map<string, string>();
     const problems: Problem[] = [];
     const add = (subject: string, what: string): unknown =>
@@ -57,18 +89,23 @@ export class Schema {
       else values.set(key, value);
     }
     try {
-      const { document, displaced } = documentByKeys(values, prefix);
+      const { document, displaced } = readings[reading](values, prefix);
       for (const name of displaced)
         add(prefix + name, 'is nested too deeply, or makes a name both a value and a folder');
       if (document.size === 0) return problems;
-      const data = dataOf(jsonText(document));
-      this.#validate(data);
-      const errors = (this.#validate.errors ?? []).map((error) => ({
-        subject: subjectOf(error, prefix, values, data),
-        sentence: sentenceOf(error, prefix),
-      }));
-      this.#validate.errors = null;
-      return [...problems, ...errors];
+      problems.push(...this.#violations(document, prefix, values));
+      if (reading === 'byKeys' || !mayHaveSlashNames(values)) return problems;
+      // Programs read the key `db/port`, so its rule also holds for the single name "db/port".
+      const known = new Set(problems.map(({ sentence }) => sentence));
+      const ofKeys = this.#violations(
+        documentByKeys(values, prefix).document,
+        prefix,
+        values,
+      ).filter(
+        ({ subject, sentence, isOfValue }) =>
+          isOfValue && values.has(subject) && !known.has(sentence),
+      );
+      return [...problems, ...ofKeys];
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       throw new SchemaError(
@@ -76,6 +113,26 @@ export class Schema {
       );
     }
   }
+
+  #violations(
+    document: DocumentObject,
+    prefix: string,
+    values: Values,
+  ): (Problem & { readonly isOfValue: boolean })[] {
+    const data = dataOf(jsonText(document));
+    this.#validate(data);
+    const errors = this.#validate.errors ?? [];
+    this.#validate.errors = null;
+    return errors.map((error) => ({
+      subject: subjectOf(error, prefix, values, data),
+      sentence: sentenceOf(error, prefix),
+      isOfValue: pathOf(error).length === error.instancePath.split('/').length - 1,
+    }));
+  }
+}
+
+export function mayHaveSlashNames(values: Values): boolean {
+  return [...values].some(([key, text]) => key.endsWith(shapeName) && text.includes('/'));
 }
 
 /** The validator takes 1e999 for no number at all. */

@@ -6,6 +6,7 @@ import {
   isJsonNumber,
   isNumberWord,
   isObject,
+  isSame,
   isWord,
   Word,
 } from '@lockstep/client/internal';
@@ -181,21 +182,35 @@ class YamlReader {
 
   #members(map: YAMLMap, depth: number): DocumentObject {
     const members = new Map<string, DocumentValue>();
-    const merged: DocumentValue[] = [];
+    const merges: [Scalar, DocumentValue][] = [];
     for (const { key, value } of map.items as Pair[]) {
       const node = isAlias(key) ? this.#anchorOf(key).node : key;
       if (isCollection(node)) throw this.#error(node, 'a list or a map cannot be a name');
       if (!isScalar(node)) throw this.#error(map, 'this name cannot be stored');
       const name = this.#name(node, node === key);
-      if (name === '<<' && node.type === Scalar.PLAIN) merged.push(this.#value(value, depth - 1));
+      if (name === '<<' && node.type === Scalar.PLAIN)
+        merges.push([node, this.#value(value, depth - 1)]);
       else if (members.has(name))
         throw this.#error(node, `the name ${JSON.stringify(name)} is repeated`);
       else members.set(name, this.#value(value, depth));
     }
-    for (const source of merged.flat()) {
-      if (!isObject(source)) throw this.#error(map, '"<<" needs a map');
-      for (const [name, value] of source) if (!members.has(name)) members.set(name, value);
+    const merged = new Map<string, { readonly by: Scalar; readonly value: DocumentValue }>();
+    for (const [by, sources] of merges) {
+      for (const source of [sources].flat()) {
+        if (!isObject(source)) throw this.#error(map, '"<<" needs a map');
+        for (const [name, value] of source) {
+          const first = merged.get(name) ?? { by, value };
+          if (members.has(name)) continue;
+          if (first.by !== by && !isSame(first.value, value))
+            throw this.#error(
+              by,
+              `readers differ in which "<<" sets ${JSON.stringify(name)}; write one list, as in "<<: [*a, *b]"`,
+            );
+          merged.set(name, first);
+        }
+      }
     }
+    for (const [name, { value }] of merged) members.set(name, value);
     return members;
   }
 

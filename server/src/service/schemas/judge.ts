@@ -3,7 +3,14 @@ import { readFileSync } from 'node:fs';
 import { createContext, Script } from 'node:vm';
 import { arrayFromBytes, type ByteString, bytesFromText, limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
-import { type Problem, problemsMax, Schema, SchemaError } from '@lockstep/editing/schema';
+import {
+  mayHaveSlashNames,
+  type Problem,
+  problemsMax,
+  type Reading,
+  Schema,
+  SchemaError,
+} from '@lockstep/editing/schema';
 import { type SchemaJob, type Verdict, valuesAfter } from './schema-job.ts';
 
 /** The length of all schemas that stay compiled. Each counts as a kibibyte more. */
@@ -21,17 +28,16 @@ export class Judge {
     const name = printableText(job.prefix);
     try {
       const schema = this.#compiled.get(job.schema) ?? this.#compile(job, name);
-      const check = (values: SchemaJob['values']): Problem[] =>
+      const check: Check = (values, reading) =>
         this.#inTime(
-          () => schema.problems(job.prefix, values),
+          () => schema.problems(job.prefix, values, reading),
           limits.schemaCheckMsMax,
           `the check of ${name}`,
         );
-      let problems = check(valuesAfter(job));
-      // An incomplete list cannot show that the write adds no problem.
-      if (problems.length < problemsMax && !job.isNewSchema) problems = worse(problems, job, check);
+      const { problems, remarks } = judged(job, check);
       const distinct = new Map(problems.map((one) => [one.sentence, one.subject]));
       return {
+        remarks,
         problems: [...distinct].slice(0, problemsMax).map(([sentence, subject]) => ({
           subject,
           sentence: printableText(sentence.slice(0, 300)),
@@ -83,11 +89,31 @@ export class Judge {
   }
 }
 
+type Check = (values: SchemaJob['values'], reading?: Reading) => Problem[];
+
+/** A folder that matches its stored schema only with divided names goes on being checked so. */
+function judged(job: SchemaJob, check: Check): { problems: Problem[]; remarks: string[] } {
+  const after = valuesAfter(job);
+  const problems = check(after);
+  if (problems.length === 0) return { problems, remarks: [] };
+  const matchesDivided = (values: SchemaJob['values']): boolean =>
+    mayHaveSlashNames(values) && check(values, 'byKeys').length === 0;
+  const remark = `${printableText(job.prefix)} matches its schema only if names with "/" are divided, but programs get them whole: correct the schema or the values`;
+  if (!job.isNewSchema && matchesDivided(job.values) && check(job.values).length > 0)
+    return { problems: check(after, 'byKeys'), remarks: [remark] };
+  // An incomplete list cannot show that the write adds no problem.
+  const countsAll = job.isNewSchema || problems.length >= problemsMax;
+  return {
+    problems: countsAll ? problems : worse(problems, job, check),
+    remarks: job.isNewSchema && matchesDivided(after) ? [remark] : [],
+  };
+}
+
 /** Returns the problems that are new, or that are about a key that is written. */
 function worse(
   problems: readonly Problem[],
   { values, written }: SchemaJob,
-  check: (values: SchemaJob['values']) => Problem[],
+  check: Check,
 ): Problem[] {
   const isWritten = ({ subject }: Problem): boolean =>
     written.get(bytesFromText(subject) as ByteString) !== undefined;

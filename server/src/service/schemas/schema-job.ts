@@ -16,7 +16,10 @@ export interface SchemaJob {
 }
 
 export type Verdict =
-  | { readonly problems: readonly { readonly subject: string; readonly sentence: string }[] }
+  | {
+      readonly problems: readonly { readonly subject: string; readonly sentence: string }[];
+      readonly remarks: readonly string[];
+    }
   | { readonly refusal: string }
   | { readonly busy: string };
 
@@ -42,7 +45,7 @@ export function tooLarge(prefix: string): TableError {
 }
 
 /**
- * Resolves if the schema permits the write.
+ * Resolves with remarks for people if the schema permits the write.
  * @param mayKnow returns whether the writer may be told of a problem with this subject.
  * @throws TableError (rejects) `schema_violation`; `too_many_requests` on a busy machine.
  */
@@ -50,19 +53,19 @@ export async function checkJob(
   judge: SchemaJudge,
   job: SchemaJob,
   mayKnow: (subject: string) => boolean = () => true,
-): Promise<void> {
+): Promise<readonly string[]> {
   if (isTooLarge(job)) throw tooLarge(job.prefix);
   const verdict = await judge.verdict(job);
   if ('busy' in verdict) throw new TableError('too_many_requests', verdict.busy);
   if ('refusal' in verdict) throw new TableError('schema_violation', verdict.refusal);
-  const { problems } = verdict;
-  if (problems.length === 0) return;
+  const { problems, remarks } = verdict;
+  if (problems.length === 0) return remarks;
   const known = problems.filter(({ subject }) => mayKnow(subject));
   const lines = known.map(({ sentence }) => sentence);
   if (known.length === 0) lines.push('keys that this user may not read would not match it');
   throw new TableError(
     'schema_violation',
-    `the schema of ${printableText(job.prefix)} is violated: ${listed(lines, '; ')}`,
+    `the schema of ${printableText(job.prefix)} is violated: ${[listed(lines, '; '), ...(mayKnow(job.prefix) ? remarks : [])].join('; ')}`,
   );
 }
 

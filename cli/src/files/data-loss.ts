@@ -1,0 +1,30 @@
+/** Tells keys that somebody has deleted from keys that the store has lost. */
+
+/** What a folder has, from least to most. Running programs put their leased keys again after a loss. */
+export const fillings = ['nothing', 'leased keys', 'settings'] as const;
+export type Filling = (typeof fillings)[number];
+
+/** The keys from which files are made. */
+export interface Source {
+  /** The id of the cluster, and that of its history as soon as the store has named it. */
+  readonly history: readonly string[];
+  /** The prefix and its defaults. */
+  readonly folders: Readonly<Record<string, Filling>>;
+}
+
+export function isOtherHistory(before: Source, now: Source): boolean {
+  return before.history.some((id, at) => id !== now.history[at]);
+}
+
+/** Returns a folder that has less than before. An unknown folder counts as one that had keys. */
+export function emptiedFolder(before: Source | undefined, now: Source): string | undefined {
+  return Object.entries(now.folders).find(
+    ([folder, filling]) =>
+      fillings.indexOf(filling) < fillings.indexOf(before?.folders[folder] ?? 'leased keys'),
+  )?.[0];
+}
+
+export function isSource(value: unknown): value is Source {
+  const { history, folders } = Object(value);
+  return Array.isArray(history) && typeof folders === 'object' && folders !== null;
+}

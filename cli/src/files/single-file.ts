@@ -1,0 +1,48 @@
+import {
+  DocumentError,
+  type DocumentObject,
+  isObject,
+  jsonText,
+  storedText,
+} from '@lockstep/client/internal';
+import type { Layout, NamedValue } from '@lockstep/editing';
+import { readDocument } from '@lockstep/editing/read';
+import { type FileOptions, renderedFile } from '@lockstep/editing/write';
+
+/** Returns one file for all values. A value that it cannot hold stays as in the present file. */
+export function singleFile(
+  name: string,
+  values: readonly NamedValue[],
+  options: FileOptions,
+  present: Buffer,
+): Layout {
+  let old: ReadonlyMap<string, string> | undefined;
+  const lastGood = (one: string): string | undefined => {
+    old ??= new Map(textsIn(documentIn(present, options), ''));
+    return old.get(one);
+  };
+  const { files, problems } = renderedFile(name, values, { ...options, lastGood });
+  const next = Buffer.from(files.get(name) ?? []);
+  // Quotes that change no value are no reason to reload a service.
+  const differsInQuotes =
+    options.format === 'env' &&
+    `${present}`.replace(/='([\w./:@-]+)'$/gm, '=$1') === `${next}` &&
+    jsonText(documentIn(present, options)) === jsonText(documentIn(next, options));
+  return { files: differsInQuotes ? new Map([[name, present]]) : files, problems };
+}
+
+function documentIn(file: Buffer, { format }: FileOptions): DocumentObject {
+  try {
+    return readDocument(file, format).value;
+  } catch (error) {
+    if (error instanceof DocumentError) return new Map();
+    throw error;
+  }
+}
+
+function textsIn(object: DocumentObject, before: string): [string, string][] {
+  return [...object].flatMap(([name, value]): [string, string][] => [
+    [before + name, storedText(value)],
+    ...(isObject(value) ? textsIn(value, `${before}${name}/`) : []),
+  ]);
+}

@@ -1,0 +1,47 @@
+/** Converts between the tree of names in a shape and a list. */
+
+import {
+  type DocumentObject,
+  type DocumentValue,
+  isObject,
+  type Kind,
+} from '@lockstep/client/internal';
+import type { Leaf } from './entries.ts';
+
+export function leavesOf(names: DocumentObject, before: readonly string[] = []): Leaf[] {
+  return [...names].flatMap(([name, value]) => {
+    const path = [...before, name];
+    return isObject(value)
+      ? leavesOf(value, path)
+      : { name: path.join('/'), path, kind: value as Kind };
+  });
+}
+
+/** If a name is both a value and a section, the section gets it. */
+export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
+  const tree = new Map<string, DocumentValue>();
+  for (const { path, kind } of leaves) {
+    let object = tree;
+    for (const name of path.slice(0, -1)) {
+      if (!isObject(object.get(name) ?? '')) object.set(name, new Map());
+      object = object.get(name) as typeof tree;
+    }
+    const last = path.at(-1) ?? '';
+    if (!object.has(last)) object.set(last, kind);
+  }
+  return tree;
+}
+
+/**
+ * Divides a path at the end of a folder. The last name of the first part is the start of the first
+ * name of the second. That start is empty unless the folder ends within a name that contains "/".
+ */
+export function divided(path: readonly string[], folder: string): [string[], string[]] {
+  let [at, left] = [0, folder.length];
+  while (left > (path[at]?.length ?? left)) left -= (path[at++]?.length ?? 0) + 1;
+  const name = path[at] ?? '';
+  return [
+    [...path.slice(0, at), name.slice(0, left)],
+    [name.slice(left), ...path.slice(at + 1)],
+  ];
+}

@@ -1,0 +1,146 @@
+import { type Client, DeniedError } from '@lockstep/client';
+import {
+  cureOfDoubt,
+  type DocumentValue,
+  describedBy,
+  describedFolder,
+  documentOf,
+  emptyShape,
+  foldersAbove,
+  isAlwaysText,
+  outerShape,
+  recordFilter,
+  type Shape,
+  shapeName,
+  shapeOf,
+  unknownKind,
+  type Values,
+} from '@lockstep/client/internal';
+import { noLease } from '@lockstep/client/protocol';
+import { type Range, startOf } from '../differences/difference.ts';
+import type { StoredPair } from '../differences/stored-keys.ts';
+import { printableText, textOf } from '../printable.ts';
+import type { Content, Entry, Form } from './entries.ts';
+import { leavesOf } from './leaves.ts';
+
+/** The entries of a range of keys at one moment. */
+export interface Folder extends Content {
+  readonly range: Range;
+  /** The innermost folder that has the whole range. Names begin after it. */
+  readonly prefix: string;
+  /** The values that an export has, by the names of their keys. */
+  readonly exported: ReadonlyMap<string, DocumentValue>;
+  /** The form of the document that the folder is, or is a part of. */
+  readonly form: Form | undefined;
+  /** The shapes within the range, by the names of their folders. */
+  readonly within: ReadonlyMap<string, Shape>;
+  /** The shapes around the range, by their folders, the outermost first. */
+  readonly around: ReadonlyMap<string, Shape>;
+  /** The keys of the shapes around the range that the user may not read. They need not exist. */
+  readonly hidden: readonly string[];
+}
+
+/** Returns the value of a key, now or at an earlier moment. */
+export type ReadKey = (key: string) => Promise<Uint8Array | undefined>;
+
+export function currentKey(client: Pick<Client, 'get'>, revision = 0): ReadKey {
+  return async (key) => (await client.get(key, { revision }))?.valueBytes;
+}
+
+/** Returns the entries of a range. @param values the keys of the range, in their order. */
+export async function readEntries(range: Range, values: Values, read: ReadKey): Promise<Folder> {
+  return folderOf(range, values, await shapesAround(range, read));
+}
+
+export async function shapesAround(
+  range: Range,
+  read: ReadKey,
+): Promise<Pick<Folder, 'around' | 'hidden'>> {
+  const folders = foldersAbove('key' in range ? `${range.key}.` : range.prefix);
+  const results = await Promise.allSettled(folders.map((folder) => read(folder + shapeName)));
+  const around = new Map<string, Shape>();
+  const hidden: string[] = [];
+  for (const [at, result] of results.entries()) {
+    const folder = folders[at] ?? '';
+    if (result.status === 'fulfilled') {
+      const shape = result.value && shapeOf(textOf(result.value));
+      if (shape !== undefined) around.set(folder, shape);
+    } else if (result.reason instanceof DeniedError) hidden.push(folder + shapeName);
+    else throw result.reason;
+  }
+  return { around, hidden };
+}
+
+export function folderOf(
+  range: Range,
+  values: Values,
+  { around, hidden }: Pick<Folder, 'around' | 'hidden'>,
+): Folder {
+  const prefix = foldersAbove(`${startOf(range)}.`).at(-1) ?? '';
+  const texts = new Map([...values].map(([key, text]) => [key.slice(prefix.length), text]));
+  const outer = outerShape(around, prefix, (key) => values.has(key));
+  const { shape: whole, placed: exported } = documentOf(texts, outer);
+  const within = new Map<string, Shape>();
+  for (const [name, text] of texts) {
+    const folder = describedFolder(name);
+    if (folder === undefined) continue;
+    within.set(folder, shapeOf(text) ?? emptyShape);
+    texts.delete(name);
+  }
+  const documents = new Map<string, string>();
+  const innermostFirst = [...within].sort(([one], [other]) => other.length - one.length);
+  for (const [folder, { names }] of [...innermostFirst, ['', outer ?? emptyShape] as const])
+    for (const { name } of leavesOf(names)) documents.set(folder + name, folder);
+  const entries = new Map<string, Entry>();
+  for (const { name, path, kind } of leavesOf(whole.names)) {
+    const text = texts.get(name);
+    if (text !== undefined && !entries.has(name))
+      entries.set(name, { name, path, kind, text, document: documents.get(name) });
+  }
+  for (const [name, text] of texts) {
+    if (entries.has(name)) continue;
+    entries.set(name, {
+      name,
+      path: name.split('/'),
+      kind: unknownKind,
+      text,
+      document: undefined,
+    });
+  }
+  const described = [within.get(''), describedBy(around, prefix)].flatMap((one) => one ?? []);
+  const form = described[0] && {
+    indent: described[0].indent,
+    plainNames: whole.plainNames,
+    isFlat: described.every(({ isFlat }) => isFlat),
+  };
+  return { range, prefix, entries, exported, forms: within, form, within, around, hidden };
+}
+
+/** Longer texts stay in memory only if their kind decides how they are read. */
+const keptLengthMax = 256;
+
+/** Returns the settings among pairs, for a command that takes the bytes of values from the store. */
+export async function settingsAmong(
+  pairs: AsyncIterable<StoredPair>,
+  range: Range,
+): Promise<Values> {
+  const values = new Map<string, string>();
+  const isRecord = recordFilter(startOf(range));
+  for await (const pair of pairs) {
+    const [key, text = ''] = [textOf(pair.key), textOf(pair.value)];
+    if (key === undefined || isRecord(key, text) || pair.lease !== noLease) continue;
+    values.set(key, text.length > keptLengthMax && isAlwaysText(text) ? '' : text);
+  }
+  return values;
+}
+
+/** @throws Error if the type of an entry depends on a key that the user may not read. */
+export function refuseDoubt({ prefix, hidden }: Folder, entries: Iterable<Entry>): void {
+  const cure = cureOfDoubt(prefix, hidden);
+  for (const { name, kind, text } of cure === undefined ? [] : entries) {
+    if (kind !== unknownKind || isAlwaysText(text)) continue;
+    throw new Error(
+      printableText(`nothing was written: cannot tell whether ${prefix}${name} is text, ${cure}`),
+    );
+  }
+}

@@ -1,0 +1,134 @@
+import {
+  describedFolder,
+  emptyShape,
+  foldersAbove,
+  jsonText,
+  type Shape,
+  shapeOf,
+  shapeText,
+  unknownKind,
+} from '@lockstep/client/internal';
+import { bytesOfText } from '../bytes.ts';
+import { type Change, changeOf, type Difference } from '../differences/difference.ts';
+import { textOf } from '../printable.ts';
+import { byName, type Leaf, sectionsOf } from './entries.ts';
+import { leavesOf, treeOf } from './leaves.ts';
+
+interface Passage {
+  readonly last: Change;
+  /** Stands for the shape in a batch, with the largest size that it may have. */
+  step: Change;
+  readonly shape: Shape;
+  readonly before: ReadonlyMap<string, Leaf>;
+  readonly after: ReadonlyMap<string, Leaf>;
+  readonly sections: ReadonlySet<string>;
+  /** The names that need their old kind, because their keys still have the old value. */
+  readonly pending: Set<string>;
+  isDone: boolean;
+}
+
+/** Leads shapes through a change of several transactions, so that no value is read with the kind of another. */
+export class ShapeSteps {
+  readonly #changes: readonly Change[];
+  /** By their folders. */
+  readonly #passages = new Map<string, Passage>();
+
+  constructor(changes: readonly Change[], ofShapes: readonly Difference[]) {
+    this.#changes = changes;
+    for (const difference of ofShapes) {
+      const last = changeOf(difference);
+      const [old, recent] = [difference.current?.valueBytes, difference.target?.value].map(
+        (value) => value && shapeOf(textOf(value)),
+      );
+      const after = byName(leavesOf((recent ?? emptyShape).names));
+      this.#passages.set(describedFolder(textOf(last.key) ?? '') ?? '', {
+        last,
+        step: last,
+        shape: recent ?? old ?? emptyShape,
+        before: byName(leavesOf((old ?? emptyShape).names)),
+        after,
+        sections: new Set([...after.keys()].flatMap(sectionsOf)),
+        pending: new Set(),
+        isDone: false,
+      });
+    }
+    for (const change of changes)
+      for (const [{ pending }, name] of change.type === 'add' ? [] : this.#retyping(change))
+        pending.add(name);
+    for (const passage of this.#passages.values()) {
+      const { last, pending, after } = passage;
+      if (pending.size === 0) continue;
+      const growth = [...pending].map((name) => jsonText(after.get(name)?.kind ?? '').length);
+      const bytes = growth.reduce((sum, one) => sum + one, stepOf(passage).bytes);
+      passage.step = { ...last, bytes };
+    }
+  }
+
+  /** Returns the changes in the order of writing, each with the shapes that must change with it. */
+  groups(): Change[][] {
+    const displaced: Change[][] = [];
+    const others: Change[][] = [];
+    for (const change of this.#changes) {
+      const own = this.#passageOf(change);
+      const retyping = this.#retyping(change);
+      if (own !== undefined) others.push([own.step]);
+      else if (change.type === 'delete')
+        (retyping.some(isDisplaced) ? displaced : others).push([change]);
+      else {
+        // A new key finds its kind, unless its name is left in a shape that is deleted at the end.
+        const due = retyping.filter(
+          ([{ last }]) => change.type !== 'add' || last.type === 'delete',
+        );
+        others.push([change, ...due.map(([{ step }]) => step)]);
+      }
+    }
+    const late = [...this.#passages.values()].filter(({ pending }) => pending.size > 0);
+    return [...displaced, ...others, ...late.map(({ step }) => [step])];
+  }
+
+  /** Returns the writes of the next batch. */
+  take(batch: readonly Change[]): Change[] {
+    for (const change of batch)
+      for (const [{ pending }, name] of this.#retyping(change)) pending.delete(name);
+    return batch.flatMap((change) => {
+      const passage = this.#passageOf(change);
+      if (passage === undefined) return change;
+      if (passage.isDone) return [];
+      passage.isDone = passage.pending.size === 0;
+      return passage.isDone ? passage.last : stepOf(passage);
+    });
+  }
+
+  #passageOf({ key }: Change): Passage | undefined {
+    const folder = describedFolder(textOf(key) ?? '');
+    return folder === undefined ? undefined : this.#passages.get(folder);
+  }
+
+  /** Returns the shapes in which the kind of a key changes, with the name that it has there. */
+  #retyping(change: Change): (readonly [Passage, string])[] {
+    if (this.#passages.size === 0) return [];
+    const key = textOf(change.key) ?? '';
+    return foldersAbove(`${key}.`).flatMap((folder) => {
+      const [passage, name] = [this.#passages.get(folder), key.slice(folder.length)];
+      const [old, recent] = [passage?.before, passage?.after].map((leaves) =>
+        jsonText(leaves?.get(name)?.kind ?? unknownKind),
+      );
+      return passage === undefined || old === recent ? [] : [[passage, name] as const];
+    });
+  }
+}
+
+/** Returns true for a value whose name the new shape needs for a section, or the reverse. */
+function isDisplaced([{ after, sections }, name]: readonly [Passage, string]): boolean {
+  return sections.has(name) || sectionsOf(name).some((one) => after.has(one));
+}
+
+function stepOf({ last, shape, before, after, pending }: Passage): Change {
+  const leaves = new Map(after);
+  for (const name of pending) {
+    const leaf = after.get(name) ?? before.get(name);
+    if (leaf) leaves.set(name, { ...leaf, kind: before.get(name)?.kind ?? unknownKind });
+  }
+  const interim = bytesOfText(shapeText({ ...shape, names: treeOf(leaves.values()) }));
+  return { ...last, type: 'change', bytes: interim.length, interim };
+}

@@ -1,0 +1,359 @@
+/** Turns entries into shapes, so that a value has one type in whichever folder it is read. */
+
+import type { Client } from '@lockstep/client';
+import {
+  cureOfDoubt,
+  deniedAmong,
+  describedBy,
+  describedFolder,
+  emptyShape,
+  foldersAbove,
+  grantCommand,
+  isAlwaysText,
+  isSame,
+  jsonKind,
+  jsonText,
+  kindsIn,
+  type Shape,
+  shapeName,
+  shapeText,
+  unknownKind,
+  valueIn,
+} from '@lockstep/client/internal';
+import { bytesOfText } from '../bytes.ts';
+import {
+  type Comparison,
+  isIn,
+  keyIn,
+  startOf,
+  type TargetPair,
+  withValues,
+} from '../differences/difference.ts';
+import { mayWrite } from '../differences/transactions.ts';
+import { printableText, textOf } from '../printable.ts';
+import {
+  byName,
+  type Content,
+  clashesIn,
+  type Entries,
+  type Entry,
+  type Form,
+  holdsNames,
+  isSameKind,
+  type Leaf,
+  sectionsOf,
+  typedValue,
+} from './entries.ts';
+import { divided, leavesOf, treeOf } from './leaves.ts';
+import type { Folder } from './read-entries.ts';
+import { retypedBy } from './retyped.ts';
+
+export interface Wanted extends Content {
+  /** Where the entries come from: another folder, or this one at an earlier moment. */
+  readonly origin?: Folder | undefined;
+}
+
+/** By their folders. Undefined deletes a shape. */
+type Shapes = Map<string, Shape | undefined>;
+
+/**
+ * Returns the comparison that gives a folder the wanted entries.
+ * @param ofValues compares the bytes of the values.
+ * @throws Error if a value would lose its place.
+ */
+export async function writeEntries<Pair extends TargetPair>(
+  client: Client,
+  ofValues: Comparison<Pair>,
+  now: Folder,
+  wanted: Wanted,
+): Promise<Comparison> {
+  // A user who names the key of a shape means its bytes.
+  if (describedFolder(startOf(now.range)) !== undefined) return ofValues;
+  refuseClashes(now, wanted);
+  if (now.entries.size === 0 && wanted.entries.size > 0) await refuseTaken(client, ofValues, now);
+  const shapes = await shapesFor(client, now, wanted);
+  if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now);
+  const comparison: Comparison<Pair> = {
+    ...ofValues,
+    retyped: retypedBy(now, wanted),
+    includes(difference) {
+      const key = textOf(keyIn(difference)) ?? '';
+      const isOwnShape = describedFolder(key) !== undefined && isIn(now.range, key);
+      return !isOwnShape && ofValues.includes(difference);
+    },
+  };
+  return withValues(
+    comparison,
+    new Map([...shapes].map(([folder, shape]) => [folder + shapeName, shape && shapeText(shape)])),
+  );
+}
+
+/** @throws Error if the user may write a single key, but not the shape beside it. */
+async function refuseUnwritable(client: Client, { prefix, range }: Folder): Promise<void> {
+  const key = prefix + shapeName;
+  if (await mayWrite(client, [bytesOfText(key)])) return;
+  // A user who only reads may still see the differences.
+  if (!(await mayWrite(client, [bytesOfText(startOf(range))]))) return;
+  throw new Error(
+    printableText(
+      `nothing was written: this user may not write ${key}, which keeps the type of the value. To permit it: ${grantCommand('readwrite', key)}`,
+    ),
+  );
+}
+
+function refuseClashes(now: Folder, { entries, origin }: Wanted): void {
+  for (const pair of clashesIn(entries)) {
+    const isOld = [now, origin].some((one) => pair.every(({ name }) => one?.entries.has(name)));
+    if (isOld || pair.every(({ document }) => document === undefined)) continue;
+    throw clash(now.prefix + pair[0].name, ', or import or copy with --delete');
+  }
+}
+
+/** @throws Error if a document around a new range has another use for the name of the range. */
+async function refuseTaken(
+  client: Client,
+  { selectors }: Pick<Comparison, 'selectors'>,
+  { range, around }: Folder,
+): Promise<void> {
+  const start = startOf(range);
+  for (const [folder, { names }] of around) {
+    for (const { name, path, kind } of leavesOf(names)) {
+      const key = folder + name;
+      const isAbove = start.startsWith(`${key}/`);
+      const section = `${start.slice(folder.length)}/`;
+      const isBelow =
+        'key' in range && name.startsWith(section) && divided(path, section)[0].at(-1) === '';
+      if (!(isAbove || isBelow) || selectors.some((one) => isIn(one, key))) continue;
+      const [denied] = await deniedAmong(client, [key]);
+      const text = denied === undefined ? (await client.get(key))?.wireValue : undefined;
+      if (typeof text !== 'string' || (isAbove && holdsNames(valueIn(text, kind)))) continue;
+      throw clash(isAbove ? key : start, '');
+    }
+  }
+}
+
+function clash(key: string, advice: string): Error {
+  return new Error(
+    `nothing was written: ${printableText(key)} would be both a value and a section; delete the old one first${advice}`,
+  );
+}
+
+/** Returns the shapes that must change. */
+async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<Shapes> {
+  const { prefix, around, hidden } = now;
+  const brought = [...wanted.entries.values()].filter(({ name, text, kind }) => {
+    const old = now.entries.get(name);
+    return old === undefined || old.text !== text || jsonText(old.kind) !== jsonText(kind);
+  });
+  const fixed = new Map<string, Shape>();
+  for (const [folder, shape] of around)
+    if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) fixed.set(folder, shape);
+  // The own shape must overrule the shapes that the user cannot correct.
+  const pinned = new Set([
+    ...(cureOfDoubt(prefix, hidden) ? brought.filter(({ text }) => !isAlwaysText(text)) : []),
+    ...[...fixed].flatMap(([folder, shape]) =>
+      misread(shape, prefix.slice(folder.length), wanted.entries.values()),
+    ),
+  ]);
+  const entries = withKinds(wanted.entries, pinned);
+  const stale = [...around].some(
+    ([folder, shape]) => misread(shape, prefix.slice(folder.length), brought).length > 0,
+  );
+  const isSameLayout = layoutText(now) === layoutText(wanted);
+  if (isSameLayout && brought.length === 0) return new Map();
+
+  const own = [...entries.values()].filter(({ document }) => document === '');
+  const forms = new Map(wanted.forms);
+  const shapes: Shapes = new Map();
+  for (const [folder, shape] of isSameLayout && !stale ? [] : around) {
+    const next = fixed.has(folder)
+      ? undefined
+      : spliced(folder, shape, now, { ...wanted, entries });
+    if (next !== undefined) shapes.set(folder, next);
+  }
+  const isHeld = isSameLayout || shapes.size > 0;
+  const overrides = hidden.length + fixed.size > 0 && brought.length > 0;
+  const needsOwn = pinned.size > 0 || (!isHeld && (await deservesShape(client, now, own)));
+  const form = wanted.origin?.form ?? now.form ?? plainForm;
+  if (isIn(now.range, prefix + shapeName)) {
+    if (needsOwn && !forms.has('')) forms.set('', form);
+  } else if (needsOwn || (overrides && shapes.has(prefix))) {
+    const shape = around.get(prefix) ?? { ...emptyShape, ...(now.form ?? plainForm) };
+    const names = treeOf(withRange(prefix, shape, now, { ...wanted, entries }));
+    shapes.set(prefix, { ...shape, names, overrides: shape.overrides || overrides });
+  }
+  const inner = shapesWithin(now, { ...wanted, entries, forms }, overrides || pinned.size > 0);
+  return new Map([...shapes, ...inner]);
+}
+
+const plainForm: Form = { ...emptyShape, isFlat: true };
+
+/** Returns whether entries that no shape around them holds get a shape of their own. */
+async function deservesShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
+  if ('prefix' in now.range) return own.length > 0;
+  const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
+  if (typed.some((entry) => !isSame(typedValue(entry), valueIn(entry.text)))) return true;
+  return typed.length > 0 && mayWrite(client, [bytesOfText(now.prefix + shapeName)]);
+}
+
+/** Gives the pinned entries a kind in the folder's own shape. */
+function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
+  const all = new Map(entries);
+  for (const entry of pinned) {
+    const kind = entry.kind === unknownKind ? jsonKind : entry.kind;
+    all.set(entry.name, { ...entry, document: '', kind });
+  }
+  return all;
+}
+
+/** Returns the items to which a shape gives another kind. @param lead stands before their names. */
+function misread<Item extends Leaf>(shape: Shape, lead: string, items: Iterable<Item>): Item[] {
+  const kinds = kindsIn(shape);
+  return [...items].filter(({ name, kind }) => !isSameKind(kinds.get(lead + name) ?? kind, kind));
+}
+
+/** Returns all that shapes say about entries, as a text to compare. */
+function layoutText({ entries, forms }: Content): string {
+  const placed = [...entries.values()].filter(({ document }) => document !== undefined);
+  const described = [...forms].map(([folder, form]) => folder + formText(form));
+  return treeText(placed) + described.sort().join();
+}
+
+function treeText(leaves: readonly Leaf[]): string {
+  return jsonText(treeOf(leaves));
+}
+
+function formText({ indent, plainNames, isFlat = false }: Form): string {
+  return JSON.stringify([indent, plainNames, isFlat]);
+}
+
+interface Part {
+  /** The entries of a subfolder, named from there. */
+  readonly all: Leaf[];
+  /** Those that belong to its document. */
+  readonly placed: Leaf[];
+}
+
+function partsOf({ entries, forms }: Content): Map<string, Part> {
+  const parts = new Map<string, Part>(
+    [...forms.keys()].map((one) => [one, { all: [], placed: [] }]),
+  );
+  for (const { name, path, kind, document } of parts.size === 0 ? [] : entries.values()) {
+    for (const folder of foldersAbove(`${name}.`)) {
+      const part = parts.get(folder);
+      if (part === undefined) continue;
+      const leaf = { name: name.slice(folder.length), path: divided(path, folder)[1], kind };
+      part.all.push(leaf);
+      if (document !== undefined && folder.startsWith(document)) part.placed.push(leaf);
+    }
+  }
+  return parts;
+}
+
+/** Returns the shapes within the range that must change. */
+function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shapes {
+  const shapes: Shapes = new Map();
+  for (const folder of now.within.keys())
+    if (!wanted.forms.has(folder)) shapes.set(now.prefix + folder, undefined);
+  const [before, after] = [partsOf(now), partsOf(wanted)];
+  for (const [folder, form] of wanted.forms) {
+    const { all = [], placed = [] } = after.get(folder) ?? {};
+    const old = now.within.get(folder);
+    const overrides = old?.overrides === true || mustOverride;
+    const names = treeOf(placed);
+    const isRight =
+      old?.overrides === overrides &&
+      !mustOverride &&
+      formText(old) === formText(form) &&
+      treeText(before.get(folder)?.placed ?? []) === jsonText(names) &&
+      misread(old, '', all).length === 0;
+    if (isRight) continue;
+    shapes.set(now.prefix + folder, all.length > 0 ? { ...form, names, overrides } : undefined);
+  }
+  return shapes;
+}
+
+/** Returns a shape around the range with the wanted entries; undefined if they are no part of it. */
+function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Shape | undefined {
+  const isPart =
+    leavesOf(shape.names).some(({ name }) => isIn(now.range, folder + name)) ||
+    namesBeforeOrigin(folder, now, wanted) !== undefined ||
+    ('key' in now.range && describedBy(new Map([[folder, shape]]), now.prefix) !== undefined);
+  if (!isPart) return undefined;
+  const leaves = withRange(folder, shape, now, wanted);
+  // Changes of different sections must not conflict over a shape that needs no correction.
+  if (wanted.forms.has('') && now.entries.size > 0 && agrees(shape, leaves)) return undefined;
+  const added = (wanted.forms.get('') ?? wanted.origin?.form)?.plainNames ?? [];
+  return {
+    ...shape,
+    names: treeOf(leaves),
+    plainNames: [...new Set([...shape.plainNames, ...added])],
+  };
+}
+
+/** Returns whether a shape gives these leaves, if a shape within adds the names that it lacks. */
+function agrees({ names }: Shape, leaves: readonly Leaf[]): boolean {
+  const wanted = byName(leaves);
+  const sections = new Set(leaves.flatMap(({ name }) => sectionsOf(name)));
+  const old = leavesOf(names);
+  const isInTheWay = ({ name }: Leaf): boolean =>
+    sections.has(name) || sectionsOf(name).some((one) => wanted.has(one) || !sections.has(one));
+  const order = leavesOf(treeOf([...old, ...leaves])).filter(({ name }) => wanted.has(name));
+  return !old.some(isInTheWay) && treeText(order) === treeText(leaves);
+}
+
+/** Returns the leaves of a shape around the range, in which the wanted entries replace the old. */
+function withRange(folder: string, shape: Shape, now: Folder, wanted: Wanted): Leaf[] {
+  const lead = now.prefix.slice(folder.length);
+  const leaves = leavesOf(shape.names);
+  const isOld = ({ name }: Leaf): boolean => isIn(now.range, folder + name);
+  const earlier = leavesOf(wanted.origin?.around.get(folder)?.names ?? new Map());
+  const known = byName([...earlier, ...leaves].filter(({ name }) => name.startsWith(lead)));
+  const [sibling] = known.values();
+  const added = [...wanted.entries.values()].flatMap(({ name, path, kind, document }) => {
+    if (document !== '') return [];
+    const [start] = divided((known.get(lead + name) ?? sibling)?.path ?? lead.split('/'), lead);
+    const [first, ...rest] = path;
+    return {
+      name: lead + name,
+      path: [...start.slice(0, -1), `${start.at(-1)}${first}`, ...rest],
+      kind,
+    };
+  });
+  // A single key takes the name from a section whose keys are gone.
+  const section = 'key' in now.range && added.length > 0 ? added[0]?.path : undefined;
+  const stays = (leaf: Leaf): boolean =>
+    !isOld(leaf) && !section?.every((name, at) => name === leaf.path[at]);
+  const at = placeIn(leaves, folder, now, wanted);
+  return [...leaves.slice(0, at).filter(stays), ...added, ...leaves.slice(at).filter(stays)];
+}
+
+/** Returns where the range begins among the leaves of a shape. A new range follows its origin. */
+function placeIn(leaves: readonly Leaf[], folder: string, now: Folder, wanted: Wanted): number {
+  const present = leaves.findIndex(({ name }) => isIn(now.range, folder + name));
+  const before = now.entries.size === 0 ? namesBeforeOrigin(folder, now, wanted) : undefined;
+  if (before === undefined) return present < 0 ? leaves.length : present;
+  const parent = parentOf(now);
+  const isSibling = ({ name }: Leaf): boolean => (folder + name).startsWith(parent);
+  const first = leaves.findIndex(isSibling);
+  const last = leaves.findLastIndex(
+    (leaf) => before.has(leaf.name) && (first < 0 || isSibling(leaf)),
+  );
+  return Math.max(first, last + 1);
+}
+
+/** Returns the names of a shape up to the end of the origin, if that is in the same section. */
+function namesBeforeOrigin(
+  folder: string,
+  now: Folder,
+  { origin }: Wanted,
+): Set<string> | undefined {
+  if (origin === undefined || parentOf(origin) !== parentOf(now)) return undefined;
+  const names = leavesOf(origin.around.get(folder)?.names ?? new Map()).map(({ name }) => name);
+  const last = names.findLastIndex((name) => isIn(origin.range, folder + name));
+  return last < 0 ? undefined : new Set(names.slice(0, last + 1));
+}
+
+function parentOf({ range }: Folder): string {
+  return foldersAbove(startOf(range)).at(-1) ?? '';
+}

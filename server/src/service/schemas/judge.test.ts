@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Judge } from './judge.ts';
+import { checkJob } from './schema-job.ts';
+
+test('a folder whose stored schema describes divided names stays writable and checked', async () => {
+  const db = { properties: { port: { type: 'integer' } } };
+  const write = (port: string, isNewSchema: boolean) =>
+    checkJob(new Judge(), {
+      prefix: 'a/',
+      schema: JSON.stringify({ properties: { db }, additionalProperties: false }),
+      isNewSchema,
+      values: new Map([
+        ['a/.lockstep-document', '{"indent":"","shape":{"db/port":0}}'],
+        ['a/db/port', '1'],
+      ]),
+      written: new Map([['a/db/port', port]]),
+    });
+  assert.match((await write('2', false)).join(), /only if names with "\/" are divided/);
+  await assert.rejects(write('many', false), /port must be integer/);
+  await assert.rejects(write('2', true), /is not allowed.*are divided/);
+});
