@@ -23,12 +23,21 @@ export interface ClientOptions {
   /**
    * `host:port` or ws, wss, http or https URLs of one or more members. Default 127.0.0.1:2379. On Node also
    * `srv://example.com`, a domain whose SRV records contain the members.
+   *
+   * For a cluster with the name `blue`, write `srv://example.com/blue`. The client asks the DNS
+   * again when no known member answers.
+   *
+   * The client uses one member at a time. It moves on if the connection is lost, the member is
+   * silent for 5 seconds, or the member has no leader. While a call waits, a client in Node leaves
+   * a frozen member after 1.25 seconds.
    */
   readonly endpoints?: string | readonly string[] | undefined;
   /**
    * Certificate authority and client certificate, as PEM; enables TLS for all connections. Node only: browsers manage
    * certificates themselves, so use https endpoints there. A function is called for each connection, so that it can return
    * renewed certificates.
+   *
+   * Without `ca`, the client trusts Node's built-in authorities.
    */
   readonly tls?: OptionValue<ClientTls> | undefined;
   /** Default timeout of a call in milliseconds, including retries and waiting for a connection. Default 5,000. */
@@ -48,6 +57,9 @@ export interface ClientOptions {
   /**
    * Credentials, sent on each connection and again when the token expires. A function is called each time, so that it can
    * return a new password or token.
+   *
+   * While the store refuses the password from a function, a `LiveCache` or `LiveDocument` is stale.
+   * With a fixed password, or after a permission is revoked, their reads throw the error instead.
    */
   readonly auth?: OptionValue<ClientAuth> | undefined;
   /** On Node, called when a member ignores `auth` because authentication is not enabled: all clients have all permissions. */
@@ -64,6 +76,12 @@ export interface CloseOptions {
   /**
    * Time for tasks under locks and for pending calls to finish, in milliseconds. 0 aborts them at once. Default 5,000. If
    * it is given, `close` also waits for the release of locks from `acquire`, `tryAcquire` and `campaign`.
+   *
+   * Locks can still be acquired meanwhile, and `close` waits for their tasks too. Their `signal` is
+   * aborted from the start. If a task fails for that reason, `run` throws a ClosedError.
+   *
+   * If a task itself awaits `close`, its lock is freed at once. Runtimes other than Node and Deno
+   * cannot detect that, and wait for `drainMs`.
    */
   readonly drainMs?: number | undefined;
 }

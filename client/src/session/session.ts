@@ -44,6 +44,15 @@ export interface LeaseOptions extends Pick<KeepAliveOption, 'keepAlive'> {
    * locks are free after `handoverDelayMs` and not after the TTL. Starts one small process for the
    * client. A request that the dead process has already sent may then overlap with the next
    * holder. Default false.
+   *
+   * The TTL still applies in these cases:
+   * - The host fails, or this process is only suspended.
+   * - The small process is killed too, as when a container ends or systemd kills a whole service.
+   * - No member answers within 5 seconds.
+   * - A child process still runs after 5 seconds. A later process of the same terminal or
+   *   supervisor can be mistaken for a child.
+   *
+   * Children are found only on Linux. `detached` children and containers are never found.
    */
   readonly releaseOnDeath?: boolean | undefined;
 }

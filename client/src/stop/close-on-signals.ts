@@ -29,6 +29,9 @@ const afterMsMin = 500;
  * Stops a service at SIGTERM, SIGINT or SIGUSR2: lets the work under locks finish, closes the
  * client, and ends the process by the same signal. If a step fails or takes too long, the exit code
  * is 1. With several clients, call it for each: the process ends when all are closed.
+ *
+ * Further signals change nothing. An uncaught error during the stop also causes the exit code 1,
+ * unless it is a ClosedError.
  * @throws InvalidError if an option is invalid, and in browsers and worker threads.
  */
 export function closeOnSignals(client: Client, given: CloseOnSignalsOptions = {}): void {

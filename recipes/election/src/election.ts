@@ -72,6 +72,9 @@ export interface ElectionOptions<Value> extends LeaseOptions {
   /**
    * When there is no leader, the candidate with the highest priority is elected. A current leader is never deposed. A whole
    * number. Default 0.
+   *
+   * `lockstep inspect` lists the queue without regard to priorities. `etcdctl elect` takes part in
+   * the same election, but does not support priorities.
    */
   readonly priority?: number | undefined;
   /**
@@ -242,6 +245,8 @@ export class Election<Value = string> {
    * campaigns are retried with increasing delays. When the task returns, `run` resigns and resolves. When the task throws,
    * `run` resigns and rejects with the error, or campaigns again if the store did not answer.
    * When the client is being closed, `run` resolves after the task has finished.
+   *
+   * After `resign` or `transferTo`, `run` resolves when the task has finished.
    * @throws the error of the task; InvalidError if `run` is already active; ClosedError if the client was closed before;
    * DeniedError if a permission is missing.
    */

@@ -34,7 +34,12 @@ export class MissedRunError extends Error {
   }
 }
 
-/** A run is still in progress although the next one is due. `PeriodicJob` passes this error to `onError`, less and less often. */
+/**
+ * A run is still in progress although the next one is due. `PeriodicJob` passes this error to
+ * `onError`, less and less often.
+ *
+ * Only a job without `maxMs` reports it: after 10 seconds at the earliest, and in the end hourly.
+ */
 export class OverdueRunError extends Error {
   override readonly name = 'OverdueRunError';
   /** The number of the run. */

@@ -32,11 +32,21 @@ interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
   /**
    * The maximum duration of a run in milliseconds. `stop` then aborts with a DeadlineError, and the run has failed. If the task
    * does not end within another TTL, it loses the leadership, and the job continues without it. Default: no limit.
+   *
+   * A task that returns too late has failed too. It is retried only if `maxMs` had aborted its
+   * signal. Synchronous work delays that abort, and cannot be stopped.
    */
   readonly maxMs?: number | undefined;
   /**
    * How often a run that has failed or was interrupted is tried again. After a crash, work that was
    * done may thus repeat. No other run starts meanwhile. Default 0: no run starts twice.
+   *
+   * - If the leader changes, the new leader runs the remaining retries.
+   * - An attempt that succeeds after it has lost the leadership still ends the retries. A retry
+   *   that has already started continues, but its result does not count.
+   * - A retry that is more than `startWithinMs` late does not start. After a crash, that time
+   *   counts from when the next leader finds the run.
+   * - A pending retry waits for the end of a pause.
    */
   readonly retries?: number | undefined;
   /** The time before a retry in milliseconds. Default 5,000. */
@@ -44,7 +54,11 @@ interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
 }
 
 export interface PeriodicJobOptions extends JobOptions {
-  /** The period from one start to the next, in milliseconds. */
+  /**
+   * The period from one start to the next, in milliseconds.
+   *
+   * The first run starts at once.
+   */
   readonly everyMs: number;
   /**
    * What to do if several runs are due, or one became due during the last run: start one at once (`latest`, the default), or
@@ -55,7 +69,15 @@ export interface PeriodicJobOptions extends JobOptions {
 
 export interface CronJobOptions extends JobOptions {
   readonly everyMs?: undefined;
-  /** A cron expression, such as `0 3 * * *`. */
+  /**
+   * A cron expression, such as `0 3 * * *`.
+   *
+   * When summer time begins or ends, an hourly job runs once in every hour that really passes.
+   *
+   * After a change of the expression, the old schedule applies until a process with the new
+   * schedule leads. A run that is due at that moment starts if both schedules contain its time.
+   * Otherwise it is missed. A switch to or from `everyMs` drops such a run without a result.
+   */
   readonly cron: string;
   /** The time zone of the expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined;
@@ -68,6 +90,8 @@ export interface CronJobOptions extends JobOptions {
    * What to do if several runs are due, because an earlier run took long, there was no leader, or the computer was suspended:
    * start only the latest of them (`latest`, the default), all of them one after the other (`each`), or none (`skip`). `skip`
    * also leaves out a run that became due during the one before. Runs that do not start are reported.
+   *
+   * If the run before was interrupted, `skip` does start a single late run.
    */
   readonly missed?: MissedRuns | undefined;
 }

@@ -57,7 +57,12 @@ export class ReentryError extends LockstepError {
   }
 }
 
-/** Tasks wait for each other's locks. Acquire the locks together with `acquireAll`, or always in the same order. */
+/**
+ * Tasks wait for each other's locks. Acquire the locks together with `acquireAll`, or always in the
+ * same order.
+ *
+ * The client finds circles of up to seven mutexes, if `run` has started their tasks.
+ */
 export class DeadlockError extends LockstepError {
   override readonly name = 'DeadlockError';
   constructor(wanted: string, held: string) {

@@ -48,7 +48,13 @@ const acquireRules: OptionRules<AcquireOptions> = {
   onQueued: rule.function,
 };
 
-/** The base class of all locks. Clients acquire a lock in the order of their requests. */
+/**
+ * The base class of all locks. Clients acquire a lock in the order of their requests.
+ *
+ * A client puts at most 100 of its waits into the queue of one lock, so that a burst does not slow
+ * the cluster. Further waits line up inside the process, where other processes can overtake them.
+ * `onQueued`, `inspect` and the search for deadlocks see only the waits in the queue.
+ */
 export abstract class Lockable<
   Held extends Lock = Lock,
   Options extends TryOptions = Record<never, never>,
@@ -188,6 +194,11 @@ export abstract class Lockable<
    * If the lock is lost during the task, `signal` and `lost` abort, and `run` throws a
    * LockLostError even if the task succeeds. `signal` also aborts when the client is being closed:
    * the task keeps the lock until it has finished, for at most the `drainMs` of `client.close()`.
+   *
+   * A DeadlineError has `waitedFor`: `lock` or `store` after `timeoutMs`, and `task` after `maxMs`.
+   * Without `timeoutMs`, the call waits through an outage. The exception is a client that has no
+   * lease yet: its call fails like a write. So a worker that calls `run` in a loop should log each
+   * error and continue, unless the error is a ClosedError.
    * @throws the errors of {@link acquire}; the error of the task; LockLostError, with the error of the task as `cause`, or its
    * return value as `result`.
    */

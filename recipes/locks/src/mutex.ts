@@ -23,6 +23,9 @@ const kind = 'mutex';
  *
  * The lock cannot stop a holder that ignores `lost`, or that was paused for longer than its lease. To protect a resource from
  * such a holder, write with `lock.txn()`, or send `lock.token` as a fencing token.
+ *
+ * The name can be any text: `jobs` and `jobs/` are different locks. Another kind of lock, an
+ * election or a group may have the same name. `etcdctl lock` waits in the same queue.
  */
 export class Mutex extends Lockable {
   readonly name: string;

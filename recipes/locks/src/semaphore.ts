@@ -156,6 +156,9 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
   /**
    * Changes the current limit. A higher limit admits waiting clients. A lower limit revokes no permits, but new ones are only
    * granted when the total weight is below the limit. 0 pauses the semaphore.
+   *
+   * Programs may still declare the first limit, or one of the 20 before the current limit. A wait
+   * whose weight exceeds a new limit above 0 fails.
    * @throws InvalidError, or any error of a write.
    */
   async resize(limit: number): Promise<void> {

@@ -82,6 +82,8 @@ export class Fence {
   /**
    * Runs commands atomically and in order, unless Redis has stored a larger token. A token can be used for several
    * writes. An empty list only stores the token, which rejects later writes of earlier holders.
+   *
+   * Takes at most 128 commands.
    * @returns the reply to each command.
    * @throws StaleTokenError; the errors of `holder.assertHeld`; InvalidError; the error of Redis for a failed
    * command. As in any Redis script, the commands before the failed one have been run.

@@ -31,6 +31,8 @@ export interface MirrorOptions {
   /**
    * The Redis key that stores the progress of the mirror, and the channel to which it publishes each new revision.
    * Default `lockstep:mirror:<keyPrefix>`.
+   *
+   * Redis must not evict this key.
    */
   readonly markKey?: string | undefined;
   /** Closes the mirror, for example the `lost` signal of a lock. */
@@ -96,6 +98,8 @@ export class Mirror implements AsyncDisposable {
 
   /**
    * Starts the mirror. It uses a separate connection with the options of the given Redis client.
+   *
+   * So the mirror writes to the database in the option `db`, even after `select()`.
    * @throws InvalidError if an option is invalid.
    */
   constructor(client: Client, redis: OriginRedis, given: MirrorOptions) {
