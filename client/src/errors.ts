@@ -8,7 +8,7 @@ export type ClientErrorCode =
   | 'closed'
   /** Another request changed the key first. */
   | 'conflict'
-  /** A time limit is over; see {@link DeadlineError.waitedFor}. */
+  /** A time limit is over; the field `waitedFor` says which. */
   | 'deadline_exceeded'
   /** A session's lease has expired, or may have expired. */
   | 'lease_lost'

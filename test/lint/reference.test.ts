@@ -27,5 +27,6 @@ test('the reference of the libraries has comments and members, but no old or inn
   const text = `${pages.get('libraries/client.md')}${pages.get('libraries/locks.md')}`;
   assert.match(text, /\*\/\nclass Mutex extends Lockable \{\n {2}readonly name: string;/);
   assert.match(text, /assertHeld/);
+  assert.match(text, /readonly maxMs\?/, 'an option of a type that is not exported');
   assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|claimsOf|#private|@deprecated/);
 });

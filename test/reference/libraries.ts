@@ -1,6 +1,11 @@
 /** The reference of the libraries, from the declarations of the build. */
 import { type Node, SyntaxKind } from 'typescript/unstable/ast';
-import { type DeclaredExport, readDeclarations } from '../released/surface/declarations.ts';
+import { type Checker, SymbolFlags } from 'typescript/unstable/sync';
+import {
+  type DeclaredExport,
+  originalOf,
+  readDeclarations,
+} from '../released/surface/declarations.ts';
 import { code, page, table } from './markdown.ts';
 
 /** The entry points for applications, and what they are for. */
@@ -32,19 +37,23 @@ export function libraryPages(): [string, string][] {
   );
   return readDeclarations(
     names.map((name) => `@lockstep/${name}`),
-    (found) => [
+    (found, checker) => [
       ['libraries.md', index],
       ...names.map((name): [string, string] => {
         const exports = found.get(`@lockstep/${name}`);
         if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
-        return [fileOf(name), libraryPage(name, exports)];
+        const all = [...found.values()].flat();
+        return [
+          fileOf(name),
+          libraryPage(name, withUsedTypes(exports.filter(isForApplications), all, checker)),
+        ];
       }),
     ],
   );
 }
 
 function libraryPage(library: string, exports: readonly DeclaredExport[]): string {
-  const shown = exports.filter(isForApplications).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const shown = exports.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const values = shown.filter(({ isValue }) => isValue);
   return page(
     `# ${code(`lockstep/${library}`)}`,
@@ -54,6 +63,33 @@ function libraryPage(library: string, exports: readonly DeclaredExport[]): strin
     '## Types',
     ...shown.filter(({ isValue }) => !isValue).map(sectionOf),
   );
+}
+
+/** Adds the types that these exports use, but that no library exports by name. */
+function withUsedTypes(
+  own: readonly DeclaredExport[],
+  all: readonly DeclaredExport[],
+  checker: Checker,
+): DeclaredExport[] {
+  const shown = [...own];
+  const known = new Set(all.map(({ symbol }) => symbol.id));
+  const visit = (node: Node): undefined => {
+    if (node.kind !== SyntaxKind.Identifier)
+      return isInner(node) ? undefined : node.forEachChild(visit);
+    const used = /^[A-Z]/.test(node.getText()) && checker.getSymbolAtLocation(node);
+    const symbol = used && originalOf(checker, used);
+    if (!symbol || known.has(symbol.id)) return;
+    known.add(symbol.id);
+    const isType = symbol.flags & (SymbolFlags.Interface | SymbolFlags.TypeAlias);
+    const isOwn = symbol.declarations.every(
+      ({ path }) =>
+        /\/dist\/(?!protocol\/|src\/core\/)/.test(path) && !path.includes('/node_modules/'),
+    );
+    if (isType && isOwn)
+      shown.push({ name: symbol.name, symbol, exported: symbol, isValue: false });
+  };
+  for (const { symbol } of shown) nodesOf(symbol).forEach(visit);
+  return shown;
 }
 
 function isForApplications({ symbol, exported }: DeclaredExport): boolean {
@@ -82,11 +118,13 @@ function nodesOf({ declarations }: DeclaredExport['symbol']): Node[] {
 function publicText(node: Node): string {
   const { members = [] } = node as { members?: readonly Node[] };
   let text = node.getText();
-  for (const member of members) {
-    const isInner = /^(#|private |protected |(\w+ )?\[(?!Symbol\.)\w+\])/.test(member.getText());
-    if (isInner || hasHiddenTag(member)) text = text.replace(member.getFullText(), '');
-  }
+  for (const member of members.filter(isInner)) text = text.replace(member.getFullText(), '');
   return `${commentOf(node)}\n${text}`.trim();
+}
+
+function isInner(member: Node): boolean {
+  const inner = /^(#|private |protected |(\w+ )?\[(?!Symbol\.)\w+\])/;
+  return inner.test(member.getText()) || hasHiddenTag(member);
 }
 
 function hasHiddenTag(node: Node): boolean {

@@ -63,7 +63,7 @@ function exportsOf(checker: Checker, module: Declared): DeclaredExport[] {
   }));
 }
 
-function originalOf(checker: Checker, symbol: Declared): Declared {
+export function originalOf(checker: Checker, symbol: Declared): Declared {
   return symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
 }
 
