@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { startBehindNetwork } from '../support/real-cluster.ts';
 
+/** For a run of minutes, use `node --test`, because `npm test` would stop this file earlier. */
 const seconds = Number(process.env.LOCKSTEP_RESET_SECONDS ?? 5);
 
 test('a follower whose link to the leader is reset every second causes no election, and its writes go on', async (t) => {

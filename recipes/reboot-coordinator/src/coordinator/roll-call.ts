@@ -1,4 +1,9 @@
-/** Asks hosts to run their checks once more, so that no decision rests on a host that has failed in the last seconds. */
+/**
+ * Asks hosts to run their checks once more, so that no decision rests on a host that has failed in
+ * the last seconds.
+ * To ask, the coordinator removes the last result from the host's record. So a silent host is never
+ * taken for a healthy one. This needs no new key or permission, so agents of 1.0 answer too.
+ */
 import { type CallOptions, compare } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';

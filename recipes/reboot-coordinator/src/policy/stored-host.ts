@@ -1,4 +1,9 @@
-/** Converts between a host and its record. All released versions read and write the same record. */
+/**
+ * Converts between a host and its record. All released versions read and write the same record.
+ * Decisions see only a `Phase` and a `Health`, not the optional fields of the record.
+ * An installation and a fallback are stored as `draining` and `failed`. Released versions refuse a
+ * record with an unknown state, and would then grant no slot in the whole fleet.
+ */
 import {
   failureOf,
   type Health,

@@ -42,9 +42,15 @@ export interface FleetLockAnswered {
 const retryAfterSeconds = 5;
 
 /**
- * Returns a request handler for FleetLock v1, for `node:http`, `node:https`, or a framework that has not consumed the
- * body. A permitted reboot is status 200 with an empty body; all other responses have a `{"kind","value"}` body. Never
- * throws.
+ * Returns a request handler for FleetLock v1, for `node:http`, `node:https`, or a framework that
+ * has not consumed the body. A permitted reboot is status 200 with an empty body; all other
+ * responses have a `{"kind","value"}` body. Never throws.
+ * A coordinator must also be running. The usual refusals are:
+ * - 400: the request is invalid, or the group is not declared.
+ * - 401, 403: the token or certificate is missing or wrong, or the request has an `Origin`.
+ * - 409: the host runs an agent, holds a slot of another group, or has since sent `steady-state`.
+ * - 423: the host gets no slot now.
+ * - 503: the store does not answer, or the server is busy or stopping.
  */
 export function fleetLockHandler(
   fleetLock: FleetLock,

@@ -38,8 +38,11 @@ interface Contact {
 }
 
 /**
- * Sends messages to the webhooks that are set for a fleet: give it to `coordinate`. All candidates for the coordinator
- * remember the URLs, and one of them sends. They also report a store that stays away.
+ * Sends messages to the webhooks that are set for a fleet: give it to `coordinate`. All candidates
+ * for the coordinator remember the URLs, and one of them sends. They also report a store that stays
+ * away.
+ * The sender is elected apart from the coordinator. So messages go on whichever process
+ * coordinates, and a sender behind a firewall can give way.
  */
 export class Messenger {
   readonly #client: Client;

@@ -18,7 +18,16 @@ const routine = ['granted', 'done', 'unplanned reboot'];
 
 type Message = Pick<HistoryEntry, 'kind' | 'host' | 'group' | 'version'>;
 
-/** Knows which versions are really bad. It sees the machines, the operator's commands and the messages, but no record. */
+/**
+ * Knows which versions are really bad. It sees the machines, the operator's commands and the
+ * messages, but no record.
+ * Requires that:
+ * - A version counts as tested only for the time in which a host was green on it.
+ * - What has stopped a rollout stays until a person ends that very thing.
+ * - Of a group of several hosts, one stays up.
+ * - A person hears of a host that stays unpatched.
+ * - Only a bad version is blamed, and its failures stop it.
+ */
 export class Judge implements Witness {
   readonly violations = new Map<keyof typeof rules, string>();
   readonly reached = new Map<string, number>();
