@@ -144,7 +144,7 @@ const equivalents: Readonly<Record<string, string>> = {
   keys: "To list all keys: lockstep get '' --prefix --keys-only",
   rm: 'To delete a key: lockstep del KEY',
   delete: 'To delete a key: lockstep del KEY',
-  undo: 'To undo changes: lockstep revert PREFIX',
+  undo: 'To undo changes: lockstep revert PREFIX --rev REVISION',
   start: 'To run a member: lockstep serve',
   server: 'To run a member: lockstep serve',
   exec: 'To run a command for each event: lockstep watch KEY -- COMMAND',

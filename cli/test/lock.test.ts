@@ -54,7 +54,10 @@ describe('lock and inspect lock', () => {
     const holding = startLockstep(['lock', '--', './backup.sh'], { env: member.env });
     await holding.seen('\n');
     holding.stop('SIGINT');
-    assert.match(String((await holding.done).stderr), /lockstep lock NAME -- \.\/backup\.sh/);
+    assert.match(
+      String((await holding.done).stderr),
+      /named "\.\/backup\.sh"; .* put a name before/,
+    );
   });
 
   test('lock -w json prints the name, the key and the token', async () => {

@@ -67,7 +67,7 @@ lockstep lock nightly`,
     const words = await checkedOperands(context, operandsOf(command));
     const [name = ''] = words.operands;
     if (words.command === undefined && typedLine(command).includes('--') && !name.startsWith('-'))
-      warn(context.io, `holding a lock named "${name}"; to run it: lockstep lock NAME -- ${name}`);
+      warn(context.io, `holding a lock named "${name}"; to run that, put a name before "--"`);
     return { options, words };
   },
   async run(context, { options, words }) {

@@ -137,7 +137,7 @@ async function describeRefusal(response: IncomingMessage, url: string): Promise<
   }
   if (statusCode !== 404) return status;
   return url.endsWith('/v1/ws')
-    ? `${status}: if it is an etcd, connect through a gateway, "lockstep serve --upstream"`
+    ? `${status}: if it is an etcd, connect through a gateway, "lockstep serve --upstream ADDRESS"`
     : `${status}: if members are below this path, write a slash at its end`;
 }
 
