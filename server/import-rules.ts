@@ -296,6 +296,7 @@ export const modules: readonly ModuleRule[] = [
       'core',
       'etcd file',
     ],
+    types: ['ports'],
     node: ['*'],
   },
   // A client for etcd's API, which members also serve.

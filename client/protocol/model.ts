@@ -432,6 +432,8 @@ export interface StatusResult {
   readonly quotaBytes: number;
   readonly alarms: readonly Alarm[];
   readonly errors: readonly string[];
+  /** The peer addresses at which a second store has a leader; absent if the member knows none. */
+  readonly otherStores?: readonly string[] | undefined;
   /** True while files of the member may hold erased values; absent otherwise. */
   readonly isErasing?: boolean | undefined;
   /** The members to which this member has no link. Absent if there are none, and behind a gateway to an etcd. */

@@ -26,6 +26,28 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has no leader: there is no majority, or it is cut off.'
 
+      # Also finds stores that cannot reach each other. A gateway has the cluster version 0.
+      - alert: LockstepTwoLeaders
+        expr: sum by (job) (etcd_server_is_leader and on (job, instance) lockstep_cluster_version > 0) > 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has {{ $value }} leaders: its members form separate stores.'
+
+      - alert: LockstepSecondStore
+        expr: lockstep_other_store_members > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has found a second store: lockstep status names it.'
+
+      - alert: LockstepLearnerStuck
+        expr: max by (job) (lockstep_pending_voters) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A new member of {{ $labels.job }} does not vote: lockstep member list names it.'
+
       - alert: LockstepLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*lockstep.*"}[15m]) > 3
         labels: { severity: warning }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { messageOf } from '@lockstep/client/internal/base';
 import { isAboutHost, listenFailure, parseAddress } from './api/connections/listeners.ts';
-import { refuseUnfinished } from './backup/old-files.ts';
+import { refuseUnfinished, setAside } from './backup/old-files.ts';
 import {
   ConfigError,
   type LogLevel,
@@ -28,12 +28,17 @@ import { SchemaThread } from './service/schemas/schema-thread.ts';
 import { openTls, refusals } from './start/certificates.ts';
 import { openCredentials, refuseEtcdDirectory } from './start/check.ts';
 import { type Closers, closeAll, openClientPort, serveClients } from './start/clients.ts';
-import { type DataHost, type OpenedData, openData } from './start/data.ts';
+import type { DataHost } from './start/data.ts';
 import { enableAuth } from './start/enable-auth.ts';
 import { type Log, type Logger, logOver, openLog } from './start/log.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
-import { prepareSuccessor, SuccessorError } from './start/succession.ts';
+import {
+  addressesKnownTo,
+  openOwnData,
+  prepareSuccessor,
+  SuccessorError,
+} from './start/succession.ts';
 import { version } from './version.ts';
 
 export {
@@ -150,6 +155,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     network,
     log,
     walFailed: (error) => member?.fail(error),
+    setAside: () => setAside(config.dataDir),
     bound: (address) => withPort(address, peerAddress),
   };
   const { recovered, peerAddress: advertised } = await openOwnData(config, data);
@@ -169,8 +175,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
   progress.beforeClosing = async (error) => {
     await closeMember();
-    const known = running.machine.members.list().map((one) => one.peerAddress);
-    return prepareSuccessor(error, config, data, known);
+    return prepareSuccessor(error, config, data, addressesKnownTo(running));
   };
   closers.push(closeMember);
   const schemaJudge = new SchemaThread();
@@ -277,17 +282,6 @@ class MemberProgress implements MemberEvents {
     }
     return this.#stopped;
   }
-}
-
-/** Opens the data directory, or the one of the successor if the cluster has replaced this member. */
-async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
-  const opened = await openData(config, host).catch(async (error: Error) => {
-    const known = config.join ?? config.initialCluster.map(({ address }) => address);
-    if (!(await prepareSuccessor(error, config, host, known))) throw error;
-    return openData(config, host);
-  });
-  for (const warning of opened.recovered.warnings) host.log.process('recovered', warning);
-  return opened;
 }
 
 /** Checks the type at run time, for callers in JavaScript. */

@@ -373,6 +373,8 @@ export interface StoreStatus {
   readonly history?: History | undefined;
   /** See {@link HeartbeatParams.epochsUntil}. */
   readonly epochsUntil?: number | undefined;
+  /** See `StatusResult`. */
+  readonly otherStores?: readonly string[] | undefined;
   /** True while files of this member may hold erased values. */
   readonly isErasing?: boolean | undefined;
   /** True while a gateway cannot tell whether the ids are those that its clients know. */

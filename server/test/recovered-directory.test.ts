@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { recoverMember } from '@lockstep/server/backup';
@@ -58,10 +58,10 @@ test('the next recovery reverts an interrupted one, and changes nothing else wit
   const after = await withMember(place, everything);
   assert.equal(after.kvs.length, 3);
   assert.ok(after.header.revision > revision);
-  await assert.rejects(
-    recovery(true),
-    /old contains the files of an earlier recovery: move this directory away first$/,
-  );
+  const identityIn = (name: string) => readFileSync(join(place, name, 'identity.json'), 'utf8');
+  const identities = ['.', 'old'].map(identityIn);
+  await recovery(true);
+  assert.deepEqual(['old', 'old-1'].map(identityIn), identities, 'a second recovery keeps both');
 });
 
 test('recovery refuses an empty directory', async (t) => {

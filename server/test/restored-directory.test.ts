@@ -126,3 +126,28 @@ test('a restore for a name outside the initial cluster is refused and creates no
   );
   assert.equal(readdirSync(directory).includes('target'), false);
 });
+
+test('restores in place keep the old files, and with the clock their revisions rise', async (t) => {
+  const { file, dataDir } = await savedState(t);
+  const initialCluster = [...alone.initialCluster, { name: 'b', address: '127.0.0.1:1' }];
+  const options = { ...alone, initialCluster, file, dataDir, revisionBump: 'clock' } as const;
+  const restoreAt = (wallMs: number) => {
+    const now = t.mock.method(Date, 'now', () => wallMs);
+    return restoreBackup({ ...options, inPlace: true }).finally(() => now.mock.restore());
+  };
+  const first = await restoreAt(Date.UTC(2030, 0));
+  const second = await restoreAt(Date.UTC(2030, 0) + 1_500);
+  assert.equal(second.revision - first.revision, 1.5 * 65_536);
+  assert.notEqual(second.clusterId, first.clusterId);
+  await assert.rejects(restoreAt(0), /the clock \(1970.*correct the clock/);
+  await assert.rejects(
+    restoreBackup({ ...options, dataDir: `${dataDir}-new` }),
+    /cannot agree on a time/,
+  );
+  assert.deepEqual(
+    readdirSync(dataDir).filter((name) => name.startsWith('old')),
+    ['old', 'old-1'],
+  );
+  const { header, kvs } = await withMember(dataDir, everything);
+  assert.deepEqual([header.revision, kvs.length], [second.revision, 3]);
+});

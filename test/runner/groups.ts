@@ -41,6 +41,7 @@ export const groups: readonly Group[] = [
       'swarm',
       'gateway-storm',
       'old-disks',
+      'slips',
       'backups',
       'two-builds',
       'planted',

@@ -12,6 +12,7 @@ export const worldNames = [
   'months',
   'updates',
   'disks',
+  'slips',
   'gateway',
 ] as const;
 

@@ -20,6 +20,7 @@ import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { setBackDisk } from './old-disks.ts';
 import type { WorldName } from './sim-options.ts';
+import { makeSlips } from './slips/operator.ts';
 
 /** Counters of a run, by name. */
 export type WorldReport = Readonly<Record<string, number>>;
@@ -55,6 +56,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     }),
   jobs: async (seed) => jobDays(seed, seed % 4 === 0 ? await versionOf(latestRelease) : present),
   disks: setBackDisk,
+  slips: makeSlips,
   gateway: (seed) => stormGateways(seed),
   application: async (seed) => {
     const { violations, reached } = await badDays(seed, new Random(seed));

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { StatusResult } from '@lockstep/client/protocol';
 import { Deployment } from './deployment.ts';
 import { Network } from './network.ts';
-import { freePorts } from './ports.ts';
+import { freePortRun } from './ports.ts';
 import { statusOf, type TestLike, temporaryDirectory, until } from './processes.ts';
 import { Server } from './server.ts';
 
@@ -30,8 +30,8 @@ export async function planMembers(
   flags: readonly string[] = smallFiles,
 ): Promise<MemberPlan[]> {
   const root = temporaryDirectory();
-  const ports = await freePorts(2 * count);
-  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const first = await freePortRun(2 * count);
+  const addresses = Array.from({ length: 2 * count }, (_, at) => `127.0.0.1:${first + at}`);
   const names = Array.from({ length: count }, (_, at) => String.fromCharCode(97 + at));
   const initialCluster = names.map((name, at) => `${name}=${addresses[2 * at + 1]}`).join(',');
   return names.map((name, at) => ({
@@ -45,10 +45,14 @@ export async function planMembers(
 }
 
 export function serveArguments(plan: MemberPlan): string[] {
+  // With --peer-listen, a new single member would first wait for dialers.
+  const byDefault = plan.clientAddress.replace(/\d+$/, (port) => String(Number(port) + 1));
+  const isPlain = plan.initialCluster === `${plan.name}=${byDefault}`;
   return [
     'serve',
     ...['--name', plan.name, '--data-dir', plan.dataDir],
-    ...['--listen', plan.clientAddress, '--peer-listen', plan.peerAddress],
+    ...['--listen', plan.clientAddress],
+    ...(isPlain ? [] : ['--peer-listen', plan.peerAddress]),
     ...['--initial-cluster', plan.initialCluster],
     ...plan.flags,
   ];

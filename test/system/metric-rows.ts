@@ -16,8 +16,8 @@ export interface Moved {
 
 type Measured = Pick<MeasuredMember, 'scrape' | 'until'>;
 
-/** The test of lost output changes the first metric. */
-export const covered = new Set(['lockstep_log_lines_lost_total']);
+/** The tests of lost output and of a second store change the first metrics. */
+export const covered = new Set(['lockstep_log_lines_lost_total', 'lockstep_other_store_members']);
 export const seen = new Set<string>();
 
 export function note(page: Page): Page {

@@ -444,6 +444,14 @@ describe('metrics of a simulated cluster', () => {
     },
   );
 
+  moves(['lockstep_pending_voters'], 'a member that is added and never starts', {
+    member: () => leader,
+    cause: async () => {
+      const addition = { action: 'add', peerAddress: 'z:2380', learner: false } as const;
+      leads.member?.membership.request(addition, () => {});
+    },
+  });
+
   moves(['etcd_server_is_learner'], 'a voter that becomes a learner', {
     member: () => follower,
     cause: async () => {

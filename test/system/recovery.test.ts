@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Client, CompactedError, Members } from '@lockstep/client';
+import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
 import { commandsOf } from './manual/blocks.ts';
 import { pairs, readAll, serveRestored, typeCommand } from './support/backups.ts';
@@ -65,7 +66,10 @@ test('one member continues with all its data after a lost quorum, and the old me
 
   other.start();
   leader.start();
-  await other.program.said(/belong to different clusters/);
+  for (const old of [other, leader]) {
+    await old.program.said(/has the data of a cluster that was replaced/);
+    await until('the old member has exited', () => !old.isRunning);
+  }
   assert.equal((await alone.status()).leaderId, (await alone.status()).header.memberId);
   assert.equal((await next.get('goes'))?.value, 'on');
   // The new cluster id must survive a restart.

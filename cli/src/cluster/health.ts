@@ -38,7 +38,7 @@ export function healthVerb(path: string): Verb {
     summary: 'check the health of each endpoint',
     description:
       'Sends a linearizable read, which requires a quorum, to each endpoint. Exits with 0 if ' +
-      'all succeed.',
+      'all succeed, and no member has found a second store.',
     options: {
       '--cluster': 'check every member of the cluster',
       '--alive':
@@ -108,7 +108,9 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   let reason = '';
   let header: Ids | undefined;
   try {
-    header = await withClient(context, read, { endpoints: [endpoint] });
+    const check = (client: Client): Promise<[Ids, string]> =>
+      Promise.all([read(client), secondStore(client)]);
+    [header, reason] = await withClient(context, check, { endpoints: [endpoint] });
   } catch (error) {
     // Join the lines for a table cell.
     const { message } = describeFailure(error, { endpoints: [endpoint] });
@@ -116,6 +118,20 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   }
   const tookMs = Math.round((performance.now() - start) * 10) / 10;
   return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header };
+}
+
+/** Returns '' if the member knows of no second store. */
+async function secondStore(client: Client): Promise<string> {
+  const { DeniedError, Maintenance } = await import('@lockstep/client');
+  try {
+    const { otherStores } = await new Maintenance(client).status();
+    if (otherStores === undefined) return '';
+    return `a second store accepts writes at the peer address ${otherStores.join(' and ')}; stop the members of the wrong store`;
+  } catch (error) {
+    // An etcd behind a gateway may tell its status only to root.
+    if (error instanceof DeniedError) return '';
+    throw error;
+  }
 }
 
 async function read(client: Client): Promise<Ids> {

@@ -220,7 +220,7 @@ function checkName(name: string): void {
   );
 }
 
-/** The settings can be pasted into a shell or an environment file. */
+/** The settings can be pasted into a shell or an environment file, so the YAML is a comment. */
 function howToStart(name: string, added: MemberInfo, members: readonly MemberInfo[]): string {
   const others = members
     .filter((member) => member.memberId !== added.memberId && member.name !== '')
@@ -233,5 +233,11 @@ LOCKSTEP_NAME="${name}"
 LOCKSTEP_PEER_LISTEN="${added.peerAddress}"
 LOCKSTEP_INITIAL_CLUSTER="${list}"
 LOCKSTEP_INITIAL_CLUSTER_STATE="existing"
+
+# The same for member.yaml. A former member at this address can keep its settings and its files.
+#name: "${name}"
+#peer-listen: "${added.peerAddress}"
+#initial-cluster: "${list}"
+#initial-cluster-state: existing
 `;
 }

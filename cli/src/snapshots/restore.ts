@@ -1,20 +1,23 @@
+import type { RevisionBump } from '@lockstep/server/backup';
 import type { MemberConfig } from '@lockstep/server/config';
 import { counted, type Io, UsageError, verb } from '../shell/index.ts';
 
 export const bumpOption = {
   '--bump-revision <count>':
-    'amount to add to the revision; 0 keeps the revision and the history (1000000000)',
+    '"clock" to take the revision from the time, so that it never repeats; or an amount to add, where 0 keeps the history (1000000000)',
 };
 
 export const restore = verb({
   usage: 'restore <file>',
   summary: 'create the data directory of a member from a backup',
   description:
-    'Creates the data directory of a member of a new cluster from a backup. Run the command ' +
-    'for each member, with the same file and the same --initial-cluster, and then start the ' +
-    'members with "lockstep serve". The file can also be a snapshot of an etcd.',
+    'Begins a new cluster from a backup. Stop all members, restore one with its --config, start ' +
+    'it, and add the others with "lockstep member add". The file can also be a snapshot of an etcd.',
   options: {
-    '--data-dir <directory>': 'new data directory; must be empty or missing (./lockstep-data)',
+    '--config <file>':
+      'YAML settings of the member, which becomes the only one; its old files are kept in "old"',
+    '--data-dir <directory>':
+      'data directory; without --config it must be empty or missing (./lockstep-data)',
     '--name <name>': 'name of the member (default)',
     '--initial-cluster <list>': 'name=host:port of all members, comma-separated (this member only)',
     '--initial-cluster-token <text>':
@@ -34,7 +37,8 @@ lockstep snapshot restore backup.snap --data-dir ./restored`,
     if (revisionBump === 0 && options.markCompacted === true) {
       throw new UsageError('--mark-compacted requires a --bump-revision above 0');
     }
-    const config = await configOf(io, options);
+    const inPlace = options.config !== undefined;
+    const config = await (inPlace ? soleConfigOf : configOf)(io, options);
     const { name, dataDir, initialCluster, initialClusterToken, walSegmentBytes } = config;
     const { restoreBackup } = await import('@lockstep/server/backup');
     const restored = await restoreBackup({
@@ -44,13 +48,15 @@ lockstep snapshot restore backup.snap --data-dir ./restored`,
       initialCluster,
       initialClusterToken,
       revisionBump,
+      inPlace,
       segmentBytes: walSegmentBytes,
     });
-    const { clusterId, memberId, revision, keys } = restored;
+    const { clusterId, memberId, revision, keys, keptAt } = restored;
     return {
       json: { dataDir, name, ...restored },
       text: [
         `Made ${dataDir} for member "${name}" (${memberId}) of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}`,
+        ...(keptAt === undefined ? [] : [`The old files are kept in ${keptAt}`]),
         ...nextStep(initialCluster, name),
       ],
     };
@@ -61,11 +67,23 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   if (others.length === 0)
     return [
-      'It is the only member. Start it with "lockstep serve", with the same name and directory',
+      'It is the only member. Start it with "lockstep serve", with the same name and directory, and add others with "lockstep member add"',
     ];
   return [
-    `Restore ${others.join(' and ')} from the same file with the same list, then start all with "lockstep serve"`,
+    `Restore ${others.join(' and ')} from the same file with the same list, then start all with "lockstep serve". The cluster begins only when all have started`,
   ];
+}
+
+/** Returns the settings that `serve` would have, without the other members. @throws ConfigError */
+async function soleConfigOf(io: Io, options: object): Promise<MemberConfig> {
+  if ('initialCluster' in options && options.initialCluster !== undefined) {
+    throw new UsageError('--config restores one member alone, so it excludes --initial-cluster');
+  }
+  const { readConfig } = await import('../serve/member-config.ts');
+  const given = await readConfig(io, { ...options });
+  if ('gateway' in given) throw new UsageError('--config names a gateway, which has no data');
+  const { config } = given;
+  return { ...config, initialCluster: [{ name: config.name, address: config.peerAdvertise }] };
 }
 
 /** Uses the same checks, variables and defaults as `serve`. @throws ConfigError */
@@ -91,9 +109,11 @@ function addressIn(cluster: string | undefined, name: unknown = 'default'): stri
 }
 
 /** @throws UsageError */
-export function bumpOf(given: string | undefined): number | undefined {
-  if (given === undefined) return undefined;
+export function bumpOf(given: string | undefined): RevisionBump | undefined {
+  if (given === undefined || given === 'clock') return given;
   const bump = /^\d{1,16}$/.test(given) ? Number(given) : Number.NaN;
   if (Number.isSafeInteger(bump)) return bump;
-  throw new UsageError(`--bump-revision is "${given}"; it must be a whole number, 0 or more`);
+  throw new UsageError(
+    `--bump-revision is "${given}"; it must be a whole number, 0 or more, or "clock"`,
+  );
 }

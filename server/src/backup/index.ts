@@ -12,6 +12,7 @@ export {
   readBackup,
 } from './backup-file.ts';
 export { type LogWrites, readLogWrites, type WritesInLog } from './log-writes.ts';
+export type { RevisionBump } from './new-cluster.ts';
 export { type RecoverOptions, type Recovery, recoverMember } from './recover.ts';
 export {
   type Restored,

@@ -7,11 +7,39 @@ import { sections } from '../core/machine-image.ts';
 import { MachineRestorer } from '../core/machine-restorer.ts';
 import { decodeChange } from '../core/raft/membership.ts';
 import type { Recovered } from '../member/bootstrap.ts';
+import { termAt, termStepMax } from '../member/cluster-time.ts';
 import {
   clusterIdOf,
   type InitialMember,
   memberIdOf,
 } from '../member/membership/cluster-identity.ts';
+
+/** An amount to add to the revision, or `clock` to take the revision from the time of day. */
+export type RevisionBump = number | 'clock';
+
+/**
+ * Returns the amount that raises a revision to that of the clock. The clock counts as the terms do,
+ * faster than a store writes, so it is ahead of every cluster that began at an earlier time.
+ * @throws RangeError if the clock is not ahead of the revision.
+ */
+function bumpToClock(revision: number, wallMs: number): number {
+  const target = termAt(wallMs) + Math.floor(((wallMs % 1000) * termStepMax) / 1000);
+  if (target > revision) return target - revision;
+  throw new RangeError(
+    `the clock (${new Date(wallMs).toISOString()}) gives revision ${target}, but the data has ` +
+      `reached ${revision}: correct the clock, or give --bump-revision a number`,
+  );
+}
+
+/** Returns the ids of a cluster that begins with one member. They differ for each directory. */
+export function soleIds(
+  member: InitialMember,
+  formerClusterId: string,
+  directoryId: string,
+): { readonly clusterId: string; readonly memberIds: readonly [string] } {
+  const clusterId = clusterIdOf([member], `recovered ${formerClusterId} ${directoryId}`);
+  return { clusterId, memberIds: [memberIdOf(member, clusterId)] };
+}
 
 export interface StateMark {
   readonly clusterId: string;
@@ -80,18 +108,19 @@ export class NewClusterState {
 
   /**
    * Returns the new state.
-   * @param revisionBump added to the revision, so that no revision of the old cluster is reused. The history
+   * @param bump added to the revision, so that no revision of the old cluster is reused. The history
    * is then compacted, so that watches and reads of old revisions fail. 0 keeps revision and history.
    * @throws DecodeError if chunks are missing; RangeError if the revision becomes too large.
    */
-  finish(revisionBump: number): Machine {
+  finish(bump: RevisionBump, wallMs = Date.now()): Machine {
     const machine = this.#restorer.finish();
     // Older versions cannot store the former clusters.
     machine.raiseClusterVersion(historyVersion);
     machine.history = restoredHistory(this.#clusterId, machine.history);
     // The new cluster has a log of its own.
     machine.marks = { ...machine.marks, erasedIndex: 0 };
-    if (revisionBump === 0) return machine;
+    if (bump === 0) return machine;
+    const revisionBump = bump === 'clock' ? bumpToClock(machine.store.revision, wallMs) : bump;
     const revision = machine.store.revision + revisionBump;
     if (!Number.isSafeInteger(revision)) {
       const most = Number.MAX_SAFE_INTEGER - machine.store.revision;

@@ -1,5 +1,5 @@
 /**
- * During a recovery, moves the files of the old member to `old` in the data directory and keeps them there.
+ * During a repair, moves the files of the old member to `old` in the data directory and keeps them there.
  * `old` is inside the data directory because that may be a mount point, which cannot be renamed, in a
  * directory without write access.
  *
@@ -13,8 +13,9 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { SystemDisk } from '../io/system-disk.ts';
+import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { clearUnfinished, identityFile, readDataDirectory } from '../storage/data-directory.ts';
+import { gaveWayFile } from '../storage/gave-way.ts';
 
 export function oldFilesOf(dataDir: string): string {
   return join(dataDir, 'old');
@@ -27,11 +28,26 @@ export function isBeingReplaced(dataDir: string): boolean {
   return readDataDirectory(new SystemDisk(dataDir, 'read'))?.complete === false;
 }
 
-export function setAside(dataDir: string): void {
+/**
+ * Returns the directory to which the member's files were moved, or undefined if there were none.
+ * The files of earlier repairs move on to `old-1`, `old-2` and so on.
+ */
+export function setAside(dataDir: string): string | undefined {
+  const identity = fs.existsSync(join(dataDir, identityFile)) ? [identityFile] : [];
+  if (identity.length === 0 && logAndSnapshots(dataDir).length === 0) {
+    fs.rmSync(join(dataDir, gaveWayFile), { force: true });
+    return undefined;
+  }
   const old = oldFilesOf(dataDir);
+  if (fs.existsSync(old) && fs.readdirSync(old).length > 0) {
+    let number = 1;
+    while (fs.existsSync(`${old}-${number}`)) number++;
+    fs.renameSync(old, `${old}-${number}`);
+  }
   fs.mkdirSync(old, { recursive: true, mode: 0o700 });
-  move([identityFile], dataDir, old);
-  move(logAndSnapshots(dataDir), dataDir, old);
+  move(identity, dataDir, old);
+  move(filesBesideIdentity(dataDir), dataDir, old);
+  return old;
 }
 
 /** Reverts {@link setAside} and removes the new files. */
@@ -43,7 +59,7 @@ export function putBack(dataDir: string): void {
     fs.unlinkSync(join(dataDir, identityFile));
     syncDirectory(dataDir);
   }
-  move(logAndSnapshots(old), old, dataDir);
+  move(filesBesideIdentity(old), old, dataDir);
   move([identityFile], old, dataDir);
   fs.rmdirSync(old);
 }
@@ -56,6 +72,11 @@ export function giveToOwner(dataDir: string): void {
     const path = join(dataDir, name);
     if (fs.lstatSync(path, { throwIfNoEntry: false })?.uid === 0) fs.lchownSync(path, uid, gid);
   }
+}
+
+function filesBesideIdentity(directory: string): string[] {
+  const note = fs.existsSync(join(directory, gaveWayFile)) ? [gaveWayFile] : [];
+  return [...logAndSnapshots(directory), ...note];
 }
 
 function logAndSnapshots(directory: string): string[] {
@@ -85,11 +106,19 @@ export function syncDirectory(directory: string): void {
  * @throws Error with the next step for the operator; DataDirectoryError.
  */
 export function refuseUnfinished(disk: SystemDisk): void {
+  try {
+    checkFinished(disk);
+  } catch (error) {
+    directoryFailed(disk)(error);
+  }
+}
+
+function checkFinished(disk: SystemDisk): void {
   const { location } = disk;
   if (isBeingReplaced(location)) {
     throw new Error(
       `a recovery of the member in ${location} was interrupted, and its files are in ${oldFilesOf(location)}: run ` +
-        '"lockstep member recover" again, which puts them back first; or remove both to start empty',
+        '"lockstep member recover" again, or the restore, which puts them back first; or remove both to start empty',
     );
   }
   const found = readDataDirectory(disk);

@@ -1,27 +1,28 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { Machine } from '../core/machine.ts';
 import { membershipOf } from '../core/raft/membership.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
-import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
+import { SystemDisk } from '../io/system-disk.ts';
 import { openDirectory, type Recovered } from '../member/bootstrap.ts';
-import { clusterIdOf, memberIdOf } from '../member/membership/cluster-identity.ts';
+import { type DirectoryIdentity, readDataDirectory } from '../storage/data-directory.ts';
 import {
-  type DirectoryIdentity,
-  identityFile,
-  readDataDirectory,
-} from '../storage/data-directory.ts';
-import { applyWholeLog, NewClusterState, recordsOf } from './new-cluster.ts';
-import { giveToOwner, isBeingReplaced, oldFilesOf, putBack, setAside } from './old-files.ts';
-import { makeMember, type NewMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
+  applyWholeLog,
+  NewClusterState,
+  type RevisionBump,
+  recordsOf,
+  soleIds,
+} from './new-cluster.ts';
+import { giveToOwner, isBeingReplaced, oldFilesOf, putBack } from './old-files.ts';
+import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {
   readonly dataDir: string;
   /** If false, only returns what a recovery would do. An interrupted earlier recovery is reverted in any case. */
   readonly confirmed: boolean;
   /** Raises the revision, as for a restore. */
-  readonly revisionBump?: number | undefined;
+  readonly revisionBump?: RevisionBump | undefined;
   /** Default: 64 MiB. */
   readonly segmentBytes?: number | undefined;
 }
@@ -61,11 +62,6 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     }
     const { identity } = found;
     const keptAt = oldFilesOf(dataDir);
-    if (existsSync(join(keptAt, identityFile))) {
-      throw new Error(
-        `${keptAt} contains the files of an earlier recovery: move this directory away first`,
-      );
-    }
     const recovered = await open(disk, identity, segmentBytes);
     const { machine } = recovered;
     const end = applyWholeLog(recovered);
@@ -91,15 +87,15 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     }
     const directoryId = randomBytes(12).toString('hex');
     const member = { name: identity.name, address: self?.peerAddress ?? '' };
-    const clusterId = clusterIdOf([member], `recovered ${identity.clusterId} ${directoryId}`);
-    const memberId = memberIdOf(member, clusterId);
+    const { clusterId, memberIds } = soleIds(member, identity.clusterId, directoryId);
+    const [memberId] = memberIds;
     const state = new NewClusterState(recordsOf([member], [memberId]), {
       clusterId: identity.clusterId,
       keepsReplies: true,
     });
     for (const chunk of machine.image().chunks()) state.push(chunk);
     const next = state.finish(revisionBump);
-    await replace(disk, {
+    await replaceMember(disk, {
       identity: { clusterId, memberId, directoryId, name: identity.name, origin: 'recovered' },
       machine: next,
       snapshot: { index: end.index, term: end.term, membership: membershipOf([memberId]) },
@@ -120,20 +116,6 @@ export function existingDirectory(given: string): string {
   throw new Error(
     `the directory ${dataDir} does not exist: set the data directory of a member with --data-dir`,
   );
-}
-
-async function replace(disk: SystemDisk, what: NewMember): Promise<void> {
-  try {
-    setAside(disk.location);
-    await makeMember(disk, what).catch(directoryFailed(disk));
-  } catch (error) {
-    try {
-      if (isBeingReplaced(disk.location)) putBack(disk.location);
-    } catch {
-      // The next recovery reverts the changes; until then, no member starts on the directory.
-    }
-    throw error;
-  }
 }
 
 function warningsOf(machine: Machine, { memberId }: DirectoryIdentity): string[] {

@@ -8,6 +8,7 @@ import { lockDirectory } from '../io/directory-lock.ts';
 import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { createWith, genesisIndex, genesisTerm } from '../member/bootstrap.ts';
 import type { InitialMember } from '../member/membership/cluster-identity.ts';
+import type { Disk } from '../ports.ts';
 import {
   clearUnfinished,
   type DirectoryIdentity,
@@ -15,9 +16,16 @@ import {
   readDataDirectory,
   writeDataDirectory,
 } from '../storage/data-directory.ts';
+import { gaveWayFile } from '../storage/gave-way.ts';
 import { readBackup } from './backup-file.ts';
-import { NewClusterState, recordsOf, restoredIds } from './new-cluster.ts';
-import { giveToOwner, syncDirectory } from './old-files.ts';
+import {
+  NewClusterState,
+  type RevisionBump,
+  recordsOf,
+  restoredIds,
+  soleIds,
+} from './new-cluster.ts';
+import { giveToOwner, isBeingReplaced, putBack, setAside, syncDirectory } from './old-files.ts';
 
 /** Large enough that no revision of the old cluster is reused, as etcd recommends. */
 export const revisionBumpDefault = 1_000_000_000;
@@ -25,14 +33,19 @@ export const segmentBytesDefault = 64 * 1024 * 1024;
 
 export interface RestoreOptions {
   readonly file: string;
-  /** Must be empty or missing; may be a mount point. */
+  /** Must be empty or missing, unless `inPlace` is set; may be a mount point. */
   readonly dataDir: string;
   readonly name: string;
   /** All members of the new cluster, including this member. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
   /** Default: {@link revisionBumpDefault}. 0 keeps revisions and history. */
-  readonly revisionBump?: number | undefined;
+  readonly revisionBump?: RevisionBump | undefined;
+  /**
+   * Restores an existing member as the only one of the new cluster. The member then starts with its
+   * old settings, whatever members they list. Its old files are kept in a subdirectory.
+   */
+  readonly inPlace?: boolean | undefined;
   readonly segmentBytes?: number | undefined;
 }
 
@@ -41,6 +54,8 @@ export interface Restored {
   readonly memberId: string;
   readonly revision: number;
   readonly keys: number;
+  /** The directory with the old files, if there were any. */
+  readonly keptAt?: string;
 }
 
 /**
@@ -50,48 +65,70 @@ export interface Restored {
  * is not among the members.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<Restored> {
-  const { file, name, revisionBump = revisionBumpDefault } = options;
+  const { inPlace = false } = options;
   const dataDir = resolve(options.dataDir);
-  const members = [...options.initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const own = members.findIndex((member) => member.name === name);
-  if (own === -1) {
-    const names = members.map((member) => member.name).join(', ');
+  if (!inPlace) refuseUsed(dataDir);
+  const member = restoredMember(options);
+  const isNew = !existsSync(dataDir);
+  const disk = new SystemDisk(dataDir);
+  const lock = await lockDirectory(dataDir);
+  let keptAt: string | undefined;
+  try {
+    if (inPlace) {
+      if (isBeingReplaced(dataDir)) putBack(dataDir);
+      keptAt = await replaceMember(disk, member);
+    } else {
+      // Another restore may have finished in the meantime.
+      refuseUsed(dataDir);
+      await makeMember(disk, member).catch(directoryFailed(disk));
+    }
+    if (isNew) syncDirectory(dirname(dataDir));
+  } finally {
+    await lock.release();
+    giveToOwner(dataDir);
+  }
+  const { clusterId, memberId } = member.identity;
+  const { revision, keys } = member.machine.store;
+  return { clusterId, memberId, revision, keys, ...(keptAt === undefined ? {} : { keptAt }) };
+}
+
+function restoredMember(options: RestoreOptions): NewMember {
+  const { file, name, revisionBump = revisionBumpDefault, inPlace = false } = options;
+  const listed = [...options.initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const own = listed.find((member) => member.name === name);
+  if (own === undefined) {
+    const names = listed.map((member) => member.name).join(', ');
     throw new Error(`the initial cluster has no member "${name}": it must be one of ${names}`);
   }
-  refuseUsed(dataDir);
+  const members = inPlace ? [own] : listed;
+  if (revisionBump === 'clock' && members.length > 1) {
+    throw new Error(
+      'members that are restored separately cannot agree on a time: with --bump-revision clock, ' +
+        'restore one member with --config, and add the others',
+    );
+  }
   // The file is read twice: the ids depend on its content, and the new state depends on the ids.
   const { header, hash, chunkBytes } = readBackup(file);
   const { index, term } = header.meta;
-  const mark = { clusterId: header.clusterId, index, term, hash, chunkBytes, revisionBump };
-  const { clusterId, memberIds } = restoredIds(members, options.initialClusterToken, mark);
+  const mark = { clusterId: header.clusterId, index, term, hash, chunkBytes };
+  const directoryId = randomBytes(12).toString('hex');
+  const { clusterId, memberIds } =
+    inPlace || revisionBump === 'clock'
+      ? soleIds(own, header.clusterId, directoryId)
+      : restoredIds(members, options.initialClusterToken, { ...mark, revisionBump });
   const state = new NewClusterState(recordsOf(members, memberIds), {
     clusterId: header.clusterId,
     keepsReplies: false,
   });
   readBackup(file, (chunk) => state.push(chunk));
-  const machine = state.finish(revisionBump);
-  const memberId = memberIds[own] ?? '';
-  const directoryId = randomBytes(12).toString('hex');
-  const identity = { clusterId, memberId, directoryId, name, origin: 'restored' } as const;
-  const membership = membershipOf(memberIds);
-  const isNew = !existsSync(dataDir);
-  const disk = new SystemDisk(dataDir);
-  const lock = await lockDirectory(dataDir);
-  try {
-    // Another restore may have finished in the meantime.
-    refuseUsed(dataDir);
-    await makeMember(disk, {
-      identity,
-      machine,
-      snapshot: { index: genesisIndex, term: genesisTerm, membership },
-      segmentBytes: options.segmentBytes ?? segmentBytesDefault,
-    }).catch(directoryFailed(disk));
-    if (isNew) syncDirectory(dirname(dataDir));
-    giveToOwner(dataDir);
-  } finally {
-    await lock.release();
-  }
-  return { clusterId, memberId, revision: machine.store.revision, keys: machine.store.keys };
+  const memberId = memberIds[members.indexOf(own)] ?? '';
+  const origin = inPlace ? 'recovered' : 'restored';
+  return {
+    identity: { clusterId, memberId, directoryId, name, origin },
+    machine: state.finish(revisionBump),
+    snapshot: { index: genesisIndex, term: genesisTerm, membership: membershipOf(memberIds) },
+    segmentBytes: options.segmentBytes ?? segmentBytesDefault,
+  };
 }
 
 export interface NewMember {
@@ -101,11 +138,30 @@ export interface NewMember {
   readonly segmentBytes: number;
 }
 
+/** Replaces the member in a locked directory. Returns where its files are kept, if it had any. */
+export async function replaceMember(
+  disk: SystemDisk,
+  what: NewMember,
+): Promise<string | undefined> {
+  try {
+    const keptAt = setAside(disk.location);
+    await makeMember(disk, what).catch(directoryFailed(disk));
+    return keptAt;
+  } catch (error) {
+    try {
+      if (isBeingReplaced(disk.location)) putBack(disk.location);
+    } catch {
+      // The next recovery reverts the changes; until then, no member starts on the directory.
+    }
+    throw error;
+  }
+}
+
 /**
  * Creates the files of a member in a locked directory. The identity file marks the directory as incomplete
  * until all files are written.
  */
-export async function makeMember(disk: SystemDisk, what: NewMember): Promise<void> {
+export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
   const { identity, segmentBytes, ...state } = what;
   await new Promise<void>((resolve, reject) => {
     writeDataDirectory(disk, { identity, complete: false }, (error) =>
@@ -113,6 +169,7 @@ export async function makeMember(disk: SystemDisk, what: NewMember): Promise<voi
     );
   });
   clearUnfinished(disk);
+  if (disk.list().includes(gaveWayFile)) disk.remove(gaveWayFile);
   await new Promise<void>((resolve, reject) => {
     const log = { segmentBytes, monotonicMs: () => performance.now(), walFailed: reject };
     createWith(disk, { identity, ...log }, state, (error, made) => {
@@ -123,7 +180,8 @@ export async function makeMember(disk: SystemDisk, what: NewMember): Promise<voi
 }
 
 /** Files of a member that failed to start, and of the file system. */
-const ignoredFiles = /^(lock\.(info|sock)|\.writable-\d+|identity\.json\.tmp|lost\+found)$/;
+const ignoredFiles =
+  /^(lock\.(info|sock)|\.writable-\d+|identity\.json\.tmp|gave-way\.txt|lost\+found)$/;
 
 /** @throws Error if the directory contains files other than those of an interrupted restore. */
 function refuseUsed(dataDir: string): void {

@@ -40,6 +40,7 @@ test('the default configuration is a single durable member on the default ports'
     metricsTls: [],
     peerListen: '127.0.0.1:2380',
     peerAdvertise: '127.0.0.1:2380',
+    hasPeerSetting: false,
     initialCluster: [{ name: 'default', address: '127.0.0.1:2380' }],
     initialClusterState: 'new',
     join: undefined,

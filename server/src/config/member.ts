@@ -35,6 +35,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   /** The peer port: the address to listen on, and the address that other members connect to. */
   readonly peerListen: string;
   readonly peerAdvertise: string;
+  /** True if the settings name a fixed peer address, so that other members may know it. */
+  readonly hasPeerSetting?: boolean | undefined;
   /** The founding members, including this one, sorted by name. Empty if the DNS has them. */
   readonly initialCluster: readonly ClusterEntry[];
   /** `existing` if this member joins a running cluster. */
@@ -154,6 +156,7 @@ export function resolveConfig(
   return {
     ...given,
     ...own,
+    hasPeerSetting: portOf(given.peerAdvertise ?? given.peerListen ?? ':0') !== 0,
     initialClusterState: join === undefined ? 'new' : 'existing',
     join,
     ...tls,

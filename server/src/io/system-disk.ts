@@ -11,8 +11,10 @@ const ownerOnly = { directory: 0o700, file: 0o600 } as const;
 
 const advice: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only; remount it or choose another directory',
-  EACCES: 'this user has no permission; change the owner or choose another directory',
-  EPERM: 'this user has no permission; change the owner or choose another directory',
+  EACCES:
+    'this user has no permission; give it to the user of the member with "chown -R", or choose another directory',
+  EPERM:
+    'this user has no permission; give it to the user of the member with "chown -R", or choose another directory',
   ENOTDIR: 'it, or something above it, is a file and not a directory; choose another path',
   EEXIST: 'it is a file and not a directory; choose another path',
   ENOSPC: 'the disk is full; free some space or choose another directory',
@@ -143,7 +145,7 @@ export class SystemDisk implements Disk {
 }
 
 /** Adds the directory and advice to errors of the operating system, and rethrows all others. */
-export function directoryFailed(disk: SystemDisk): (error: unknown) => never {
+export function directoryFailed(disk: Disk): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof Error) || !('syscall' in error)) throw error;
     const next = advice[codeOf(error)] ?? 'check its disk, or choose another directory';

@@ -3,7 +3,7 @@ import type { MemberRecord } from '../core/cluster/member-table.ts';
 import { raisedVersion } from '../core/commands/command-codec.ts';
 import { Machine } from '../core/machine.ts';
 import { MachineRestorer } from '../core/machine-restorer.ts';
-import { emptyMembership, membershipOf } from '../core/raft/membership.ts';
+import { decodeChange, emptyMembership, membershipOf } from '../core/raft/membership.ts';
 import type { RaftRecovery } from '../core/raft/state.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import type { Disk, Done } from '../ports.ts';
@@ -103,6 +103,15 @@ function openOrCreate(disk: Disk, options: BootstrapOptions, ready: Ready): void
 export function isUntouched({ raft }: Recovered): boolean {
   const { hardState, snapshot, entries } = raft;
   return hardState.term <= genesisTerm && snapshot.index === genesisIndex && entries.length === 0;
+}
+
+/** Returns the member table with the changes in the log, which is not applied yet. */
+export function latestMembers({ machine, raft }: Recovered): readonly MemberRecord[] {
+  const latest = new Machine(machine.members.list(), machine.build);
+  for (const { kind, payload } of raft.entries) {
+    if (kind === 'membership') latest.applyMembership(decodeChange(payload));
+  }
+  return latest.members.list();
 }
 
 /**

@@ -1,14 +1,17 @@
+import type { Machine } from '../core/machine.ts';
 import type { Raft } from '../core/raft/raft.ts';
 import { noMember } from '../core/raft/types.ts';
 import type { WatchHub } from '../core/watch/watch-hub.ts';
 import type { EventReports } from './event-reports.ts';
 import type { MemberOptions } from './options.ts';
+import type { Stage } from './peers/frame.ts';
 import type { Links } from './peers/links.ts';
 
 /** The member, which creates its parts after this one. */
 interface Host {
   readonly options: MemberOptions;
   readonly raft: Raft;
+  readonly machine: Machine;
   readonly links: Links;
   readonly hub: WatchHub;
   readonly joined: boolean;
@@ -44,6 +47,15 @@ export class Leadership {
     return this.#leaderlessTicks;
   }
 
+  get stage(): Stage {
+    const { joined, machine, raft } = this.#host;
+    // Only a restore gives a cluster version above the lowest to a member that has not joined.
+    const isRestored = machine.clusterVersion > machine.build.versions.lowest;
+    if (!joined) return isRestored ? 'restored' : 'empty';
+    if (raft.leader !== noMember) return 'led';
+    return this.#last === noMember ? 'starting' : 'leaderless';
+  }
+
   /** While there is no leader, closes all watches, including new ones: they could miss writes without notice. */
   tick(): void {
     const { options, raft, hub } = this.#host;
@@ -53,7 +65,7 @@ export class Leadership {
     hub.endAll('no_leader');
     if (ticks % Math.ceil(reportAgainMs / options.tickMs) !== 0) return;
     const seconds = Math.round((this.#leaderlessTicks * options.tickMs) / 1000);
-    this.#reports.noLeader(seconds, leaderlessReasons(this.#host));
+    this.#reports.noLeader(seconds, leaderlessReasons(this.#host, this.stage));
   }
 
   /** Called once per turn of the member. */
@@ -76,13 +88,18 @@ export class Leadership {
   }
 }
 
+const waitsOf: Partial<Record<Stage, string>> = {
+  empty: 'this member has no data, and waits for all of them or for a leader',
+  restored:
+    'members that were restored together wait for all of them. If a host is gone, restore only ' +
+    'one member with "lockstep snapshot restore FILE --config FILE", and add the others',
+};
+
 /** Returns why there is no leader, as far as this member knows. */
-function leaderlessReasons({ options, raft, links, joined }: Host): string[] {
+function leaderlessReasons({ options, raft, links }: Host, stage: Stage): string[] {
   const { voters } = raft.membership;
   const connected = new Set([options.memberId, ...[...links.up()].map(({ peer }) => peer.id)]);
   const count = voters.filter((id) => connected.has(id)).length;
-  const needed = joined
-    ? `a leader needs ${Math.floor(voters.length / 2) + 1}`
-    : 'this member has no data, and waits for all of them or for a leader';
+  const needed = waitsOf[stage] ?? `a leader needs ${Math.floor(voters.length / 2) + 1}`;
   return [...links.problems(), `${count} of ${voters.length} voters are connected; ${needed}`];
 }

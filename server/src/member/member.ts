@@ -27,14 +27,15 @@ import { Failover } from './failover.ts';
 import { Leadership } from './leadership.ts';
 import { LogConflict } from './log-conflict.ts';
 import { highestForAll } from './membership/cluster-upgrade.ts';
-import { Joining } from './membership/joining.ts';
+import { Joining, refusedError, unknownIdError } from './membership/joining.ts';
 import { MembershipKeeper } from './membership/keeper.ts';
 import { Registration } from './membership/registration.ts';
+import { Strangers } from './membership/strangers.ts';
 import type { MemberOptions } from './options.ts';
 import { PausedWork } from './paused-work.ts';
 import { CommitNotices } from './peers/commit-notices.ts';
-import { type Introduction, introductionOf } from './peers/frame.ts';
-import { Links, type LinksEvents, removedSentence, wipedSentence } from './peers/links.ts';
+import { type Introduction, introductionOf, type Presence } from './peers/frame.ts';
+import { Links, type LinksEvents, wipedSentence } from './peers/links.ts';
 import { type Outcome, Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
 import { RevisionWaits } from './revision-waits.ts';
@@ -73,6 +74,7 @@ export class Member {
   readonly background: BackgroundTasks;
   readonly leadership: Leadership;
   readonly membership: MembershipKeeper;
+  readonly strangers: Strangers;
   readonly losses = new DiskLosses();
   readonly blockingWrites = new BlockingWrites();
   readonly #reports: EventReports;
@@ -151,6 +153,7 @@ export class Member {
     // Long enough for a round trip between distant sites, short enough to repeat a lost request soon.
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
+    this.strangers = new Strangers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
     const { voters } = this.raft.membership;
     const knowsItself = () => this.#machine.members.get(options.memberId) !== undefined;
@@ -286,6 +289,7 @@ export class Member {
   problems(): string[] {
     const nameOf = (id: string): string => this.#machine.members.get(id)?.name || id;
     const problems = [
+      ...this.strangers.problems(),
       ...this.links.problems(),
       ...this.background.problems(nameOf),
       ...this.losses.problems(this.#clock.monotonicMs(), nameOf),
@@ -295,6 +299,15 @@ export class Member {
     if (!this.joined) problems.push('waiting for the other members: this member may not vote yet');
     else if (this.raft.leader === noMember) problems.push('no leader is known');
     return problems;
+  }
+
+  presence(): Presence {
+    const { name, peerAddress: address, clusterId } = this.options;
+    const { id: historyId, formerClusterIds } = this.#machine.history;
+    const unbound = this.#machine.members.list().filter(({ directoryId }) => directoryId === '');
+    const awaited = unbound.map(({ peerAddress }) => peerAddress);
+    const { stage } = this.leadership;
+    return { name, address, stage, clusterId, historyId, formerClusterIds, awaited };
   }
 
   termMin(): number {
@@ -518,6 +531,8 @@ export class Member {
       wallMs: () => this.#clock.wallMs(),
       timeTold: (peer, wallMs) => this.time.told(peer.id, wallMs),
       introduce: () => this.#introduce(),
+      presence: () => this.presence(),
+      metStranger: (address) => this.strangers.met(address),
       members: () => this.machine.members,
       appliedIndex: () => this.appliedIndex,
       isInRaftConfiguration: (memberId) => isMember(this.raft.membership, memberId),
@@ -569,7 +584,7 @@ export class Member {
           if (!frame.isMember && this.machine.members.get(peer.id) === undefined) return;
           joining.replied(frame.registeredDirectory, frame.isMember);
           if (joining.refused) this.fail(new ReplaceMemberError(wipedSentence(name)));
-          else if (joining.removed) this.fail(new Error(removedSentence(name)));
+          else if (joining.removed) this.fail(unknownIdError(this.presence()));
           else if (joining.joined) this.membership.membershipReported(frame);
         } else if (frame.type === 'changeReply') this.membership.replied(peer, frame);
       },
@@ -604,12 +619,13 @@ export class Member {
   #refused(...[peer, refusal]: Parameters<LinksEvents['refused']>): void {
     this.#reports.refused(peer.address, refusal.sentence);
     // A process outside the member table must not stop this member: any process can dial.
-    if (this.machine.members.get(peer.id) === undefined) return;
+    const name = this.machine.members.get(peer.id)?.name;
+    if (name === undefined) return;
     // If two new members have different initial clusters, either configuration may be wrong: both report
     // the problem and wait.
     const isMismatch = refusal.kind === 'cluster' && this.#introduce().fresh && !refusal.fresh;
-    if (refusal.kind === 'wiped') this.fail(new ReplaceMemberError(refusal.sentence));
-    else if (isMismatch) this.fail(new Error(refusal.sentence));
+    if (refusal.kind !== 'wiped' && !isMismatch) return;
+    this.fail(refusedError(this.presence(), { name, address: peer.address }, refusal));
   }
 
   #snapshotsEvents(): SnapshotsEvents {
@@ -668,6 +684,7 @@ export class Member {
     this.#transfer.end('server_stopped');
     this.membership.close();
     this.background.close();
+    this.strangers.close();
     this.links.close();
     this.snapshots.close(() => {
       this.wal.close(() => {

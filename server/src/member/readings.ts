@@ -26,6 +26,7 @@ export function readingsOf(member: Member): StoreReadings {
     archiveBytes: member.machine.archive.bytes,
     diskFreeBytes: member.disk.freeBytes,
     diskLosses: member.losses.count,
+    pendingVoters: member.machine.members.list().filter(({ promotion }) => promotion).length,
     snapshots: { saved, sent, installed, saveSeconds },
     logWriteSeconds: member.wal.writeSeconds,
     watchStreams: member.hub.streams,

@@ -401,6 +401,7 @@ export class MemberStore implements Store {
       quotaBytes: options.quotaBytes,
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),
+      otherStores: this.#member.strangers.ofOtherStores().map(({ address }) => address),
       isErasing: this.#member.erasure.isPending(machine.marks.erasedIndex),
       unreachable: links
         .down()

@@ -51,6 +51,7 @@ export interface StoreReadings {
   };
   /** How often another member no longer had entries that it had confirmed to this member. */
   readonly diskLosses: number;
+  readonly pendingVoters: number;
   readonly archiveBytes: number;
   /** Infinity without a disk that tells its size. */
   readonly diskFreeBytes: number;

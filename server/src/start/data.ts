@@ -1,7 +1,6 @@
 /** Opens the data directory of a member, or creates it as a part of its cluster. */
 import { randomBytes } from 'node:crypto';
 import type { MemberConfig } from '../config/config.ts';
-import type { SystemDisk } from '../io/system-disk.ts';
 import { directoryFailed } from '../io/system-disk.ts';
 import {
   type BootstrapOptions,
@@ -11,19 +10,16 @@ import {
   type Recovered,
 } from '../member/bootstrap.ts';
 import type { ClusterMember } from '../member/membership/cluster-lookup.ts';
-import type { Clock, PeerNetwork } from '../ports.ts';
+import { type AskingHost, askFirst } from './ask-first.ts';
 import { discoverMembers } from './discovery.ts';
 import type { Log } from './log.ts';
 import { bootstrapOptions, findPlace } from './member-options.ts';
 
-export interface DataHost {
-  readonly disk: SystemDisk;
-  readonly clock: Clock;
-  readonly network: PeerNetwork;
+export interface DataHost extends AskingHost {
   readonly log: Log;
   readonly walFailed: (error: Error) => void;
-  /** Returns the address with the port that was bound. */
-  readonly bound: (address: string) => string;
+  /** Empties the data directory. Returns where its files are kept, if it had any. */
+  readonly setAside: () => string | undefined;
 }
 
 export interface OpenedData {
@@ -38,46 +34,84 @@ export async function openData(config: MemberConfig, host: DataHost): Promise<Op
   const place = existingMember(host.disk);
   if (place !== undefined) {
     const recovered = await recover(config, host, place);
-    if (!isUntouched(recovered))
-      return { recovered, peerAddress: host.bound(config.peerAdvertise) };
+    if (!isUntouched(recovered)) return admit(config, host, recovered);
     // The cluster has not begun, perhaps because the records were wrong.
-    await new Promise<void>((resolve) => recovered.wal.close(() => resolve()));
+    await close(recovered);
   }
   return openListed(await discoverMembers({ ...config, discoverySrv }, host.log), host);
 }
 
 async function openListed(config: MemberConfig, host: DataHost): Promise<OpenedData> {
-  const peerAddress = host.bound(config.peerAdvertise);
   const { name, join } = config;
   if (join !== undefined) {
     const sentence = `${name} joins a running cluster: it reads its data directory, or contacts ${join.join(', ')}`;
     host.log.process('joining', sentence);
   }
+  if (existingMember(host.disk) === undefined) return admit(config, host, undefined);
+  const recovered = await openAsConfigured(config, host);
+  await refuseLoneRestore(config, recovered);
+  return admit(config, host, recovered);
+}
+
+/** Returns the data with which the member may serve. @param found undefined for an empty directory. */
+async function admit(
+  config: MemberConfig,
+  host: DataHost,
+  found: Recovered | undefined,
+): Promise<OpenedData> {
+  const peerAddress = host.bound(config.peerAdvertise);
+  const place = await askFirst(config, host, found).catch(async (error: unknown) => {
+    await close(found);
+    throw error;
+  });
+  if (place === undefined) {
+    return { recovered: found ?? (await openAsConfigured(config, host)), peerAddress };
+  }
+  await close(found);
+  return { recovered: await takePlace(config, host, place), peerAddress };
+}
+
+async function openAsConfigured(config: MemberConfig, host: DataHost): Promise<Recovered> {
   const place = await new Promise<ClusterMember | undefined>((resolve, reject) => {
-    findPlace(config, host, peerAddress, (error, found) => {
+    findPlace(config, host, host.bound(config.peerAdvertise), (error, found) => {
       if (error === undefined) resolve(found);
       else reject(error);
     });
   });
-  const recovered = await recover(config, host, place);
-  await refuseLoneRestore(config, recovered);
-  return { recovered, peerAddress };
+  return recover(config, host, place);
+}
+
+/** Creates the data directory of a new member of a running cluster, and keeps the earlier files. */
+export function takePlace(
+  config: MemberConfig,
+  host: DataHost,
+  place: ClusterMember,
+): Promise<Recovered> {
+  const keptAt = host.setAside();
+  if (keptAt !== undefined) {
+    const sentence = `the cluster has replaced this member: its files are in ${keptAt}, and it joins as a new member`;
+    host.log.process('recovered', sentence);
+  }
+  return recover(config, host, place);
+}
+
+export async function close(recovered: Recovered | undefined): Promise<void> {
+  if (recovered !== undefined) await new Promise<void>((closed) => recovered.wal.close(closed));
 }
 
 /** Members that were each restored without the list of members would serve as separate clusters, and each grant the same lock. */
 async function refuseLoneRestore(config: MemberConfig, recovered: Recovered): Promise<void> {
-  const { identity, machine, wal } = recovered;
+  const { identity, machine } = recovered;
   const isAlone = identity.origin === 'restored' && machine.members.list().length === 1;
   if (!isAlone || !isUntouched(recovered) || config.initialCluster.length < 2) return;
-  await new Promise<void>((resolve) => wal.close(() => resolve()));
-  const list = config.initialCluster.map(({ name, address }) => `${name}=${address}`).join();
+  await close(recovered);
   throw new Error(
     `${config.dataDir} was restored as a cluster of one member, but initial-cluster names ${config.initialCluster.length}: ` +
-      `restore each member again with --initial-cluster ${list}. To run this member alone, remove the others from initial-cluster`,
+      'restore only one member, with --config or without the others in its initial-cluster, and add the others with "lockstep member add"',
   );
 }
 
-export function recover(
+function recover(
   config: MemberConfig,
   { disk, clock, walFailed }: DataHost,
   place: ClusterMember | undefined,

@@ -46,15 +46,21 @@ export function bootstrapOptions(
     clientAddress: '',
     directoryId: '',
   }));
-  const own = members.find(({ peerAddress }) => peerAddress === config.peerAdvertise);
   return {
-    identity: { clusterId, memberId: own?.memberId ?? '', directoryId, name, token },
+    identity: { clusterId, memberId: foundingIdOf(config), directoryId, name, token },
     members,
     founding: true,
     segmentBytes,
     clusterVersionMax,
     ...wal,
   };
+}
+
+/** Returns the id that the member has if it founds a cluster with these settings. */
+export function foundingIdOf(config: MemberConfig): string {
+  const { initialCluster, initialClusterToken, peerAdvertise } = config;
+  const own = initialCluster.find(({ address }) => address === peerAdvertise);
+  return own === undefined ? '' : memberIdOf(own, clusterIdOf(initialCluster, initialClusterToken));
 }
 
 /** Timeout for the first response from another member. */

@@ -1,14 +1,19 @@
 /** Lets a member that was replaced at its own address join again without the help of a person. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { oldFilesOf, setAside } from '../backup/old-files.ts';
 import type { MemberConfig } from '../config/config.ts';
-import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
-import { identityFile } from '../storage/data-directory.ts';
+import type { Member } from '../member/member.ts';
 import { mustBeReplaced } from '../storage/errors.ts';
-import { type DataHost, recover } from './data.ts';
+import { listedIn, waitingPlace } from './ask-first.ts';
+import { close, type DataHost, type OpenedData, openData, takePlace } from './data.ts';
 
-const answerMsMax = 3_000;
+/** Opens the data directory, or the one of the successor if the cluster has replaced this member. */
+export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
+  const opened = await openData(config, host).catch(async (error: Error) => {
+    if (!(await prepareSuccessor(error, config, host, listedIn(config)))) throw error;
+    return openData(config, host);
+  });
+  for (const warning of opened.recovered.warnings) host.log.process('recovered', warning);
+  return opened;
+}
 
 /**
  * Called after an error of a member. If its data cannot be used any more, and `lockstep member replace` was run for
@@ -23,37 +28,16 @@ export async function prepareSuccessor(
   addresses: readonly string[],
 ): Promise<boolean> {
   if (!mustBeReplaced(error)) return false;
-  const successor = await successorOf(config, host, addresses);
+  const successor = await waitingPlace(config, host, addresses);
   if (successor === undefined) return false;
-  const { dataDir } = config;
-  const keptAt = oldFilesOf(dataDir);
-  if (existsSync(join(keptAt, identityFile))) {
-    const sentence = `${keptAt} has the files of an earlier repair: move it away, then start the member again`;
-    host.log.process('recovered', sentence);
-    return false;
-  }
-  setAside(dataDir);
-  const { wal } = await recover(config, host, successor);
-  await new Promise<void>((closed) => wal.close(closed));
-  const sentence = `the cluster has replaced this member: its files are in ${keptAt}, and it joins as a new member`;
-  host.log.process('recovered', sentence);
+  await close(await takePlace(config, host, successor));
   return true;
 }
 
-/** Returns the new member that waits for its first start at the address of this member. */
-async function successorOf(
-  config: MemberConfig,
-  { clock, network, bound }: DataHost,
-  addresses: readonly string[],
-): Promise<ClusterMember | undefined> {
-  const { name } = config;
-  const peerAddress = bound(config.peerAdvertise);
-  const others = addresses.filter((address) => address !== peerAddress);
-  if (others.length === 0) return undefined;
-  return new Promise((resolve) => {
-    const lookup = { addresses: others, peerAddress, name, timeoutMs: answerMsMax };
-    lookUpCluster({ network, clock }, lookup, (_, found) => resolve(found));
-  });
+/** Returns the peer addresses at which a place may wait for the successor of a member. */
+export function addressesKnownTo({ machine, strangers, joined }: Member): string[] {
+  const listed = machine.members.list().map(({ peerAddress }) => peerAddress);
+  return joined ? listed : [...listed, ...strangers.ofOtherStores().map(({ address }) => address)];
 }
 
 /** The member has stopped, and its data directory is now that of its successor. */

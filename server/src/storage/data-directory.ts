@@ -19,6 +19,10 @@ export interface DirectoryIdentity extends StorageIdentity {
   readonly origin?: ClusterOrigin | undefined;
 }
 
+/**
+ * `restored`: from a backup and a list of members. `recovered`: as one member on purpose, whatever
+ * members its settings list, from its own data or from a backup.
+ */
 export type ClusterOrigin = 'restored' | 'recovered';
 
 export interface DataDirectory {

@@ -5,6 +5,7 @@ import { membershipBugs } from './membership-bugs.ts';
 import type { PlantedBug } from './planted-bug.ts';
 import { raftBugs } from './raft-bugs.ts';
 import { readBugs } from './read-bugs.ts';
+import { slipBugs } from './slip-bugs.ts';
 import { stateBugs } from './state-bugs.ts';
 import { storageBugs } from './storage-bugs.ts';
 import { watchBugs } from './watch-bugs.ts';
@@ -12,6 +13,7 @@ import { watchBugs } from './watch-bugs.ts';
 const planted: readonly PlantedBug[] = [
   ...raftBugs,
   ...membershipBugs,
+  ...slipBugs,
   ...readBugs,
   ...storageBugs,
   ...stateBugs,

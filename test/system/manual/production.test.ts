@@ -11,15 +11,16 @@ import { Machine } from './machine.ts';
 const blocks = blocksOf('docs/operate/production.md');
 
 /** Types each block on the machines that its first line names. Returns the output of the last block. */
-async function typePage(admin: Machine, hosts: readonly Machine[]): Promise<string> {
+async function typePage(admin: Machine, hosts: readonly Machine[], page = blocks): Promise<string> {
   const places = new Map([
     ['# On all four machines', [...hosts, admin]],
     ['# On the admin host', [admin]],
     ['# On a, b and c', hosts],
     ['# On a', hosts.slice(0, 1)],
+    ['# On b', hosts.slice(1, 2)],
   ]);
   let output = '';
-  for (const { code } of blocks.filter(({ language }) => language === 'console')) {
+  for (const { code } of page.filter(({ language }) => language === 'console')) {
     const machines = places.get(code.split('\n')[0]) ?? assert.fail(`no machine for ${code}`);
     const type = () =>
       Promise.all(
@@ -62,11 +63,32 @@ async function assertPrometheusFindsMembers(admin: Machine): Promise<void> {
   }
 }
 
+/** Types the steps of the page on backups, and repeats the last two for c. */
+async function assertRestoreWorks(admin: Machine, hosts: readonly Machine[]): Promise<void> {
+  const steps = blocksOf('docs/operate/backup.md').filter(({ code }) => code.startsWith('# On '));
+  await admin.type(
+    'lockstep snapshot save backup.snap; scp backup.snap root@10.0.0.1:/; lockstep put shop/color red',
+  );
+  const voters = (count: number) =>
+    until(
+      `${count} members vote`,
+      async () => (await admin.type('lockstep member list')).match(/voter/g)?.length === count,
+    );
+  await typePage(admin, hosts, steps);
+  await voters(2);
+  const [add, start] = steps.slice(-2);
+  await admin.type(add.code.replace('add b', 'add c').replace('10.0.0.2', '10.0.0.3'));
+  await hosts[2].type(start.code);
+  await voters(3);
+  assert.match(await admin.type('lockstep get shop/color --endpoints 10.0.0.3:2379'), /blue/);
+}
+
 test('the page for production leads to three members with TLS, users, backups and metrics', async (t) => {
   const [network, firstPort] = [temporaryDirectory(), await freePortRun(3)];
   const machine = (number: number) => new Machine(t, network, `10.0.0.${number}`, firstPort);
   const admin = machine(4);
-  assert.match(await typePage(admin, [1, 2, 3].map(machine)), /shop\/color\nblue\n$/);
+  const hosts = [1, 2, 3].map(machine);
+  assert.match(await typePage(admin, hosts), /shop\/color\nblue\n$/);
 
   const get = (variables: string) => admin.type(`${variables} lockstep get secret`);
   await get('');
@@ -78,4 +100,5 @@ test('the page for production leads to three members with TLS, users, backups an
   );
   await assertCronSavesBackup(admin);
   await assertPrometheusFindsMembers(admin);
+  await assertRestoreWorks(admin, hosts);
 });

@@ -297,7 +297,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
     'fleet-set-up.test.ts and the check on real kernels run these',
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
-  [/^docs\/operate\/production\.md/, 'production.test.ts types them'],
+  [/^docs\/operate\/(production\.md|backup\.md: Restore)/, 'production.test.ts types them'],
   [/^docs\/reboots\/(agent|kubernetes|updates)\.md/, 'needs systemd or Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
   [/Find the members by DNS/, 'needs a domain; see discovery.test.ts'],

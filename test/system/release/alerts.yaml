@@ -92,3 +92,43 @@ tests:
       - eval_time: 50m
         alertname: LockstepMajorityDown
         exp_alerts: *majority
+  - interval: 1m
+    input_series:
+      - series: 'etcd_server_is_leader{job="lockstep", instance="a"}'
+        values: '1x60'
+      # Two scrapes during an election can both show a leader.
+      - series: 'etcd_server_is_leader{job="lockstep", instance="b"}'
+        values: '0x9 1 0x9 1x40'
+      - series: 'lockstep_cluster_version{job="lockstep", instance="a"}'
+        values: '6x60'
+      - series: 'lockstep_cluster_version{job="lockstep", instance="b"}'
+        values: '6x60'
+      - series: 'lockstep_other_store_members{job="lockstep", instance="a"}'
+        values: '0x20 1x40'
+      - series: 'lockstep_pending_voters{job="lockstep", instance="a"}'
+        values: '1x60'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: LockstepTwoLeaders
+      - eval_time: 40m
+        alertname: LockstepTwoLeaders
+        exp_alerts:
+          - exp_labels: { severity: critical, job: lockstep }
+            exp_annotations:
+              summary: 'lockstep has 2 leaders: its members form separate stores.'
+      - eval_time: 10m
+        alertname: LockstepSecondStore
+      - eval_time: 40m
+        alertname: LockstepSecondStore
+        exp_alerts:
+          - exp_labels: { severity: critical, job: lockstep, instance: a }
+            exp_annotations:
+              summary: 'a has found a second store: lockstep status names it.'
+      - eval_time: 10m
+        alertname: LockstepLearnerStuck
+      - eval_time: 40m
+        alertname: LockstepLearnerStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: lockstep }
+            exp_annotations:
+              summary: 'A new member of lockstep does not vote: lockstep member list names it.'

@@ -110,6 +110,18 @@ export const ownRows: readonly Row[] = [
     read: ({ store }) => store.diskLosses,
   },
   {
+    name: 'lockstep_other_store_members',
+    type: 'gauge',
+    help: 'Members of a second store with a leader that dial this member, or answer at the address of another member.',
+    read: ({ status }) => status.otherStores?.length ?? 0,
+  },
+  {
+    name: 'lockstep_pending_voters',
+    type: 'gauge',
+    help: 'Members that were added to vote, but have not started or caught up yet.',
+    read: ({ store }) => store.pendingVoters,
+  },
+  {
     name: 'lockstep_snapshots_total',
     type: 'counter',
     help: 'Snapshots saved to disk, sent to another member, or installed from another member.',

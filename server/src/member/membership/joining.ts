@@ -1,4 +1,8 @@
-import type { Links } from '../peers/links.ts';
+import { ReplaceMemberError } from '../../storage/errors.ts';
+import type { Presence } from '../peers/frame.ts';
+import type { Refusal } from '../peers/incoming-link.ts';
+import { joinAdvice, type Links } from '../peers/links.ts';
+import { titleOf } from './strangers.ts';
 
 const inquiryPauseTicks = 5;
 
@@ -36,7 +40,7 @@ export class Joining {
     this.#voters = voters;
     this.#self = self;
     this.#isInOwnTable = isInOwnTable;
-    // A member with a log has its votes on disk, and a sole member cannot send inquiries.
+    // A member with a log has its votes on disk, and a sole member has asked before its start.
     const isAlone = voters.length === 1 && voters[0] === self.memberId;
     if (self.hasPast || isAlone) this.#state = 'joined';
   }
@@ -78,4 +82,29 @@ export class Joining {
     const free = registeredDirectory === '' || registeredDirectory === this.#self.directoryId;
     this.#state = free ? 'joined' : 'refused';
   }
+}
+
+/** Returns the error of an empty member whose id the cluster no longer has. */
+export function unknownIdError(self: Presence): Error {
+  return new ReplaceMemberError(
+    `member ${self.name} has no data, and its id was removed from the cluster. ${joinAdvice(self)}`,
+  );
+}
+
+/** Returns the error of a member that cannot go on, because a member with data has refused it. */
+export function refusedError(
+  self: Presence,
+  other: Pick<Presence, 'name' | 'address'>,
+  { kind, sentence }: Refusal,
+): Error {
+  if (self.stage === 'restored') {
+    return new ReplaceMemberError(
+      `${titleOf(other)} still runs with data from before this restore: stop it, and restore it ` +
+        `too. Or keep its cluster. ${joinAdvice(self)}`,
+    );
+  }
+  if (kind === 'wiped') return new ReplaceMemberError(sentence);
+  return new ReplaceMemberError(
+    `the cluster of ${titleOf(other)} has already begun. ${joinAdvice(self)}. (${sentence})`,
+  );
 }

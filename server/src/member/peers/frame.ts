@@ -41,6 +41,30 @@ export interface LookedUpMember extends Omit<MemberRecord, 'promotion' | 'direct
   readonly replaces: string;
 }
 
+/**
+ * How far a member has come.
+ * - `empty`: it has no data.
+ * - `restored`: it was restored or recovered, and has not served yet.
+ * - `starting`: it has data, and its process has not seen a leader yet.
+ * - `leaderless`: its process has lost its leader.
+ * - `led`: it has a leader.
+ */
+export type Stage = (typeof stages)[number];
+const stages = ['empty', 'restored', 'starting', 'leaderless', 'led'] as const;
+
+/** What a process tells about itself to a process that may belong to another cluster. */
+export interface Presence {
+  readonly name: string;
+  readonly address: string;
+  readonly stage: Stage;
+  /** The ids are '' while they are unknown. */
+  readonly clusterId: string;
+  readonly historyId: string;
+  readonly formerClusterIds: readonly string[];
+  /** The peer addresses of the members that were added and have not started yet. */
+  readonly awaited: readonly string[];
+}
+
 export type PeerFrame =
   /** Sent by the dialer: its identity, and the member id that it expects at the address. */
   | { readonly type: 'hello'; readonly to: string; readonly self: Introduction }
@@ -80,6 +104,9 @@ export type PeerFrame =
       readonly clusterId: string;
       readonly members: readonly LookedUpMember[];
     }
+  /** Sent instead of a hello, and answered at once. */
+  | { readonly type: 'survey'; readonly self: Presence }
+  | { readonly type: 'surveyReply'; readonly self: Presence }
   /** A membership change forwarded to the leader, and the outcome. */
   | { readonly type: 'changeRequest'; readonly number: number; readonly text: string }
   | { readonly type: 'changeReply'; readonly number: number; readonly text: string }
@@ -114,6 +141,9 @@ const tags = {
   lookupReply: 14,
   changeRequest: 15,
   changeReply: 16,
+  // A lookup with more fields, so that older builds answer too.
+  survey: 13,
+  surveyReply: 17,
 } as const satisfies Record<PeerFrame['type'], number>;
 
 const refusalKinds: readonly RefusalKind[] = ['protocol', 'cluster', 'member', 'wiped', 'name'];
@@ -163,6 +193,10 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writer.text(frame.clusterId).number(frame.members.length);
       for (const member of frame.members) writeMember(writer, member);
       break;
+    case 'survey':
+    case 'surveyReply':
+      writePresence(writer, frame.self);
+      break;
     case 'changeRequest':
     case 'changeReply':
       writer.number(frame.number).text(frame.text);
@@ -207,7 +241,9 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
         asOf: reader.atEnd ? 0 : reader.number(),
       };
     case tags.lookup:
-      return { type: 'lookup' };
+      return reader.atEnd ? { type: 'lookup' } : { type: 'survey', self: readPresence(reader) };
+    case tags.surveyReply:
+      return { type: 'surveyReply', self: readPresence(reader) };
     case tags.lookupReply: {
       const clusterId = reader.text();
       const members: LookedUpMember[] = [];
@@ -272,6 +308,30 @@ function readMember(reader: Reader): LookedUpMember {
     clientAddress: reader.text(),
     isBound: reader.flag(),
     replaces: reader.text(),
+  };
+}
+
+function writePresence(writer: Writer, self: Presence): void {
+  writer.u8(stages.indexOf(self.stage)).text(self.name).text(self.address);
+  writer.text(self.clusterId).text(self.historyId);
+  for (const list of [self.formerClusterIds, self.awaited]) {
+    writer.number(list.length);
+    for (const text of list) writer.text(text);
+  }
+}
+
+function readPresence(reader: Reader): Presence {
+  const stage = stages[reader.u8()];
+  if (stage === undefined) throw new DecodeError('unknown stage of a member');
+  const texts = (): string[] => Array.from({ length: listLength(reader) }, () => reader.text());
+  return {
+    stage,
+    name: reader.text(),
+    address: reader.text(),
+    clusterId: reader.text(),
+    historyId: reader.text(),
+    formerClusterIds: texts(),
+    awaited: texts(),
   };
 }
 

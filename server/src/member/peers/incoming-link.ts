@@ -5,6 +5,7 @@ import {
   encodeFrame,
   type Introduction,
   type PeerFrame,
+  type Presence,
   type RefusalKind,
 } from './frame.ts';
 import type { PeerTraffic } from './traffic.ts';
@@ -17,6 +18,7 @@ export interface Refusal {
 export interface IncomingLinkEvents {
   wallMs(): number;
   introduce(): Introduction;
+  presence(): Presence;
   /** Called when another member dialed. Returns a refusal, or undefined to accept the link. */
   hello(other: Introduction, to: string): Refusal | undefined;
   /** Returns the traffic counters of a member, or undefined if the member is unknown. */
@@ -83,6 +85,9 @@ export class IncomingLink {
       }
       if (frame.type === 'hello') return this.#hello(frame);
       if (frame.type === 'lookup') return this.#events.lookedUp(this);
+      if (frame.type === 'survey') {
+        return this.answer({ type: 'surveyReply', self: this.#events.presence() });
+      }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
     }

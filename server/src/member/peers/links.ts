@@ -3,7 +3,7 @@ import type { MemberTable } from '../../core/cluster/member-table.ts';
 import type { Message } from '../../core/raft/message.ts';
 import type { RequestTotals } from '../../metrics/readings.ts';
 import type { PeerNetwork } from '../../ports.ts';
-import { type Introduction, type PeerFrame, peerProtocolVersion } from './frame.ts';
+import { type Introduction, type PeerFrame, type Presence, peerProtocolVersion } from './frame.ts';
 import { IncomingLink, type Refusal } from './incoming-link.ts';
 import { checkMessage, checkPosition } from './message-check.ts';
 import { Peer } from './peer.ts';
@@ -15,6 +15,9 @@ export interface LinksEvents {
   wallMs(): number;
   timeTold(peer: Peer, wallMs: number): void;
   introduce(): Introduction;
+  presence(): Presence;
+  /** Called when a link to or from a process with the data of another store was refused. */
+  metStranger(address: string): void;
   members(): MemberTable;
   appliedIndex(): number;
   /** Returns true if the member is still in the Raft configuration, even if it was removed from the member table. */
@@ -70,9 +73,11 @@ export class Links {
       const incoming = new IncomingLink(link, {
         wallMs: () => this.#events.wallMs(),
         introduce: () => this.#events.introduce(),
+        presence: () => this.#events.presence(),
         hello: (other, to) => {
           const refusal = this.#refusalOf(other, to);
           if (refusal !== undefined) this.#events.refusedIncoming(other, refusal);
+          this.#noteStranger(other.peerAddress, refusal, other);
           return refusal;
         },
         traffic: (memberId) => this.#peers.get(memberId)?.traffic,
@@ -145,9 +150,14 @@ export class Links {
       timeTold: (peer, wallMs) => this.#events.timeTold(peer, wallMs),
       welcomed: (peer, other) => {
         this.#introductions.set(peer.id, other);
-        return this.#problem(other)?.sentence;
+        const problem = this.#problem(other);
+        this.#noteStranger(peer.address, problem, other);
+        return problem?.sentence;
       },
-      refused: (peer, refusal) => this.#events.refused(peer, refusal),
+      refused: (peer, refusal) => {
+        this.#noteStranger(peer.address, refusal, refusal);
+        this.#events.refused(peer, refusal);
+      },
       up: (peer) => {
         const other = this.#introductions.get(peer.id);
         if (other !== undefined) this.#events.up(peer, other);
@@ -161,6 +171,11 @@ export class Links {
       answer: (peer, frame) => this.#events.answer(peer, frame),
       drained: (peer) => this.#events.drained(peer),
     });
+  }
+
+  #noteStranger(address: string, refusal: Refusal | undefined, other: { fresh: boolean }): void {
+    const isForeign = refusal?.kind === 'cluster' || refusal?.kind === 'wiped';
+    if (isForeign && !other.fresh) this.#events.metStranger(address);
   }
 
   #refusalOf(other: Introduction, to: string): Refusal | undefined {
@@ -354,6 +369,13 @@ function tooNew(one: Introduction, other: Introduction): string | undefined {
 /** Returns the cluster version of a member's state. A new cluster starts at the lowest version of the build. */
 function versionOf({ clusterVersion, versions }: Introduction): number {
   return clusterVersion === 0 ? versions.lowest : clusterVersion;
+}
+
+export function joinAdvice({ name, address }: Pick<Presence, 'name' | 'address'>): string {
+  return (
+    `To join that cluster, run "lockstep member replace ${name}" against it, or "lockstep member ` +
+    `add ${name} --peer-address ${address}" if it has no such member, and start this member again`
+  );
 }
 
 export function wipedSentence(name: string): string {

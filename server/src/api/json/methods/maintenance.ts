@@ -58,6 +58,7 @@ function statusResult(service: Service): StatusResult {
     quotaBytes: status.quotaBytes,
     alarms: status.alarms,
     errors: status.errors,
+    otherStores: status.otherStores?.length === 0 ? undefined : status.otherStores,
     isErasing: status.isErasing || undefined,
     unreachable: status.unreachable?.length === 0 ? undefined : status.unreachable,
     clusterVersion: status.clusterVersion,

@@ -1,0 +1,147 @@
+/** Finds out which clusters run at other peer addresses. */
+import { DecodeError } from '../../core/base/codec.ts';
+import type { Cancel, Clock, PeerLink, PeerLinkHandler, PeerNetwork } from '../../ports.ts';
+import { decodeFrame, encodeFrame, type PeerFrame, type Presence } from '../peers/frame.ts';
+
+/** Any process can dial, so the number of addresses that a member asks in return is limited. */
+export const askedMax = 32;
+const answerMsMax = 2_000;
+
+export interface SurveyPorts {
+  readonly network: PeerNetwork;
+  readonly clock: Clock;
+}
+
+/** Asks one address. Calls `done` once, with undefined if no member answers in time. */
+export function askPresence(
+  { network, clock }: SurveyPorts,
+  address: string,
+  self: () => Presence,
+  done: (other: Presence | undefined) => void,
+): Cancel {
+  const cancel = (): void => {
+    stopTimer();
+    link.close();
+  };
+  const finish = (other?: Presence): void => {
+    cancel();
+    done(other);
+  };
+  const stopTimer = clock.every(answerMsMax, () => finish());
+  const link = network.dial(address, {
+    opened: () => link.send(encodeFrame({ type: 'survey', self: self() })),
+    frame: (bytes) => finish(answerIn(frameIn(bytes), address)),
+    drained: () => {},
+    closed: () => finish(),
+  });
+  return cancel;
+}
+
+function answerIn(frame: PeerFrame | undefined, address: string): Presence | undefined {
+  if (frame?.type === 'surveyReply') return { ...frame.self, address };
+  if (frame?.type !== 'lookupReply') return undefined;
+  // Versions up to 1.1 take the question for a lookup, which they answer only with a leader.
+  const { clusterId, members } = frame;
+  const name = members.find(({ peerAddress }) => peerAddress === address)?.name ?? '';
+  const awaited = members.filter(({ isBound }) => !isBound).map(({ peerAddress }) => peerAddress);
+  return { ...unknownPast, name, address, clusterId, stage: 'led', awaited };
+}
+
+export const unknownPast = { historyId: '', formerClusterIds: [], awaited: [] } as const;
+
+function frameIn(bytes: Uint8Array): PeerFrame | undefined {
+  try {
+    return decodeFrame(bytes);
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
+export interface SurveyPlan {
+  self(): Presence;
+  readonly addresses: readonly string[];
+  /** For this time, the survey also asks each member that dials. With 0 it ignores dialers. */
+  readonly listenMs: number;
+  /** Returns true if the survey need not wait for further answers. */
+  settles(other: Presence): boolean;
+}
+
+/**
+ * The survey of a process that has not started its member yet. The process answers other surveys
+ * until the member takes over the port. A question contains the presence of its sender, so of two
+ * processes that start together, at least one hears of the other.
+ */
+export class Survey {
+  readonly #ports: SurveyPorts;
+  readonly #plan: SurveyPlan;
+  readonly #done: (others: readonly Presence[]) => void;
+  readonly #heard = new Map<string, Presence>();
+  readonly #pending = new Map<string, Cancel>();
+  #stopTimer: Cancel = () => {};
+  #phase: 'listening' | 'collecting' | 'over' = 'listening';
+
+  constructor(ports: SurveyPorts, plan: SurveyPlan, done: (others: readonly Presence[]) => void) {
+    this.#ports = ports;
+    this.#plan = plan;
+    this.#done = done;
+  }
+
+  start(): void {
+    const { addresses, listenMs } = this.#plan;
+    this.#ports.network.accept((link) => this.#handlerOf(link));
+    for (const address of addresses) this.#ask(address);
+    if (listenMs === 0) this.#collect();
+    else this.#stopTimer = this.#ports.clock.every(listenMs, () => this.#collect());
+  }
+
+  #handlerOf(link: PeerLink): PeerLinkHandler {
+    return {
+      opened: () => {},
+      frame: (bytes) => this.#dialed(link, frameIn(bytes)),
+      drained: () => {},
+      closed: () => {},
+    };
+  }
+
+  #dialed(link: PeerLink, frame: PeerFrame | undefined): void {
+    if (frame?.type === 'survey') {
+      link.send(encodeFrame({ type: 'surveyReply', self: this.#plan.self() }));
+      return this.#noteDialer(frame.self);
+    }
+    link.close();
+    if (frame?.type !== 'hello' || frame.self.fresh) return;
+    const { name, peerAddress: address, clusterId } = frame.self;
+    this.#noteDialer({ ...unknownPast, name, address, clusterId, stage: 'starting' });
+  }
+
+  #noteDialer(other: Presence): void {
+    if (this.#phase === 'over' || this.#plan.listenMs === 0) return;
+    if (this.#heard.has(other.address) || this.#heard.size >= askedMax) return;
+    this.#heard.set(other.address, other);
+    this.#ask(other.address);
+  }
+
+  #ask(address: string): void {
+    if (this.#pending.has(address)) return;
+    const cancel = askPresence(this.#ports, address, this.#plan.self, (other) => {
+      this.#pending.delete(address);
+      if (other !== undefined) this.#heard.set(address, other);
+      if (other !== undefined && this.#plan.settles(other)) this.#finish();
+      else if (this.#phase === 'collecting') this.#collect();
+    });
+    this.#pending.set(address, cancel);
+  }
+
+  #collect(): void {
+    this.#phase = 'collecting';
+    if (this.#pending.size === 0) this.#finish();
+  }
+
+  #finish(): void {
+    this.#phase = 'over';
+    this.#stopTimer();
+    for (const cancel of this.#pending.values()) cancel();
+    this.#done([...this.#heard.values()]);
+  }
+}

@@ -1,0 +1,148 @@
+/** Asks the other peer addresses before a member serves, so that no slip makes a second store. */
+import { promisify } from 'node:util';
+import type { MemberConfig } from '../config/config.ts';
+import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
+import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
+import { awaits } from '../member/membership/strangers.ts';
+import { Survey, type SurveyPorts, unknownPast } from '../member/membership/survey.ts';
+import type { Presence, Stage } from '../member/peers/frame.ts';
+import type { Disk } from '../ports.ts';
+import { gaveWayFile, readGaveWay, writeGaveWay } from '../storage/gave-way.ts';
+import { foundingIdOf } from './member-options.ts';
+import { keepsWorking, type Starter, type Verdict, verdictOf } from './right-of-way.ts';
+
+/** Twice the time after which a member dials a missing member again. */
+const listenTicks = 20;
+const lookupMsMax = 3_000;
+
+export interface AskingHost extends SurveyPorts {
+  readonly disk: Disk;
+  /** Returns the address with the port that was bound. */
+  readonly bound: (address: string) => string;
+}
+
+/**
+ * Resolves with the place that a working cluster holds for this member, or with undefined if the
+ * member may start as it is.
+ * @param recovered undefined if the data directory is empty.
+ * @throws Error if the member must not serve.
+ */
+export async function askFirst(
+  config: MemberConfig,
+  host: AskingHost,
+  recovered: Recovered | undefined,
+): Promise<ClusterMember | undefined> {
+  const { disk } = host;
+  const starter = starterOf(config, host.bound(config.peerAdvertise), recovered);
+  const earlier = readGaveWay(disk);
+  const { verdict, others } = await survey(config, host, starter, earlier);
+  if (verdict.kind !== 'serve' || starter.self.stage === 'empty') {
+    const inviting = others.filter((other) => awaits(other, starter.self.address));
+    const place = await waitingPlace(
+      config,
+      host,
+      inviting.map(({ address }) => address),
+    );
+    const ownId = recovered?.identity.memberId ?? foundingIdOf(config);
+    if (place !== undefined && place.memberId !== ownId) return place;
+  }
+  if (verdict.kind === 'serve') return undefined;
+  if (verdict.kind === 'stop') throw new Error(verdict.sentence);
+  if (earlier === undefined) await promisify(writeGaveWay)(disk, verdict.sentence);
+  throw new Error(
+    `${verdict.sentence}. To give up that cluster instead, stop all its members, and delete ` +
+      `${disk.location}/${gaveWayFile}`,
+  );
+}
+
+/** @param earlier the reason for which an earlier start has given way. */
+function survey(
+  config: MemberConfig,
+  host: AskingHost,
+  starter: Starter,
+  earlier: string | undefined,
+): Promise<{ readonly verdict: Verdict; readonly others: readonly Presence[] }> {
+  let { self } = starter;
+  const isReturning = self.stage === 'starting' && earlier === undefined;
+  const known = isReturning ? starter.fellows : [...starter.fellows, ...listedIn(config)];
+  const addresses = known.filter((address) => host.bound(address) !== self.address);
+  const mayBeDialed = config.hasPeerSetting || addresses.length > 0;
+  // Founders of a larger cluster wait for each other anyway, and meet dialers as `Strangers`.
+  const needsDialers = starter.isAlone || config.join !== undefined || earlier !== undefined;
+  // A member that stays down is no rival, and must not make others give way.
+  if (earlier !== undefined) self = { ...self, stage: 'empty' };
+  const plan = {
+    self: () => self,
+    addresses,
+    listenMs: !isReturning && mayBeDialed && needsDialers ? listenTicks * config.heartbeatMs : 0,
+    settles: (other: Presence) =>
+      isReturning ? keepsWorking(other, self) : awaits(other, self.address),
+  };
+  return new Promise((resolve) => {
+    new Survey(host, plan, (others) => {
+      const verdict: Verdict =
+        earlier === undefined
+          ? verdictOf(starter, others)
+          : { kind: 'stayDown', sentence: earlier };
+      // Whoever asks from now on is too late to stop this member, and must give way itself.
+      if (verdict.kind === 'serve' && starter.isAlone) self = { ...self, stage: 'starting' };
+      resolve({ verdict, others });
+    }).start();
+  });
+}
+
+/** Returns the peer addresses in the settings. */
+export function listedIn({ join, initialCluster }: MemberConfig): readonly string[] {
+  return join ?? initialCluster.map(({ address }) => address);
+}
+
+function starterOf(
+  config: MemberConfig,
+  address: string,
+  recovered: Recovered | undefined,
+): Starter {
+  const self: Presence = {
+    ...unknownPast,
+    name: config.name,
+    address,
+    clusterId: '',
+    stage: 'empty',
+  };
+  if (recovered === undefined) {
+    const isAlone = config.join === undefined && config.initialCluster.length === 1;
+    return { self, isAlone, fellows: [] };
+  }
+  const { clusterId, memberId } = recovered.identity;
+  const { formerClusterIds } = recovered.machine.history;
+  const fellows = latestMembers(recovered)
+    .filter((member) => member.memberId !== memberId && member.promotion === undefined)
+    .map(({ peerAddress }) => peerAddress);
+  return {
+    self: { ...self, clusterId, formerClusterIds, stage: stageOf(recovered) },
+    isAlone: fellows.length === 0,
+    fellows,
+  };
+}
+
+function stageOf(recovered: Recovered): Stage {
+  const { identity, machine, raft } = recovered;
+  if (identity.origin === undefined) return isUntouched(recovered) ? 'empty' : 'starting';
+  const isRegistered = machine.members.get(identity.memberId)?.directoryId !== '';
+  return isRegistered || raft.entries.length > 0 ? 'starting' : 'restored';
+}
+
+/** Returns the new member that waits for its first start at the address of this member. */
+export async function waitingPlace(
+  config: MemberConfig,
+  host: AskingHost,
+  addresses: readonly string[],
+): Promise<ClusterMember | undefined> {
+  const { name } = config;
+  const peerAddress = host.bound(config.peerAdvertise);
+  const others = addresses.filter((address) => host.bound(address) !== peerAddress);
+  if (others.length === 0) return undefined;
+  return new Promise((resolve) => {
+    const lookup = { addresses: others, peerAddress, name, timeoutMs: lookupMsMax };
+    lookUpCluster(host, lookup, (_, found) => resolve(found));
+  });
+}

@@ -1,0 +1,84 @@
+/** Decides whether a starting member may serve, from what runs at the other peer addresses. */
+import { awaits, titleOf } from '../member/membership/strangers.ts';
+import type { Presence } from '../member/peers/frame.ts';
+import { joinAdvice } from '../member/peers/links.ts';
+
+export interface Starter {
+  readonly self: Presence;
+  /** True if the member needs no other member to elect a leader. */
+  readonly isAlone: boolean;
+  /** The peer addresses in its member table, without those of members that still wait to vote. */
+  readonly fellows: readonly string[];
+}
+
+export type Verdict =
+  | { readonly kind: 'serve' }
+  /** After `stop`, the next start decides anew. After `stayDown`, only the operator does. */
+  | { readonly kind: 'stop' | 'stayDown'; readonly sentence: string };
+
+const serve: Verdict = { kind: 'serve' };
+
+export function verdictOf(starter: Starter, others: readonly Presence[]): Verdict {
+  if (starter.self.stage === 'empty') return verdictOfEmpty(starter, others);
+  if (starter.self.stage === 'restored') return verdictOfRestored(starter, others);
+  return verdictOfReturning(starter, others);
+}
+
+/** An empty member that is not alone cannot begin a store without all the others: see `Joining`. */
+function verdictOfEmpty({ self, isAlone }: Starter, others: readonly Presence[]): Verdict {
+  const rival = others.find(hasServed);
+  if (!isAlone || rival === undefined) return serve;
+  const sentence =
+    `${self.name} has no data and would begin a second store, because the cluster of ` +
+    `${titleOf(rival)} has a member at this address. ${joinAdvice(self)}`;
+  return { kind: 'stayDown', sentence };
+}
+
+function verdictOfRestored({ self, isAlone }: Starter, others: readonly Presence[]): Verdict {
+  const rivals = others.filter((other) =>
+    isAlone ? other.stage !== 'empty' : hasServed(other) && other.clusterId !== self.clusterId,
+  );
+  if (rivals.length === 0) return serve;
+  const start = `${self.name} was restored or recovered, and would begin a second store`;
+  const led = rivals.find(({ stage }) => stage === 'led');
+  if (led !== undefined) {
+    const sentence = `${start}, because the cluster of ${titleOf(led)} works. ${joinAdvice(self)}`;
+    return { kind: 'stayDown', sentence };
+  }
+  // These members may elect a leader at any moment.
+  const sentence =
+    `${start} beside ${rivals.map(titleOf).join(' and ')}: stop all other members, start this ` +
+    'one again, and then add the others with "lockstep member add"';
+  return { kind: 'stop', sentence };
+}
+
+function verdictOfReturning({ self, fellows }: Starter, others: readonly Presence[]): Verdict {
+  if (others.some((other) => keepsWorking(other, self))) return serve;
+  const successor = others.find(
+    (other) => fellows.includes(other.address) && hasServed(other) && succeeds(other, self),
+  );
+  if (successor === undefined) return serve;
+  const sentence =
+    `${self.name} has the data of a cluster that was replaced: ${titleOf(successor)} was ` +
+    `restored or recovered, and has served since. ${joinAdvice(self)}`;
+  return { kind: 'stayDown', sentence };
+}
+
+/** Returns true if the cluster of `self` has run on without it, as during a rolling restart. */
+export function keepsWorking(other: Presence, self: Presence): boolean {
+  return other.clusterId === self.clusterId && ['led', 'leaderless'].includes(other.stage);
+}
+
+function hasServed({ stage }: Presence): boolean {
+  return stage !== 'empty' && stage !== 'restored';
+}
+
+/**
+ * Two restores of one backup have only an ancestor in common. A snapshot of an etcd names no
+ * ancestor, so there the operator's `member add` is the only sign.
+ */
+function succeeds(other: Presence, self: Presence): boolean {
+  const line = [self.clusterId, ...self.formerClusterIds];
+  if (line.includes(other.clusterId)) return false;
+  return other.formerClusterIds.some((id) => line.includes(id)) || awaits(other, self.address);
+}

@@ -1,0 +1,31 @@
+/**
+ * A member that has given way to another cluster notes the reason in its data directory. A service
+ * manager starts such a member again and again, and it would serve once that cluster is briefly down.
+ */
+import type { Disk, Done } from '../ports.ts';
+
+export const gaveWayFile = 'gave-way.txt';
+
+/** Returns the reason, or undefined if the member has not given way. */
+export function readGaveWay(disk: Disk): string | undefined {
+  if (!disk.list().includes(gaveWayFile)) return undefined;
+  const file = disk.open(gaveWayFile, 'read');
+  try {
+    const reason = new TextDecoder().decode(file.read(0, file.size())).trim();
+    return reason || 'this member has given way to another cluster';
+  } finally {
+    file.close();
+  }
+}
+
+export function writeGaveWay(disk: Disk, reason: string, done: Done): void {
+  const file = disk.open(gaveWayFile, 'create');
+  const finish: Done = (error) => {
+    file.close();
+    if (error === undefined) disk.syncDirectory(done);
+    else done(error);
+  };
+  file.write(0, new TextEncoder().encode(`${reason}\n`), (error) =>
+    error === undefined ? file.sync(finish) : finish(error),
+  );
+}

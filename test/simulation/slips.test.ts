@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seedsToRun } from '../support/seeds.ts';
+import { makeSlips } from './slips/operator.ts';
+
+const seeds = Array.from({ length: 25 }, (_, at) => at + 1);
+
+test('no slip of the operator makes a second store, and each member can join again', async () => {
+  const reports: Record<string, number>[] = [];
+  for (const seed of seedsToRun(seeds, 12)) {
+    const replay = `replay with: npm run sim -- --world slips --seeds 1 --from ${seed}`;
+    reports.push(
+      await makeSlips(seed).catch((cause) => Promise.reject(new Error(replay, { cause }))),
+    );
+  }
+  const missed = Object.keys(reports[0]).filter((slip) => reports.every((one) => one[slip] === 0));
+  assert.deepEqual(missed, []);
+});
