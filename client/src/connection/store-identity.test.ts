@@ -41,3 +41,14 @@ test('a client follows a second restore from an older backup, but never back to 
   assert.match(meet('first', ['original']), /belongs to cluster first/);
   assert.equal(replacements, 1);
 });
+
+test('[W-14] a client follows a restored store that was emptied, but not the old members', () => {
+  const { beat, resets } = identity();
+  beat('7', { historyId: 'first' });
+  beat('8', { historyId: 'restored', formerClusterIds: ['7'] });
+  for (const historyId of ['first', undefined])
+    assert.match(String(beat('7', { historyId })), /belongs to cluster 7/);
+  assert.match(String(beat('9', { historyId: 'other' })), /belongs to cluster 9/);
+  assert.equal(beat('7', { historyId: 'emptied' }), undefined);
+  assert.equal(resets(), 2);
+});

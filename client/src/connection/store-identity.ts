@@ -18,8 +18,8 @@ export class StoreIdentity {
   isAhead = false;
   #history: StoreHistory | undefined;
   #formerClusterIds: readonly string[] = [];
-  /** The clusters that another one has replaced for this client. */
-  readonly #left = new Set<string>();
+  /** The clusters that another one has replaced for this client, with their history ids. */
+  readonly #left = new Map<string, string | undefined>();
   readonly #epochs = new SeenEpochs();
   /** The revision up to which the connection has told the epochs. */
   epochsUntil = 0;
@@ -44,29 +44,27 @@ export class StoreIdentity {
     epochsUntil,
     revision,
   }: HeartbeatParams): string | undefined {
+    this.#history ??= { clusterId };
     const known = this.#history;
-    const isOtherCluster = known !== undefined && known.clusterId !== clusterId;
+    const isOtherCluster = known.clusterId !== clusterId;
     // A second restore from an older backup has only an ancestor in common with the first.
     const isRelated = (id: string): boolean =>
-      id === known?.clusterId ||
-      (this.#formerClusterIds.includes(id) && !this.#left.has(clusterId));
-    if (isOtherCluster && !formerClusterIds.some(isRelated)) {
+      id === known.clusterId || (this.#formerClusterIds.includes(id) && !this.#left.has(clusterId));
+    // A restored store that loses its data has the first cluster id again, with a new history.
+    const isEmptied = historyId && (this.#left.get(clusterId) ?? historyId) !== historyId;
+    if (isOtherCluster && !isEmptied && !formerClusterIds.some(isRelated)) {
       return `it belongs to cluster ${clusterId}, but this client to cluster ${known.clusterId}`;
     }
     this.#formerClusterIds = formerClusterIds;
-    if (mayBeReplaced) {
-      this.#history ??= { clusterId };
-      return undefined;
-    }
+    if (mayBeReplaced) return undefined;
     // A member without a leader may have been left behind by its cluster.
-    const isComparable = known?.historyId !== undefined && historyId !== undefined && hasLeader;
+    const isComparable = known.historyId !== undefined && historyId !== undefined && hasLeader;
     const isSetBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
     if (epochs ?? this.epochsUntil) this.epochsUntil = epochsUntil ?? Infinity;
     if (isSetBack || isOtherCluster || (isComparable && known.historyId !== historyId)) {
       this.#replace({ clusterId, historyId });
     } else {
-      this.#history ??= { clusterId };
-      this.#history.historyId ??= historyId;
+      known.historyId ??= historyId;
     }
     this.#witness(revision);
     this.isAhead = revision < this.seenRevision;
@@ -104,7 +102,7 @@ export class StoreIdentity {
   }
 
   #replace(history: StoreHistory): void {
-    if (this.#history) this.#left.add(this.#history.clusterId);
+    if (this.#history) this.#left.set(this.#history.clusterId, this.#history.historyId);
     this.#history = history;
     this.seenRevision = this.#epochs.revision = 0;
     this.#onReplaced();
