@@ -475,6 +475,16 @@ describe('metrics of a simulated cluster', () => {
       },
     },
   );
+
+  test('the corrupt member does not serve after its alarm was cleared', () => {
+    const { member } = other;
+    cluster.time.advance(500);
+    assert.equal(member?.isCorrupt, true);
+    cluster.leader?.member?.propose({ type: 'clearAlarm', memberId: '', alarm: '' }, () => {});
+    const until = cluster.time.now + 5_000;
+    while (member.machine.alarms.has('corrupt') && cluster.time.now < until) cluster.step();
+    assert.deepEqual([member.machine.alarms.has('corrupt'), member.isCorrupt], [false, true]);
+  });
 });
 
 test('every metric has a test, and every tested metric exists', () => {

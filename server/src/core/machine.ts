@@ -407,7 +407,7 @@ export class Machine {
   }
 
   #hashReport(report: Extract<Command, { type: 'hashReport' }>): void {
-    const members = this.#reporters();
+    const members = this.reporters();
     const differing = this.hashCheck.report(report, members);
     for (const memberId of differing) {
       if (this.alarms.raise({ memberId, alarm: 'corrupt' })) this.counts.hashMismatches++;
@@ -416,7 +416,7 @@ export class Machine {
   }
 
   /** Only members that have started can report a hash. */
-  #reporters(): string[] {
+  reporters(): string[] {
     const started = this.members
       .list()
       .filter(({ name }) => name !== '' || this.#clusterVersion < promotionsSince);

@@ -56,6 +56,16 @@ export class HashCheck {
     return hashes.size === 1 && members.every((memberId) => this.#reports.has(memberId));
   }
 
+  /** Returns whether a majority has another hash than the member; undefined while that is open. */
+  isOutvoted(memberId: MemberId, memberCount: number): boolean | undefined {
+    const own = this.#reports.get(memberId);
+    const hashes = [...this.#reports.values()].map(({ hash }) => hash);
+    const common = hashes.find(
+      (hash) => hashes.filter((one) => one === hash).length * 2 > memberCount,
+    );
+    return own === undefined || common === undefined ? undefined : own.hash !== common;
+  }
+
   view(): HashCheckView {
     const reports = [...this.#reports.values()].sort((left, right) =>
       left.memberId < right.memberId ? -1 : 1,

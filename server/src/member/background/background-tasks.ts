@@ -54,6 +54,8 @@ export class BackgroundTasks {
   /** When this member last offered its leadership because of a full disk. */
   #offeredAtTick = -Infinity;
   #wasCorrupt = false;
+  /** The result of the latest decided hash check. Clearing the alarm does not repair the data. */
+  #isOutvoted = false;
   #alarms: readonly Alarm[];
   #clusterVersion: number;
   #auth: AuthState;
@@ -197,7 +199,15 @@ export class BackgroundTasks {
 
   checkAlarms(): void {
     this.#reportAlarms(this.#events.machine().alarms.list());
-    const corrupt = this.#events.machine().alarms.hasFor(this.#options.memberId, 'corrupt');
+    const machine = this.#events.machine();
+    const { alarms, hashCheck } = machine;
+    const { memberId } = this.#options;
+    const isAlarmed = alarms.hasFor(memberId, 'corrupt');
+    if (isAlarmed || this.#isOutvoted) {
+      this.#isOutvoted =
+        hashCheck.isOutvoted(memberId, machine.reporters().length) ?? this.#isOutvoted;
+    }
+    const corrupt = isAlarmed || this.#isOutvoted;
     if (corrupt && !this.#wasCorrupt) this.#events.corrupt();
     this.#wasCorrupt = corrupt;
   }
