@@ -6,6 +6,7 @@ import {
   rmSync,
   statfsSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,12 +20,14 @@ const others = ['lockstep-mine.snap', 'notes.txt'];
 const old = ['lockstep-2026-01-01T00-00-00Z.snap', 'lockstep-2026-01-02T00-00-00Z.snap'];
 
 async function prepared(t: TestContext) {
-  const { apis, store } = await openApis(t);
+  const open = await openApis(t);
+  const { apis, store } = open;
   const into = mkdtempSync(join(tmpdir(), 'lockstep-schedule-'));
   t.after(() => rmSync(into, { recursive: true, force: true }));
   for (const name of [...old, ...others]) writeFileSync(join(into, name), '');
   const schedule = ['snapshot', 'schedule', into, '--endpoints', apis.address];
-  return { store, into, schedule };
+  const counts = async () => /^lockstep_last_backup/m.test((await http(open, '/metrics')).text);
+  return { counts, store, into, schedule };
 }
 
 test('snapshot schedule --once saves a backup and deletes the oldest of its own files', async (t) => {
@@ -99,4 +102,44 @@ test('snapshot schedule saves backups until it is stopped', async (t) => {
   await running.seen(`Deleted ${join(into, first)}`);
   running.stop('SIGTERM');
   assert.equal((await running.done).exitCode, 0);
+});
+
+test('[W-56] the member counts a backup only when its file is safe', async (t) => {
+  const { store, counts, schedule } = await prepared(t);
+  const whole = await backupOf(store);
+  store.snapshots.parts = [whole.subarray(0, -1)];
+  assert.deepEqual(
+    [(await lockstep([...schedule, '--once'])).exitCode, await counts()],
+    [1, false],
+  );
+  store.snapshots.parts = [whole];
+  assert.deepEqual([(await lockstep([...schedule, '--once'])).stderr, await counts()], ['', true]);
+});
+
+test('snapshot schedule frees a full disk first, but keeps the newest intact backup', async (t) => {
+  const { store, into, schedule } = await prepared(t);
+  const whole = await backupOf(store);
+  writeFileSync(join(into, old[0]), whole);
+  const { bavail, bsize } = statfsSync(into);
+  truncateSync(join(into, old[1]), 2 * bavail * bsize);
+  store.snapshots.parts = [whole.subarray(0, -1)];
+  const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
+  assert.match(stderr, /deleted 1 old backup first.*not a complete snapshot/s);
+  assert.deepEqual(readdirSync(into).sort(), [old[0], ...others]);
+});
+
+test('snapshot schedule removes the temporary file of a killed run, and no other', async (t) => {
+  const { into, schedule } = await prepared(t);
+  const [killed, running, foreign] = [...old, others[0]].map(
+    (name) => `${name}.0123456789abcdef.part`,
+  );
+  for (const name of [killed, running, foreign]) writeFileSync(join(into, name), '');
+  for (const name of [killed, foreign]) utimesSync(join(into, name), 0, 0);
+  await lockstep([...schedule, '--once']);
+  assert.deepEqual(
+    readdirSync(into)
+      .filter((name) => name.endsWith('.part'))
+      .sort(),
+    [running, foreign],
+  );
 });

@@ -178,6 +178,7 @@ const methods: {
   'maintenance.hash': {},
   'maintenance.hashKv': { revision: optional('count') },
   'maintenance.defragment': {},
+  'maintenance.confirmSnapshot': {},
   'maintenance.erase': selector,
   'auth.status': {},
   'auth.enable': {},

@@ -32,6 +32,7 @@ import type {
   HashKvParams,
   HashKvResult,
   HashResult,
+  Header,
   KeySelector,
   LeaseGrantParams,
   LeaseGrantResult,
@@ -133,6 +134,10 @@ export interface Methods {
   'maintenance.hashKv': { params: HashKvParams; result: HashKvResult };
   'maintenance.defragment': { params: Record<string, never>; result: DefragmentResult };
   'maintenance.erase': { params: KeySelector; result: EraseResult };
+  'maintenance.confirmSnapshot': {
+    params: Record<string, never>;
+    result: { readonly header: Header };
+  };
   'auth.status': { params: Record<string, never>; result: AuthStatusResult };
   'auth.enable': { params: Record<string, never>; result: AuthChangeResult };
   'auth.disable': { params: Record<string, never>; result: AuthChangeResult };

@@ -80,6 +80,11 @@ export class Maintenance {
     return fetchSnapshot(this.#wire, endpoint ?? this.#client.endpoint ?? '', options);
   }
 
+  /** Reports that the file of a snapshot with `confirms` is safe. */
+  async confirmSnapshot(options: CallOptions = {}): Promise<void> {
+    await this.#call('maintenance.confirmSnapshot', {}, options);
+  }
+
   /** Transfers leadership to another voter. The client may be connected to any member. */
   async moveLeader(targetId: MemberId, options: CallOptions = {}): Promise<void> {
     const { leaderId, isLeader } = await this.status(undefined, options);

@@ -18,6 +18,8 @@ import {
 export interface SnapshotOptions extends CallOptions {
   /** Read the member's local state, which may be stale; works without a quorum. */
   readonly serializable?: boolean | undefined;
+  /** The metrics count the backup only after `confirmSnapshot()`, and not when it was sent. */
+  readonly confirms?: boolean | undefined;
 }
 
 /**
@@ -34,14 +36,16 @@ const silenceMsMax = 30_000;
 export async function fetchSnapshot(
   wire: Wire,
   endpoint: string,
-  { serializable = false, signal, timeoutMs = wire.callTimeoutMs }: SnapshotOptions,
+  options: SnapshotOptions,
 ): Promise<Snapshot> {
+  const { serializable, confirms, signal, timeoutMs = wire.callTimeoutMs } = options;
   signal?.throwIfAborted();
   const { clock } = wire;
   const [tls, auth] = await Promise.all([wire.tls(), wire.auth()]);
   const socketUrl = endpointUrl(wire.endpointOf(endpoint), tls !== undefined);
   const url = new URL('snapshot', socketUrl.replace(/^ws/, 'http'));
   if (serializable) url.search = 'serializable=true';
+  if (confirms) url.searchParams.set('confirms', 'true');
   const giveUp = new AbortController();
   const forget = onAbort(signal, () => giveUp.abort());
   const cancel = clock.after(timeoutMs, () => giveUp.abort());
@@ -57,7 +61,11 @@ export async function fetchSnapshot(
   } catch (error) {
     forget();
     signal?.throwIfAborted();
-    if (error instanceof LockstepError) throw error;
+    if (error instanceof LockstepError) {
+      if (!confirms || error.code !== 'invalid_params') throw error;
+      // Members up to version 1.1 refuse the option.
+      return fetchSnapshot(wire, endpoint, { ...options, confirms: false });
+    }
     if (giveUp.signal.aborted) {
       throw new DeadlineError(`${endpoint} did not start a snapshot within ${timeoutMs} ms`);
     }

@@ -154,6 +154,11 @@ export interface ReadOptions {
   readonly minRevision: number;
 }
 
+export interface BackupOptions extends ReadOptions {
+  /** The caller will call `maintenance.confirmSnapshot` when the file is safe. */
+  readonly confirms?: boolean | undefined;
+}
+
 export type Stamped<Reply> = Reply & { readonly stamp: Stamp };
 
 export interface CompactRequest {
@@ -277,6 +282,8 @@ export interface StoreMethods {
   'maintenance.defragment': { request: object; reply: object };
   /** Removes the earlier values of keys. `index` is that of its log entry. @throws TableError `cluster_too_old`. */
   'maintenance.erase': { request: KeyRange; reply: { readonly index: number } };
+  /** Changes nothing in the store: the service notes the time. */
+  'maintenance.confirmSnapshot': { request: object; reply: object };
   'auth.status': {
     request: object;
     reply: { readonly enabled: boolean; readonly revision: number };
@@ -426,7 +433,7 @@ export interface Store {
    * @param format by default Lockstep's own; `etcd` for the database file of an etcd.
    * @throws TableError `too_many_requests`.
    */
-  snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream>;
+  snapshot(options: BackupOptions, format?: 'etcd'): Promise<SnapshotStream>;
   openWatchStream(sink: WatchSink): WatchStream;
   /** Finds the standing of a queue entry in the applied state of this member. */
   standing(place: Place): Promise<Stamped<Standing>>;

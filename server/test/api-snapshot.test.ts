@@ -28,7 +28,10 @@ test('[W-56] without a leader only a serializable snapshot succeeds', async (t) 
   assert.deepEqual([refused.status, refused.json.error.data.code], [503, 'no_leader']);
   assert.equal((await http(apis, '/v1/snapshot?serializable=true')).text, 'onetwothree');
   const other = await http(apis, '/v1/snapshot?serial');
-  assert.match(other.json.error.message, /\/v1\/snapshot accepts one option: serializable=true/);
+  assert.match(
+    other.json.error.message,
+    /\/v1\/snapshot accepts serializable=true and confirms=true/,
+  );
   assert.equal((await http(apis, '/v1/snapshot', { method: 'POST' })).headers.allow, 'GET, HEAD');
 });
 

@@ -43,6 +43,7 @@ const everyCall: { readonly [Name in UnaryMethodName]: object } = {
   'maintenance.hash': {},
   'maintenance.hashKv': {},
   'maintenance.defragment': {},
+  'maintenance.confirmSnapshot': {},
   'maintenance.erase': { key: 'a' },
   'auth.status': {},
   'auth.enable': {},
@@ -102,6 +103,7 @@ describe('[W-100] while auth is enabled', () => {
       'maintenance.hash',
       'maintenance.hashKv',
       'maintenance.defragment',
+      'maintenance.confirmSnapshot',
       'maintenance.erase',
       ...methods.filter(
         (method) => method.startsWith('auth.') && !['auth.status', 'auth.login'].includes(method),
@@ -335,7 +337,11 @@ describe('[W-103] a permission that is revoked during a call', () => {
         run: (rig: AuthRig, caller: Caller) =>
           rig.api.call(method, everyCall[method] as never, { caller }),
       })),
-      { calls: 1, run: (rig: AuthRig, caller: Caller) => rig.service.snapshot(caller, false) },
+      {
+        calls: 1,
+        run: (rig: AuthRig, caller: Caller) =>
+          rig.service.snapshot(caller, { serializable: false }),
+      },
     ]) {
       const rig = new AuthRig().user('ada').enforce();
       rig.store.changeRights({ action: 'userGrantRole', name: 'ada', role: 'root' });

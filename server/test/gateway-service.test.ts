@@ -23,7 +23,7 @@ test('a gateway sends each request, snapshot and watch as the user of its caller
   const { calls, service, api } = gateway();
   await api.call('kv.range', { key: 'a' }, { caller: ada });
   await api.call('kv.range', { key: 'a' }, { caller: anyone });
-  (await service.snapshot(ada, false)).close();
+  (await service.snapshot(ada, { serializable: false })).close();
   const watches = service.openWatches({ ready: () => true } as WatchSink);
   const ranges: WatchRequest['ranges'] = [{ key: 'a' as ByteString, rangeEnd: '' as ByteString }];
   const request = { ranges, startRevision: 0 } as WatchRequest;

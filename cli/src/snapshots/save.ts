@@ -3,6 +3,7 @@ import { constants, statSync } from 'node:fs';
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance, UnavailableError } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal/base';
 import { type Context, warn, withClient } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 
@@ -20,7 +21,7 @@ export function savedLine({ file, revision, bytes, endpoint, hash }: SavedSnapsh
   return `Saved revision ${revision} of the member at ${endpoint} as ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}`;
 }
 
-interface SaveOptions {
+export interface SaveOptions {
   readonly force?: boolean;
   readonly serializable?: boolean;
   readonly signal: AbortSignal;
@@ -28,6 +29,8 @@ interface SaveOptions {
 
 /** The member has begun to send a snapshot, but not finished. */
 class BrokenTransfer extends Error {}
+
+export class NoRoomError extends Error {}
 
 const attemptsMax = 3;
 
@@ -45,6 +48,22 @@ export async function saveSnapshot(
       warn(context.io, `${error.message}${attempt < attemptsMax ? '; starting again' : ''}`);
       if (attempt === attemptsMax) throw error.cause;
     }
+  }
+}
+
+/** Tells the member that the file is safe. A failure is only a warning, because the backup exists. */
+export async function confirmSaved(context: Context, { endpoint }: SavedSnapshot): Promise<void> {
+  try {
+    await withClient(context, (client) => new Maintenance(client).confirmSnapshot(), {
+      endpoints: [endpoint],
+    });
+  } catch (error) {
+    // An older member has counted the backup when it sent it.
+    if (codeOf(error) === 'unknown_method') return;
+    warn(
+      context.io,
+      `the backup is saved, but missing in the metrics of ${endpoint}: ${messageOf(error)}`,
+    );
   }
 }
 
@@ -67,10 +86,18 @@ async function saveOnce(
     throw writeFailure(file, error);
   });
   try {
-    await removeStaleFiles(file, (await handle.stat()).mtimeMs);
+    await removeStaleFiles(
+      dirname(file),
+      (name) => name === basename(file),
+      (await handle.stat()).mtimeMs,
+    );
     const decoder = new BackupDecoder(file);
     const saved = await withClient(context, async (client) => {
-      const snapshot = await new Maintenance(client).snapshot(undefined, { serializable, signal });
+      const snapshot = await new Maintenance(client).snapshot(undefined, {
+        serializable,
+        signal,
+        confirms: true,
+      });
       let bytes = 0;
       const endpoint = client.endpoint ?? '';
       try {
@@ -105,14 +132,20 @@ async function saveOnce(
 /** Older temporary files cannot belong to a running save, which fails after 30 s without data. */
 const staleMs = 10 * 60_000;
 
-/** Removes temporary files of killed saves. @param now the time by the clock of the file system. */
-async function removeStaleFiles(file: string, now: number): Promise<void> {
-  const directory = dirname(resolve(file));
-  const begin = `${basename(file)}.`;
+/**
+ * Removes temporary files of killed saves.
+ * @param isOwn tests the name that the file would have got.
+ */
+export async function removeStaleFiles(
+  directory: string,
+  isOwn: (name: string) => boolean,
+  now: number,
+): Promise<void> {
   // The cleanup must not make the save fail.
   const names = await readdir(directory).catch(() => []);
   for (const name of names) {
-    if (!name.startsWith(begin) || !/^[0-9a-f]{16}\.part$/.test(name.slice(begin.length))) continue;
+    const [, finalName] = /^(.*)\.[0-9a-f]{16}\.part$/.exec(name) ?? [];
+    if (finalName === undefined || !isOwn(finalName)) continue;
     const path = join(directory, name);
     const age = now - (await stat(path).catch(() => ({ mtimeMs: now }))).mtimeMs;
     if (age > staleMs) await rm(path, { force: true }).catch(() => {});
@@ -143,7 +176,8 @@ async function moveInto(temporary: string, file: string, force: boolean): Promis
 /** Adds the name of the file to errors of the system. */
 function writeFailure(file: string, error: unknown): unknown {
   if (!(error instanceof Error) || !('syscall' in error)) return error;
-  return new Error(`cannot write the snapshot ${file}: ${error.message}`, { cause: error });
+  const Failure = ['ENOSPC', 'EDQUOT'].includes(String(codeOf(error))) ? NoRoomError : Error;
+  return new Failure(`cannot write the snapshot ${file}: ${error.message}`, { cause: error });
 }
 
 function alreadyExists(file: string): Error {

@@ -1,12 +1,21 @@
 import { createReadStream } from 'node:fs';
-import { access, constants, readdir, rm, stat, statfs } from 'node:fs/promises';
+import { access, constants, rm, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pRetry from 'p-retry';
 import { answerAlive } from '../shell/alive.ts';
-import { type Context, exitCodes, show, warn, withPassword } from '../shell/index.ts';
+import { type Context, counted, exitCodes, show, warn, withPassword } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
-import { type SavedSnapshot, savedLine, saveSnapshot } from './save.ts';
+import { deleteOld, ownFiles, ownName } from './retention.ts';
+import {
+  confirmSaved,
+  NoRoomError,
+  removeStaleFiles,
+  type SavedSnapshot,
+  type SaveOptions,
+  savedLine,
+  saveSnapshot,
+} from './save.ts';
 
 interface BackupSchedule {
   readonly directory: string;
@@ -15,11 +24,6 @@ interface BackupSchedule {
   readonly once: boolean;
   readonly serializable: boolean;
 }
-
-/** The size of a whole backup is a multiple of this. */
-const blockBytes = 512;
-
-const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
 
 /** The wait after a failed backup, which doubles up to an hour. */
 const retryWaits = { retries: Infinity, minTimeout: 60_000, maxTimeout: 3_600_000 };
@@ -38,11 +42,10 @@ export async function saveOnSchedule(
   try {
     const loggedIn = { ...context, auth: await withPassword(io, context.auth) };
     const backup = async (): Promise<void> => {
-      await checkRoom(directory);
-      const saved = await saveVerified(loggedIn, directory, { serializable, signal });
-      const deleted = await deleteOld(directory, keep, saved.file, (sentence) =>
-        warn(io, sentence),
-      );
+      const { saved, deleted } = await saveAndPrune(loggedIn, directory, keep, {
+        serializable,
+        signal,
+      });
       const text = [savedLine(saved), ...deleted.map((file) => `Deleted ${file}`)];
       await show(context, { json: { ...saved, deleted }, text });
     };
@@ -71,14 +74,43 @@ export async function saveOnSchedule(
   }
 }
 
-/** A member counts a backup when it has sent it, so one that cannot fit must not be requested: the alert would stay silent. */
+/** Old backups are deleted after the new one is safe, or before if the disk has no room for it. */
+async function saveAndPrune(
+  context: Context,
+  directory: string,
+  keep: number,
+  options: SaveOptions,
+): Promise<{ readonly saved: SavedSnapshot; readonly deleted: readonly string[] }> {
+  const note = (sentence: string): void => warn(context.io, sentence);
+  const deleted: string[] = [];
+  await removeStaleFiles(directory, (name) => ownName.test(name), Date.now());
+  const saved = await saveVerified(context, directory, options).catch(async (error: unknown) => {
+    const whole = error instanceof NoRoomError ? await newestWhole(directory) : undefined;
+    if (whole !== undefined) deleted.push(...(await deleteOld(directory, keep - 1, whole, note)));
+    if (deleted.length === 0) throw error;
+    note(`deleted ${counted(deleted.length, 'old backup')} first, because the disk is full`);
+    return saveVerified(context, directory, options);
+  });
+  await confirmSaved(context, saved);
+  deleted.push(...(await deleteOld(directory, keep, saved.file, note)));
+  return { saved, deleted };
+}
+
+async function newestWhole(directory: string): Promise<string | undefined> {
+  for (const file of (await ownFiles(directory)).reverse()) {
+    if ((await hashOf(file).catch(() => undefined)) !== undefined) return file;
+  }
+  return undefined;
+}
+
+/** Avoids a transfer that cannot succeed, and that a member of version 1.1 would count as a backup. */
 async function checkRoom(directory: string): Promise<void> {
   const newest = (await ownFiles(directory)).at(-1);
-  const needed = newest === undefined ? 1 : (await stat(join(directory, newest))).size;
+  const needed = newest === undefined ? 1 : (await stat(newest)).size;
   const { bavail, bsize, blocks } = await statfs(directory);
   // Some network file systems report no size.
   if (blocks === 0 || bavail * bsize >= needed) return;
-  throw new Error(
+  throw new NoRoomError(
     `${directory} has room for ${byteCount(bavail * bsize)}, which is not enough for a backup`,
   );
 }
@@ -86,8 +118,9 @@ async function checkRoom(directory: string): Promise<void> {
 async function saveVerified(
   context: Context,
   directory: string,
-  options: { readonly serializable?: boolean; readonly signal: AbortSignal },
+  options: SaveOptions,
 ): Promise<SavedSnapshot> {
+  await checkRoom(directory);
   const time = new Date()
     .toISOString()
     .replace(/\.\d+Z$/, 'Z')
@@ -102,59 +135,25 @@ async function saveVerified(
   }
 }
 
-/** Reads the file again. @throws Error if it differs from what the member sent. */
-async function verify({ file, hash }: SavedSnapshot): Promise<void> {
+/** @throws BackupError if the file is damaged. */
+async function hashOf(file: string): Promise<number> {
   const { BackupDecoder } = await import('@lockstep/server/backup');
   const decoder = new BackupDecoder(file);
   for await (const piece of createReadStream(file)) decoder.push(piece);
   decoder.finish();
-  if (decoder.hash === hash) return;
-  const hashes = `${hexHash(decoder.hash)} instead of ${hexHash(hash)}`;
+  return decoder.hash;
+}
+
+/** Reads the file again. @throws Error if it differs from what the member sent. */
+async function verify({ file, hash }: SavedSnapshot): Promise<void> {
+  const found = await hashOf(file);
+  if (found === hash) return;
+  const hashes = `${hexHash(found)} instead of ${hexHash(hash)}`;
   throw new Error(`${file} has the hash ${hashes}; check the disk`);
 }
 
-/** Keeps the new backup, whatever the clock says, and the newest whole ones of the others. Returns the deleted files. */
-async function deleteOld(
-  directory: string,
-  keep: number,
-  saved: string,
-  note: (sentence: string) => void,
-): Promise<string[]> {
-  const others = (await ownFiles(directory))
-    .filter((name) => name !== basename(saved))
-    .map((name) => join(directory, name));
-  const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
-  const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
-  // A name from the future says nothing about the age of its file.
-  const goesFirst = (file: string): number =>
-    Number(file > saved) + 2 * Number(cutOff.includes(file));
-  const old = others
-    .toSorted((one, other) => goesFirst(other) - goesFirst(one))
-    .slice(0, Math.max(0, others.length - keep + 1));
-  const { continues, lineageOf } = await (await import('@lockstep/server/internal')).loadLineage();
-  const own = await lineageOf(saved);
-  const deleted: string[] = [];
-  for (const file of old) {
-    const theirs = await lineageOf(file);
-    if (theirs === undefined || (own !== undefined && continues(own, theirs))) {
-      await rm(file, { force: true });
-      deleted.push(file);
-      if (cutOff.includes(file)) note(`${file} was cut off`);
-    } else
-      note(
-        `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
-      );
-  }
-  return deleted;
-}
-
-/** Returns the names of the backups of this command, the oldest first. */
-async function ownFiles(directory: string): Promise<string[]> {
-  return (await readdir(directory)).filter((name) => ownName.test(name)).sort();
-}
-
-function timeOf(name: string): number {
-  return Date.parse(name.replace(ownName, '$1:$2:$3'));
+function timeOf(file: string): number {
+  return Date.parse(basename(file).replace(ownName, '$1:$2:$3'));
 }
 
 /** Node's timers fire at once for a delay of more than 24 days. */

@@ -1,4 +1,4 @@
-import { durationMs, group, verb, wholeNumber } from '../shell/index.ts';
+import { durationMs, group, verb, wholeNumber, withPassword } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 import { restore } from './restore.ts';
 
@@ -23,13 +23,15 @@ export const snapshot = group({
       },
       examples: 'lockstep snapshot save backup.snap --force',
       async run(context, { file, ...options }) {
-        const { savedLine, saveSnapshot } = await import('./save.ts');
+        const { confirmSaved, savedLine, saveSnapshot } = await import('./save.ts');
         const stop = new AbortController();
         const release = context.io.onStop(() =>
           stop.abort(new Error('interrupted; no file was written')),
         );
         try {
-          const saved = await saveSnapshot(context, file, { ...options, signal: stop.signal });
+          const loggedIn = { ...context, auth: await withPassword(context.io, context.auth) };
+          const saved = await saveSnapshot(loggedIn, file, { ...options, signal: stop.signal });
+          await confirmSaved(loggedIn, saved);
           return { json: saved, text: [savedLine(saved)] };
         } finally {
           release();
@@ -41,7 +43,7 @@ export const snapshot = group({
       summary: 'save and verify backups at intervals',
       description:
         'Saves a backup at intervals until it is stopped, reads each file again to verify it, ' +
-        'and then deletes the oldest ones. A failed backup is repeated, and deletes nothing.',
+        'and then deletes the oldest ones; on a full disk, these go first. A failed backup is repeated.',
       options: {
         '--every <duration>': { help: 'interval between backups, such as 6h', default: '1d' },
         '--keep <count>': { help: 'number of backups to keep', default: '7' },

@@ -1,6 +1,7 @@
 /** Tells whether one backup has all writes of another, from the first bytes of both. */
 import { createReadStream } from 'node:fs';
 import { SeenEpochs } from '@lockstep/client/protocol';
+import { epochsMax } from '../core/cluster/history.ts';
 import { Machine } from '../core/machine.ts';
 import { MachineRestorer } from '../core/machine-restorer.ts';
 import type { History } from '../core/model.ts';
@@ -36,14 +37,25 @@ export async function lineageOf(file: string): Promise<Lineage | undefined> {
   return { clusterId: header.clusterId, revision, history: machine.history };
 }
 
-/** Returns false if the store was replaced or set back in between, or if that cannot be told. */
-export function continues(newer: Lineage, older: Lineage): boolean {
+/**
+ * - `continues`: the newer backup has all writes of the older one.
+ * - `distant`: nothing contradicts that, but too many elections lie between them to prove it.
+ * - `setBack`: the store has lost writes of the older backup.
+ * - `foreign`: they are of different stores.
+ */
+export type Relation = 'continues' | 'distant' | 'setBack' | 'foreign';
+
+export function relationOf(newer: Lineage, older: Lineage): Relation {
   const { id, epochs } = older.history;
-  if (newer.clusterId !== older.clusterId || newer.revision < older.revision) return false;
   // A new cluster has no id at first.
-  if (id !== '' && id !== newer.history.id) return false;
+  if (newer.clusterId !== older.clusterId || (id !== '' && id !== newer.history.id))
+    return 'foreign';
+  if (newer.revision < older.revision) return 'setBack';
   const seen = new SeenEpochs();
   seen.continueWith(epochs);
   seen.revision = older.revision;
-  return seen.continueWith(newer.history.epochs);
+  const later = newer.history.epochs;
+  if (seen.continueWith(later)) return 'continues';
+  const beginsAfter = later.every(({ revision }) => revision > older.revision);
+  return later.length === epochsMax && beginsAfter ? 'distant' : 'setBack';
 }

@@ -96,6 +96,8 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
     const hashRevision = reply.hashRevision || request.revision || reply.stamp.revision;
     return { ...reply, hashRevision };
   },
+  'maintenance.confirmSnapshot': () =>
+    Promise.reject(new TableError('unsupported', 'an etcd does not count backups')),
   'maintenance.erase': () =>
     Promise.reject(
       new TableError('unsupported', 'an etcd cannot erase single keys: compact and defragment it'),

@@ -15,8 +15,8 @@ import type { UpstreamUser } from '../service/caller.ts';
 import type { RequestLimits } from '../service/checks.ts';
 import type { AnswerRoom } from '../service/service.ts';
 import type {
+  BackupOptions,
   MemberChanged,
-  ReadOptions,
   ReplyOf,
   RequestOf,
   RunOptions,
@@ -220,10 +220,10 @@ export class UpstreamStore implements GatewayStore, UserStore {
     });
   }
 
-  async snapshot({ serializable }: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
+  async snapshot(options: BackupOptions, format?: 'etcd'): Promise<SnapshotStream> {
     const { cluster, lockstep } = this.#shared;
     if (format === undefined && lockstep !== undefined) {
-      return lockstep.snapshot(serializable, this.#user, cluster.stamp.term);
+      return lockstep.snapshot(options, this.#user, cluster.stamp.term);
     }
     if (format === undefined) {
       const sentence =

@@ -223,6 +223,7 @@ export class MemberStore implements Store {
       this.#member.wakeUp();
       return { stamp: this.stamp() };
     },
+    'maintenance.confirmSnapshot': async () => ({ stamp: this.stamp() }),
     'maintenance.erase': async (range, options) => {
       await this.#readable();
       if (this.#member.machine.clusterVersion < erasureSince)

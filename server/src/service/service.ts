@@ -10,6 +10,7 @@ import {
 import type { Place, Standing } from '../core/standing.ts';
 import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
 import type {
+  BackupOptions,
   ReplyOf,
   RequestOf,
   RunOptions,
@@ -141,10 +142,14 @@ export abstract class Service {
   }
 
   /** Returns a backup of the whole state, which is created while the stream is read. */
-  snapshot(caller: Caller, serializable: boolean, format?: 'etcd'): Promise<SnapshotStream> {
+  snapshot(
+    caller: Caller,
+    options: Omit<BackupOptions, 'minRevision'>,
+    format?: 'etcd',
+  ): Promise<SnapshotStream> {
     const name = 'maintenance.snapshot';
     return this.requests.run(name, () =>
-      this.storeFor(name, caller).snapshot({ serializable, minRevision: 0 }, format),
+      this.storeFor(name, caller).snapshot({ ...options, minRevision: 0 }, format),
     );
   }
 
@@ -199,7 +204,7 @@ export abstract class Service {
     await this.#store.confirmLeadership();
   }
 
-  /** Must be called when a client has received a whole backup. */
+  /** Must be called when a client has received a whole backup, or has confirmed one. */
   backupSent(): void {
     this.#backupSentAtMs = this.wallMs();
   }

@@ -123,6 +123,7 @@ export const rules: { readonly [Name in StoreMethod]: Rule<Name> } = {
   'maintenance.hash': { kind: 'read', authorise: requireAdministrator },
   'maintenance.hashKv': { kind: 'read', authorise: requireAdministrator },
   'maintenance.defragment': { kind: 'once', authorise: requireAdministrator },
+  'maintenance.confirmSnapshot': { kind: 'read', authorise: requireAdministrator },
   'maintenance.erase': { kind: 'change', check: checkKey, authorise: requireAdministrator },
   'auth.status': { kind: 'once', authorise: anyCaller },
   'auth.enable': { kind: 'change', authorise: requireAdministrator, prepare: withSecret },

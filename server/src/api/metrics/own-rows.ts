@@ -45,7 +45,7 @@ export const ownRows: readonly Row[] = [
   {
     name: 'lockstep_last_backup_timestamp_seconds',
     type: 'gauge',
-    help: 'When this member last sent a complete backup, in seconds since 1970; absent before the first.',
+    help: 'When this member last learned of a saved backup, or sent one to a tool that does not confirm it, in seconds since 1970; absent before the first.',
     read: ({ service: { backupSentAtMs: ms } }) => (ms === undefined ? [] : ms / 1000),
   },
   {

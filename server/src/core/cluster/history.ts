@@ -13,7 +13,7 @@ export function restoredHistory(clusterId: string, { formerClusterIds }: History
 }
 
 /** A client that has missed more elections begins anew. */
-const epochsMax = 32;
+export const epochsMax = 32;
 
 /** Returns the history after an entry of a term has begun. @param revision the one that the next write gets. */
 export function withTerm(history: History, term: number, revision: number): History {

@@ -15,7 +15,7 @@ import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { AnswerRoom } from '../../service/service.ts';
-import type { History, SnapshotStream } from '../../store.ts';
+import type { BackupOptions, History, SnapshotStream } from '../../store.ts';
 import { tokenOf } from '../tokens.ts';
 import { behindGateway, errorOf } from './answers.ts';
 import { MemberConnection } from './member-connection.ts';
@@ -125,11 +125,11 @@ export class LockstepMembers {
 
   /** @throws TableError (rejects) like {@link call}. */
   async snapshot(
-    serializable: boolean,
+    { serializable, confirms }: BackupOptions,
     user: UpstreamUser | undefined,
     term: number,
   ): Promise<SnapshotStream> {
-    const path = `/v1/snapshot${serializable ? '?serializable=true' : ''}`;
+    const path = `/v1/snapshot?serializable=${serializable}${confirms ? '&confirms=true' : ''}`;
     const headers = authorization(tokenOf(user, this.#options.tls));
     const response = await this.#atMember(
       ({ url }, started) =>

@@ -105,6 +105,7 @@ export const samples: Samples = {
   'maintenance.hash': [{}],
   'maintenance.hashKv': [{}, { revision: 1 }],
   'maintenance.defragment': [{}],
+  'maintenance.confirmSnapshot': [{}],
   'maintenance.erase': [{ key: 'a', rangeEnd: 'b' }, { prefix: 'a' }, { fromKey: 'z' }],
   'auth.status': [{}],
   'auth.enable': [{}],

@@ -194,10 +194,10 @@ export class HttpApi {
     target: Target,
   ): Promise<void> {
     requireGet(request, response);
-    const serializable = isSerializable(target.query, '/v1/snapshot');
+    const query = snapshotQuery(target.query);
     const headOnly = request.method === 'HEAD';
     const caller = await this.#callerOf(request);
-    const options = { serializable, headOnly, caller };
+    const options = { query, headOnly, caller };
     await sendSnapshot(this.#service, response, options);
   }
 
@@ -248,10 +248,21 @@ function requirePost(request: IncomingMessage, response: ServerResponse, sentenc
   throw new TableError('method_not_allowed', sentence);
 }
 
-function isSerializable(query: string, path: string): boolean {
-  if (query === '' || query === 'serializable=false') return false;
-  if (query === 'serializable' || query === 'serializable=true') return true;
-  throw new TableError('invalid_params', `${path} accepts one option: serializable=true`);
+type SnapshotQuery = Record<'serializable' | 'confirms', boolean>;
+
+function snapshotQuery(query: string): SnapshotQuery {
+  const options = { serializable: false, confirms: false };
+  for (const pair of query === '' ? [] : query.split('&')) {
+    const name = pair.replace(/=(true|false)$/, '');
+    if (name !== 'serializable' && name !== 'confirms') {
+      throw new TableError(
+        'invalid_params',
+        '/v1/snapshot accepts serializable=true and confirms=true',
+      );
+    }
+    options[name] = !pair.endsWith('=false');
+  }
+  return options;
 }
 
 /**
@@ -261,10 +272,10 @@ function isSerializable(query: string, path: string): boolean {
 async function sendSnapshot(
   service: Service,
   response: ServerResponse,
-  options: { readonly serializable: boolean; readonly headOnly: boolean; caller: Caller },
+  options: { readonly query: SnapshotQuery; readonly headOnly: boolean; caller: Caller },
 ): Promise<void> {
-  const { serializable, headOnly, caller } = options;
-  const stream = await service.snapshot(caller, serializable);
+  const { query, headOnly, caller } = options;
+  const stream = await service.snapshot(caller, query);
   try {
     const { revision } = stream.stamp;
     response.writeHead(200, {
@@ -279,7 +290,9 @@ async function sendSnapshot(
       return;
     }
     await sendParts(stream, response);
-    response.end(() => service.backupSent());
+    response.end(() => {
+      if (!query.confirms) service.backupSent();
+    });
   } catch {
     // After the headers, only an aborted connection tells the client that the body is incomplete.
     response.destroy();

@@ -29,6 +29,11 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       const header = service.header(stamp);
       return { header, hash, revision: stamp.revision, compactRevision, appliedIndex };
     },
+    'maintenance.confirmSnapshot': async (_params, store) => {
+      const { stamp } = await store.run('maintenance.confirmSnapshot', {});
+      service.backupSent();
+      return { header: service.header(stamp) };
+    },
     'maintenance.erase': async (params, store) => {
       const { index, stamp } = await store.run('maintenance.erase', requestRange(params));
       return { header: service.header(stamp), index };

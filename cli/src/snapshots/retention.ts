@@ -1,0 +1,71 @@
+/** Decides which backups of a schedule are deleted. */
+import { existsSync } from 'node:fs';
+import { readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+
+/** The size of a whole backup is a multiple of this. */
+const blockBytes = 512;
+
+export const ownName = /^lockstep-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)\.snap$/;
+
+/** Returns the backups of the schedule, the oldest first. */
+export async function ownFiles(directory: string): Promise<string[]> {
+  const names = (await readdir(directory)).filter((name) => ownName.test(name));
+  return names.sort().map((name) => join(directory, name));
+}
+
+/**
+ * Keeps the verified backup, whatever the clock says, and the newest whole ones of the others.
+ * Returns the deleted files.
+ */
+export async function deleteOld(
+  directory: string,
+  keep: number,
+  verified: string,
+  note: (sentence: string) => void,
+): Promise<string[]> {
+  const others = (await ownFiles(directory)).filter((file) => file !== verified);
+  const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
+  const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
+  // A name from the future says nothing about the age of its file.
+  const goesFirst = (file: string): number =>
+    Number(file > verified) + 2 * Number(cutOff.includes(file));
+  const old = others
+    .toSorted((one, other) => goesFirst(other) - goesFirst(one))
+    .slice(0, Math.max(0, others.length - keep + 1));
+  const unique = await withOwnWrites(others, verified);
+  const deleted: string[] = [];
+  for (const file of old) {
+    if (unique.has(file)) {
+      note(
+        `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
+      );
+      continue;
+    }
+    await rm(file, { force: true });
+    deleted.push(file);
+    if (cutOff.includes(file)) note(`${file} was cut off`);
+  }
+  return deleted;
+}
+
+/**
+ * Returns the files with writes that the verified backup lacks. A store that was set back shows
+ * this only for a number of elections, so an empty file `NAME.keep` records the finding.
+ */
+async function withOwnWrites(files: readonly string[], verified: string): Promise<Set<string>> {
+  const { lineageOf, relationOf } = await (await import('@lockstep/server/internal')).loadLineage();
+  const newest = await lineageOf(verified);
+  const found = new Set<string>();
+  for (const file of files) {
+    const older = await lineageOf(file);
+    if (older === undefined) continue;
+    const relation = newest === undefined ? 'foreign' : relationOf(newest, older);
+    const mark = `${file}.keep`;
+    // On a full disk, the next run tries again.
+    if (relation === 'setBack') await writeFile(mark, '').catch(() => {});
+    if (relation === 'continues') await rm(mark, { force: true });
+    else if (relation !== 'distant' || existsSync(mark)) found.add(file);
+  }
+  return found;
+}
