@@ -103,3 +103,24 @@ test('the full disk of a leader costs neither writes nor history', async (t) => 
   assert.equal(leader.isLeader, false);
   assert.equal((await run(new Maintenance(client).status())).compactRevision, 0);
 });
+
+test('a member that returns makes room for the larger snapshot of its leader', async (t) => {
+  const { cluster, write, stopped } = await scene(t, 3, {
+    logEntriesKept: 3,
+    logBytesKept: 65_536,
+    autoCompactionMode: 'revision',
+    autoCompactionRevisions: 1,
+    archiveBytes: 0,
+  });
+  const follower = cluster.members.find(({ isLeader }) => !isLeader);
+  await write(100, () => 'k');
+  await cluster.advance(10_000);
+  follower.disk.capacityBytes = follower.disk.usedBytes() + 600_000;
+  follower.pause();
+  await cluster.advance(20_000);
+  await write(40, (at) => `k/${at}`);
+  follower.resume();
+  await cluster.advance(10_000);
+  assert.deepEqual(stopped(), []);
+  assert.equal(follower.revision, cluster.leader.revision);
+});

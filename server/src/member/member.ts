@@ -344,7 +344,7 @@ export class Member {
     this.snapshots.settleReceived();
     this.membership.step();
     this.#settle();
-    const streaming = this.snapshots.step();
+    const streaming = !this.disk.isRemoving && this.snapshots.step();
     const sweeping = this.background.step();
     const more = streaming || sweeping || this.reads.hasUnasked || this.hub.hasWork;
     if (!caughtUp || more) this.wakeUp();

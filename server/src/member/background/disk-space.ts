@@ -87,6 +87,11 @@ export class DiskSpace {
     return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
   }
 
+  /** A snapshot from the leader must wait for this, because it may need the room. */
+  get isRemoving(): boolean {
+    return this.#isRemoving;
+  }
+
   get fitsSnapshot(): boolean {
     return this.#leaves(segmentsLeft.full);
   }
@@ -109,7 +114,7 @@ export class DiskSpace {
   step(): void {
     const { wal } = this.#host;
     const hasGrown = wal.appendedBytes - this.#measuredAtLogBytes >= this.#room.segmentBytes / 4;
-    if (hasGrown || (this.#wasWorking && !this.#isWorking)) this.#measure();
+    if (hasGrown || this.#wasWorking !== this.#isWorking) this.#measure();
     const remedy = this.#leaves(segmentsLeft.reclaim) ? 'none' : this.#remedy();
     if (remedy === 'removeOlder') this.#removeOlder();
     if (remedy === 'saveSnapshot') this.#saveSnapshot();
@@ -154,9 +159,10 @@ export class DiskSpace {
   #remedy(): Remedy {
     const { wal, snapshots, appliedIndex } = this.#host;
     const { newestIndex } = this.#files;
-    if (this.#isWorking) return 'inProgress';
+    if (this.#isRemoving) return 'inProgress';
     if (this.#files.holdsBefore(newestIndex) || wal.releasable(newestIndex) > 0)
       return 'removeOlder';
+    if (this.#isWorking) return 'inProgress';
     const hasShrunk = snapshots.lastBytes > 2 * this.#snapshotBytes + this.#room.segmentBytes;
     const helps = appliedIndex > newestIndex && (hasShrunk || wal.releasable(appliedIndex) > 0);
     return helps && this.fitsSnapshot ? 'saveSnapshot' : 'none';
