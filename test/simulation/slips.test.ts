@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { seedsToRun } from '../support/seeds.ts';
 import { makeSlips } from './slips/operator.ts';
 
-const seeds = Array.from({ length: 25 }, (_, at) => at + 1);
+/** Seed 115 wipes a founder after all founders were replaced. */
+const seeds = [115, ...Array.from({ length: 21 }, (_, at) => at + 1)];
 
 test('no slip of the operator makes a second store, and each member can join again', async () => {
   const reports: Record<string, number>[] = [];

@@ -34,7 +34,7 @@ lockstep member recover --data-dir ./rest --yes`,
       confirmed && clusterId !== undefined
         ? [
             `Member "${name}" (${memberId}) is the only one of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}. The old files are kept in ${keptAt}.`,
-            `Start it with "lockstep serve --name ${name} --data-dir ${dataDir}" and its addresses. All other members must be stopped; add them again with "lockstep member add".`,
+            `Start it with "lockstep serve --name ${name} --data-dir ${dataDir}" and its addresses. All other members must be stopped; add them again with "lockstep member add NAME --peer-address HOST:PORT".`,
           ]
         : [
             `Member "${name}" of ${oldMembers.join(', ')} has ${counted(keys, 'key')} at revision ${revision}; ${uncommitted} of the last entries of its log may not have been committed, and are kept.`,

@@ -12,7 +12,7 @@ export const restore = verb({
   summary: 'create the data directory of a member from a backup',
   description:
     'Begins a new cluster from a backup. Stop all members, restore one with its --config, start ' +
-    'it, and add the others with "lockstep member add". The file can also be a snapshot of an etcd.',
+    'it, and add the others with "lockstep member add NAME --peer-address HOST:PORT". The file can also be a snapshot of an etcd.',
   options: {
     '--config <file>':
       'YAML settings of the member, which becomes the only one; its old files are kept in "old"',
@@ -67,7 +67,7 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   if (others.length === 0)
     return [
-      'It is the only member. Start it with "lockstep serve", with the same name and directory, and add others with "lockstep member add"',
+      'It is the only member. Start it with "lockstep serve", with the same name and directory, and add others with "lockstep member add NAME --peer-address HOST:PORT"',
     ];
   return [
     `Restore ${others.join(' and ')} from the same file with the same list, then start all with "lockstep serve". The cluster begins only when all have started`,

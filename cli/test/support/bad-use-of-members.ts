@@ -83,7 +83,7 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
     ['', "missing required argument 'file'"],
     [
       '/no/such/file --data-dir d --bump-revision x',
-      '--bump-revision is "x"; it must be a whole number, 0 or more',
+      '--bump-revision is "x"; it must be a whole number, 0 or more, or "clock"',
     ],
   ],
   migrate: [

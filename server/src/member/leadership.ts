@@ -51,7 +51,8 @@ export class Leadership {
     const { joined, machine, raft } = this.#host;
     // Only a restore gives a cluster version above the lowest to a member that has not joined.
     const isRestored = machine.clusterVersion > machine.build.versions.lowest;
-    if (!joined) return isRestored ? 'restored' : 'empty';
+    // A member that was added has its place already, and begins without a snapshot.
+    if (!joined && raft.lastIndex > 0) return isRestored ? 'restored' : 'empty';
     if (raft.leader !== noMember) return 'led';
     return this.#last === noMember ? 'starting' : 'leaderless';
   }
@@ -88,18 +89,20 @@ export class Leadership {
   }
 }
 
-const waitsOf: Partial<Record<Stage, string>> = {
-  empty: 'this member has no data, and waits for all of them or for a leader',
+const waitsOf = {
+  empty:
+    'this member has no data, and waits for all of them or for a leader. If it has lost its disk, replace it',
   restored:
     'members that were restored together wait for all of them. If a host is gone, restore only ' +
     'one member with "lockstep snapshot restore FILE --config FILE", and add the others',
 };
 
 /** Returns why there is no leader, as far as this member knows. */
-function leaderlessReasons({ options, raft, links }: Host, stage: Stage): string[] {
+function leaderlessReasons({ options, raft, links, joined }: Host, stage: Stage): string[] {
   const { voters } = raft.membership;
   const connected = new Set([options.memberId, ...[...links.up()].map(({ peer }) => peer.id)]);
   const count = voters.filter((id) => connected.has(id)).length;
-  const needed = waitsOf[stage] ?? `a leader needs ${Math.floor(voters.length / 2) + 1}`;
+  const waits = stage === 'restored' ? waitsOf.restored : waitsOf.empty;
+  const needed = joined ? `a leader needs ${Math.floor(voters.length / 2) + 1}` : waits;
   return [...links.problems(), `${count} of ${voters.length} voters are connected; ${needed}`];
 }

@@ -107,7 +107,7 @@ async function refuseLoneRestore(config: MemberConfig, recovered: Recovered): Pr
   await close(recovered);
   throw new Error(
     `${config.dataDir} was restored as a cluster of one member, but initial-cluster names ${config.initialCluster.length}: ` +
-      'restore only one member, with --config or without the others in its initial-cluster, and add the others with "lockstep member add"',
+      'restore only one member, with --config or without the others in its initial-cluster, and add the others with "lockstep member add NAME --peer-address HOST:PORT"',
   );
 }
 

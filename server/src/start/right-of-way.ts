@@ -48,7 +48,7 @@ function verdictOfRestored({ self, isAlone }: Starter, others: readonly Presence
   // These members may elect a leader at any moment.
   const sentence =
     `${start} beside ${rivals.map(titleOf).join(' and ')}: stop all other members, start this ` +
-    'one again, and then add the others with "lockstep member add"';
+    'one again, and then add the others with "lockstep member add NAME --peer-address HOST:PORT"';
   return { kind: 'stop', sentence };
 }
 

@@ -37,7 +37,7 @@ export async function prepareSuccessor(
 /** Returns the peer addresses at which a place may wait for the successor of a member. */
 export function addressesKnownTo({ machine, strangers, joined }: Member): string[] {
   const listed = machine.members.list().map(({ peerAddress }) => peerAddress);
-  return joined ? listed : [...listed, ...strangers.ofOtherStores().map(({ address }) => address)];
+  return joined ? listed : [...listed, ...strangers.addresses()];
 }
 
 /** The member has stopped, and its data directory is now that of its successor. */

@@ -32,7 +32,7 @@ export class Strangers {
     this.#host = host;
   }
 
-  /** Called for each link that was refused because of its cluster or its data directory. */
+  /** Called for each link that was refused because of an id. */
   met(address: string): void {
     this.#forgetSilent();
     const askedAtMs = this.#ports.clock.monotonicMs();
@@ -49,7 +49,7 @@ export class Strangers {
     this.#byAddress.set(address, stranger);
   }
 
-  /** An empty member whose settings name only hosts that are gone finds its cluster in this way. */
+  /** An empty member whose settings name only members that are gone finds its cluster in this way. */
   #leaveIfAwaited(other: Presence): void {
     const self = this.#host.presence();
     if (self.stage !== 'empty' || !awaits(other, self.address)) return;
@@ -63,6 +63,10 @@ export class Strangers {
     return [...this.#byAddress.values()].flatMap(({ answer }) =>
       answer?.stage === 'led' && isOtherStore(answer, this.#host.presence()) ? answer : [],
     );
+  }
+
+  addresses(): string[] {
+    return [...this.#byAddress.keys()];
   }
 
   problems(): string[] {

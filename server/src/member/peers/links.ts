@@ -175,7 +175,9 @@ export class Links {
 
   #noteStranger(address: string, refusal: Refusal | undefined, other: { fresh: boolean }): void {
     const isForeign = refusal?.kind === 'cluster' || refusal?.kind === 'wiped';
-    if (isForeign && !other.fresh) this.#events.metStranger(address);
+    // The ids that an empty founder derives from its settings may all have been replaced.
+    const isOutdated = refusal?.kind === 'member' && this.#events.presence().stage === 'empty';
+    if ((isForeign || isOutdated) && !other.fresh) this.#events.metStranger(address);
   }
 
   #refusalOf(other: Introduction, to: string): Refusal | undefined {
