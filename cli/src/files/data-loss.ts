@@ -1,6 +1,6 @@
 /** Tells keys that somebody has deleted from keys that the store has lost. */
 
-/** What a folder has, from least to most. Running programs put their leased keys again after a loss. */
+/** What a folder has, from least to most. Programs put leased keys again after a loss. */
 export const fillings = ['nothing', 'leased keys', 'settings'] as const;
 export type Filling = (typeof fillings)[number];
 

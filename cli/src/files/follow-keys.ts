@@ -248,7 +248,7 @@ type History = ReturnType<typeof historyOf>;
 interface Progress {
   /** The warnings of the last update, which are not printed again. */
   said: readonly string[];
-  /** The history of the keys in the cache. The client knows of a new history before it reads them. */
+  /** The history of the keys in the cache. The client learns of a new one before the cache. */
   read: History;
   /** The history of the keys in the files; undefined before the first update. */
   written: History;
@@ -269,18 +269,18 @@ function lostFolder(
   return isReplaced ? emptiedFolder(source, now) : undefined;
 }
 
-/** Returns an empty folder that may have filled a present file: its keys are lost, or its name is wrong. */
+/** Returns the prefix if it is empty beside a filled file, so that it may be lost or mistyped. */
 function doubtedFolder(
   { folders }: Source,
-  { record }: Job,
+  { record, prefix }: Job,
   present: Buffer,
   { files }: Layout,
 ): string | undefined {
   const [next = present] = files.values();
   if (['', '{}'].includes(`${present}`.trim()) || present.equals(next)) return undefined;
-  const empty = Object.keys(folders).filter((one) => folders[one] === 'nothing');
-  const areAll = empty.length === Object.keys(folders).length;
-  return empty.find((one) => areAll || record.source?.folders[one] === undefined);
+  if (folders[prefix] !== 'nothing') return undefined;
+  const hasDefaults = Object.values(folders).some((one) => one !== 'nothing');
+  return hasDefaults && record.source?.folders[prefix] !== undefined ? undefined : prefix;
 }
 
 interface Followed extends FollowedFolders {
@@ -322,7 +322,9 @@ async function update(
   const warnings =
     lost === undefined
       ? [...warningsOf(folders, hidden, isFirst), ...problems]
-      : [`no key begins with "${lost}"; the files stay as they are until it has settings again`];
+      : [
+          `no key begins with "${lost}"; the files stay as they are until it has settings again${file === undefined ? '' : `, or you delete ${file} and start again`}`,
+        ];
   for (const warning of warnings) if (!progress.said.includes(warning)) warn(io, warning);
   progress.said = warnings;
   if (lost !== undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };

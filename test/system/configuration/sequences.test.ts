@@ -18,6 +18,7 @@ interface Store {
   run(user: User, words: readonly string[], file?: unknown): Promise<Outcome>;
 }
 
+const lacking = { root: 'nothing', part: 'read', reader: 'readwrite' };
 const users = ['root', 'part', 'reader'] as const;
 
 async function withUsers(t: TestContext, address: string): Promise<Store> {
@@ -84,8 +85,7 @@ async function play(
       continue;
     const before = await revisions();
     const outcome = await run(step.user, [...words, '--output=json'], file);
-    const isInDoubt =
-      step.user === 'part' && /ROLE read m\/.lockstep-document/.test(outcome.stderr);
+    const isInDoubt = outcome.stderr.includes(`ROLE ${lacking[step.user]} m/.lockstep-document`);
     if (section === undefined || isInDoubt) {
       assert.match(outcome.stderr, /nothing was written/);
       assert.deepEqual([outcome.exitCode, await revisions()], [1, before]);

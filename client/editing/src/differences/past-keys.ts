@@ -171,7 +171,7 @@ function withoutChange(
   return { entries, forms };
 }
 
-/** Returns the earlier values of the schemas of a folder that a change has written with its keys. */
+/** Returns the earlier values of those schemas of a folder that a change has written. */
 async function schemasToUndo(
   client: Client,
   request: RevertRequest,

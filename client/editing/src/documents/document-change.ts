@@ -1,4 +1,4 @@
-/** Finds the entries of a folder after an import. Keys that have their value already keep their bytes. */
+/** Finds the entries of a folder after an import. Unchanged values keep their bytes. */
 
 import {
   DocumentError,
@@ -144,7 +144,7 @@ function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentVa
   return format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
 }
 
-/** Returns whether new bytes alone would not give an export the names, types and order of the file. */
+/** Returns whether new bytes alone would not give the names, types and order of the file. */
 function isReshaped({ content, format }: Import, now: Folder, imported: Entries): boolean {
   for (const entry of imported.values()) {
     const old = now.entries.get(entry.name);

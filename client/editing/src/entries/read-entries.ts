@@ -119,7 +119,7 @@ export function folderOf(
 /** Longer texts stay in memory only if their kind decides how they are read. */
 const keptLengthMax = 256;
 
-/** Returns the settings among pairs, for a command that takes the bytes of values from the store. */
+/** Returns the settings among pairs, for a command that takes their bytes from the store. */
 export async function settingsAmong(
   pairs: AsyncIterable<StoredPair>,
   range: Range,

@@ -27,7 +27,7 @@ interface Passage {
   isDone: boolean;
 }
 
-/** Leads shapes through a change of several transactions, so that no value is read with the kind of another. */
+/** Leads shapes through several transactions, so that each value always has its own kind. */
 export class ShapeSteps {
   readonly #changes: readonly Change[];
   /** By their folders. */

@@ -72,7 +72,7 @@ export async function writeEntries<Pair extends TargetPair>(
   refuseClashes(now, wanted);
   if (now.entries.size === 0 && wanted.entries.size > 0) await refuseTaken(client, ofValues, now);
   const shapes = await shapesFor(client, now, wanted);
-  if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now);
+  if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now, now.prefix);
   const comparison: Comparison<Pair> = {
     ...ofValues,
     retyped: retypedBy(now, wanted),
@@ -88,15 +88,15 @@ export async function writeEntries<Pair extends TargetPair>(
   );
 }
 
-/** @throws Error if the user may write a single key, but not the shape beside it. */
-async function refuseUnwritable(client: Client, { prefix, range }: Folder): Promise<void> {
-  const key = prefix + shapeName;
+/** @throws Error if the user may write the range, but not the shape of a folder. */
+async function refuseUnwritable(client: Client, { range }: Folder, folder: string): Promise<void> {
+  const key = folder + shapeName;
   if (await mayWrite(client, [bytesOfText(key)])) return;
   // A user who only reads may still see the differences.
   if (!(await mayWrite(client, [bytesOfText(startOf(range))]))) return;
   throw new Error(
     printableText(
-      `nothing was written: this user may not write ${key}, which keeps the type of the value. To permit it: ${grantCommand('readwrite', key)}`,
+      `nothing was written: this user may not write ${key}, which keeps the types of these values. To permit it: ${grantCommand('readwrite', key)}`,
     ),
   );
 }
@@ -148,6 +148,12 @@ async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<S
   const fixed = new Map<string, Shape>();
   for (const [folder, shape] of around)
     if (!(await mayWrite(client, [bytesOfText(folder + shapeName)]))) fixed.set(folder, shape);
+  // For readers of version 1.1, no shape can overrule that a name is a value or a section.
+  for (const [folder, shape] of fixed) {
+    const lead = prefix.slice(folder.length);
+    const typed = brought.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
+    if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
+  }
   // The own shape must overrule the shapes that the user cannot correct.
   const pinned = new Set([
     ...(cureOfDoubt(prefix, hidden) ? brought.filter(({ text }) => !isAlwaysText(text)) : []),
@@ -186,13 +192,24 @@ async function shapesFor(client: Client, now: Folder, wanted: Wanted): Promise<S
   return new Map([...shapes, ...inner]);
 }
 
+function needsKind(entry: Entry): boolean {
+  return !isSame(typedValue(entry), valueIn(entry.text));
+}
+
+/** Returns whether a name is a value in one list and a section in the other. */
+function haveClash(one: readonly Leaf[], other: readonly Leaf[]): boolean {
+  const blocks = (values: ReadonlyMap<string, Leaf>, leaves: readonly Leaf[]): boolean =>
+    leaves.some(({ name }) => sectionsOf(name).some((section) => values.has(section)));
+  return blocks(byName(one), other) || blocks(byName(other), one);
+}
+
 const plainForm: Form = { ...emptyShape, isFlat: true };
 
 /** Returns whether entries that no shape around them holds get a shape of their own. */
 async function deservesShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
   if ('prefix' in now.range) return own.length > 0;
   const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
-  if (typed.some((entry) => !isSame(typedValue(entry), valueIn(entry.text)))) return true;
+  if (typed.some(needsKind)) return true;
   return typed.length > 0 && mayWrite(client, [bytesOfText(now.prefix + shapeName)]);
 }
 
@@ -273,7 +290,7 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
   return shapes;
 }
 
-/** Returns a shape around the range with the wanted entries; undefined if they are no part of it. */
+/** Returns a shape around the range with the wanted entries; undefined if it can stay as it is. */
 function spliced(folder: string, shape: Shape, now: Folder, wanted: Wanted): Shape | undefined {
   const isPart =
     leavesOf(shape.names).some(({ name }) => isIn(now.range, folder + name)) ||
