@@ -76,7 +76,8 @@ async function parse(source: string, where: string): Promise<unknown> {
       throw new ConfigError(['it has several documents, separated by "---": keep one'], where);
     }
     const reason = messageOf(error);
-    throw new ConfigError([`it is not YAML: ${reason.trimEnd()}`], where);
+    const hint = source.includes('\u00a0') ? ', where a no-break space (U+00A0) is no space' : '';
+    throw new ConfigError([`it is not YAML${hint}: ${reason.trimEnd()}`], where);
   }
 }
 
