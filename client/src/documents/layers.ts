@@ -122,7 +122,9 @@ export function cureOfDoubt(folder: string, hidden: readonly string[]): string |
 
 export function grantCommand(right: 'read' | 'readwrite', key: string): string {
   const word = /^[\w./-]+$/.test(key) ? key : `'${key.replaceAll("'", "'\\''")}'`;
-  return `lockstep role grant-permission ROLE ${right} ${word}`;
+  return right === 'read'
+    ? `lockstep role grant-permission ROLE read ${word}`
+    : `lockstep role grant-permission ROLE readwrite ${word}`;
 }
 
 /** Returns a warning if a folder may be part of a document whose types the user cannot read. */

@@ -73,10 +73,13 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
     );
   };
   const [origin, now] = [await folderAt(selectorOf(from)), await folderAt(selectorOf(to))];
-  if (deletes && origin.entries.size === 0)
+  if (deletes && origin.entries.size === 0) {
+    // Reports a source without any key.
+    await source.pairs().next();
     throw new Error(
       `${printableText(from)} has no values, so all keys of ${printableText(to)} would be deleted`,
     );
+  }
   refuseDoubt(origin, origin.entries.values());
   const wanted = { ...copied(origin, now, request), origin };
   const schemas = exact ? new Map() : await schemasAfter(client, request, count === 0);
