@@ -19,6 +19,8 @@ export class CopyCheck {
   #revision = 0;
   /** The history from which the keys were read. */
   #history: StoreHistory | undefined;
+  /** Stands for the connection over which the keys were read. */
+  #greeting: object | undefined;
 
   constructor(client: Client, ranges: readonly Selector[], keysOnly: boolean) {
     this.#client = client;
@@ -27,13 +29,21 @@ export class CopyCheck {
   }
 
   get isNeeded(): boolean {
+    return this.#mayMissRestore && wireOf(this.#client).greeting !== this.#greeting;
+  }
+
+  get #mayMissRestore(): boolean {
     const { history } = wireOf(this.#client).store;
     return history === this.#history && history?.historyId === undefined;
   }
 
   apply({ revision, events, isFirst }: KeyChanges): void {
-    if (isFirst) this.#history = wireOf(this.#client).store.history;
-    if (!this.isNeeded) return this.#keys.clear();
+    if (isFirst) {
+      const { store, greeting } = wireOf(this.#client);
+      this.#history = store.history;
+      this.#greeting = greeting;
+    }
+    if (!this.#mayMissRestore) return this.#keys.clear();
     this.#revision = revision;
     for (const { type, kv } of events) {
       if (type === 'put') this.#keys.set(keyId(kv.wireKey), kv);
