@@ -211,6 +211,8 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await row(page, 'motto').waitFor();
     await page.getByRole('button', { name: 'Log out' }).waitFor({ state: 'detached' });
     await auth.enable();
-    await page.getByText('You may not read all keys: none of your roles permits it.').waitFor();
+    await page
+      .getByText('You may not read all keys: you lack the right to read all keys.')
+      .waitFor();
   });
 });

@@ -145,9 +145,9 @@ export function shortId(id: string): string {
  */
 export function failureText(error: unknown, deed?: string): string {
   if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
-    // A gateway names the permission that it needs for its receipts.
+    // Members of 1.0 and 1.1 do not name the missing right.
     const [, why = 'none of your roles permits it'] = error.message.split('denied; ');
-    return `You may not ${deed}: ${why}.`;
+    return `You may not ${deed}: ${why.replace('the user lacks', 'you lack')}.`;
   }
   const text = messageOf(error);
   // A key at the start keeps its case.
