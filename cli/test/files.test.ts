@@ -470,3 +470,15 @@ test('files refuses invalid arguments', async (t) => {
   assert.match(other.stderr, /holds the files of the prefix "config\/": use another directory/);
   assert.ok(existsSync(join(home, 'a')));
 });
+
+test('files says that its command waits for a file that cannot be written', async (t) => {
+  const { member, home, run } = await start(t);
+  member.putAll(['config/a', 'config/b'], 'new');
+  mkdirSync(join(home, 'b'));
+  const words = [home, '--once', '--', 'touch', join(home, 'reloaded')];
+  assert.match((await run(...words)).stderr, /the command does not run until all files/);
+  assert.equal(existsSync(join(home, 'reloaded')), false);
+  rmSync(join(home, 'b'), { recursive: true });
+  await run(...words);
+  assert.equal(existsSync(join(home, 'reloaded')), true);
+});

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
@@ -19,8 +20,8 @@ export async function replaceFile(
   content: Uint8Array,
   { before, mode = before?.mode }: FileAttributes,
 ): Promise<void> {
-  const temporary = join(dirname(path), `${temporaryStart}${process.pid}`);
-  await rm(temporary, { force: true });
+  // Containers that share a directory can have the same process id.
+  const temporary = join(dirname(path), `${temporaryStart}${process.pid}-${randomUUID()}`);
   const file = await open(temporary, 'wx', mode === undefined ? 0o666 : 0o600);
   try {
     try {
@@ -38,7 +39,10 @@ export async function replaceFile(
     await rename(temporary, path);
   } catch (error) {
     await rm(temporary, { force: true });
-    throw error;
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    if (code !== 'ENOENT' || syscall !== 'rename') throw error;
+    // A process that has started in another container took the file for a leftover.
+    return replaceFile(path, content, { before, mode });
   }
   await syncDirectory(dirname(path));
 }
@@ -77,7 +81,8 @@ export async function syncDirectory(directory: string): Promise<void> {
 export async function removeLeftovers(directory: string): Promise<void> {
   for (const name of await readdir(directory).catch(() => [])) {
     if (!name.startsWith(temporaryStart)) continue;
-    if (!isRunning(Number(name.slice(temporaryStart.length)))) await rm(join(directory, name));
+    const pid = Number.parseInt(name.slice(temporaryStart.length), 10);
+    if (!isRunning(pid)) await rm(join(directory, name), { force: true });
   }
 }
 

@@ -340,7 +340,11 @@ async function update(
   ];
   if (rows.length > 0)
     await show(context, { json: { written: names, deleted }, text: rows.map(printableText) });
-  if (failures.length > 0) return { exitCode: exitCodes.refused, failures, canRetry: true };
+  if (failures.length > 0) {
+    if (command !== undefined)
+      failures.push('the command does not run until all files are written');
+    return { exitCode: exitCodes.refused, failures, canRetry: true };
+  }
   if (command !== undefined && record.needsRun) {
     const failure = await command.run(context.childEnv(), new Uint8Array());
     if (failure !== undefined) {
