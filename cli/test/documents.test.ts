@@ -499,3 +499,37 @@ test('a change says if it gives the file of a folder another form', async (t) =>
   assert.match(flat, /^~ a\/: .* will write a flat list of strings/m);
   assert.deepEqual(await written(), { PORT: '80' });
 });
+
+for (const selection of ['app/', 'app/db/', 'app/db/pin --exact']) {
+  test(`revert ${selection} keeps types whose history is lost`, async (t) => {
+    const { member, run, pipe } = await start(t);
+    await pipe('json', '{"db": {"pin": "12", "a": 1}}', 'app', '--yes');
+    const { revision } = member.store;
+    await pipe('json', '{"b": 1}', 'app', '--yes');
+    assert.equal((await run('erase', 'app/', '--prefix', '--yes')).exitCode, 0);
+    await run('put', 'app/db/pin', '34');
+    const words = ['revert', ...selection.split(' '), '--rev', `${revision}`, '--yes'];
+    assertEnds(await run(...words), 1, /app\/\.lockstep-document starts at.*add --partial/s);
+    await run(...words, '--partial');
+    assertPrints(await run('export', 'app/db', '--format', 'yaml'), 'pin: "12"\na: 1\n');
+  });
+}
+
+test('a key that revert --partial leaves keeps its place', async (t) => {
+  const { member, run, pipe } = await start(t);
+  await pipe('yaml', 'z: 1\nsecret: old\na: 1', 'app', '--yes');
+  const { revision } = member.store;
+  await pipe('yaml', 'z: 2\nsecret: new', 'app', '--yes');
+  await run('erase', 'app/secret', '--yes');
+  await run('revert', 'app', '--rev', `${revision}`, '--yes', '--partial');
+  assertPrints(await run('export', 'app', '--format', 'yaml'), 'z: 1\nsecret: new\na: 1\n');
+});
+
+test('revert warns if the name of a key also selects other keys', async (t) => {
+  const { run } = await start(t);
+  const words = ['revert', 'app/port', '--rev', '1', '--dry-run'];
+  await run('put', 'app/port', '1');
+  assert.equal((await run(...words)).stderr, '');
+  await run('put', 'app/portal', '1');
+  assert.match((await run(...words)).stderr, /all keys that begin with app\/port.*--exact/);
+});

@@ -39,7 +39,7 @@ export async function revertKeys(
         note('no such key existed at that time, so all present ones would be deleted');
       }
       return 'prefix' in selector && selector.prefix !== folderPrefix(given)
-        ? withoutFolders(comparison, given)
+        ? withoutFolders(comparison, given, note)
         : comparison;
     });
   } catch (error) {
@@ -80,12 +80,19 @@ async function rangeOf(
   return { prefix };
 }
 
-/** Refuses to reset `web-eu/` for `web`. */
-function withoutFolders(comparison: Comparison, start: string): Comparison {
+/** Refuses to reset `web-eu/` for `web`, and warns of `webhook`. */
+function withoutFolders(comparison: Comparison, start: string, note: Note): Comparison {
   const includes: Comparison['includes'] = (difference) => {
     const isIncluded = comparison.includes(difference);
     const key = keyIn(difference);
-    if (!isIncluded || !Buffer.from(key).includes('/', Buffer.byteLength(start))) return isIncluded;
+    const rest = Buffer.from(key).subarray(Buffer.byteLength(start));
+    if (!isIncluded || rest.length === 0) return isIncluded;
+    if (!rest.includes('/')) {
+      note(
+        `this resets all keys that begin with ${printableText(start)}; to reset one key, add --exact`,
+      );
+      return true;
+    }
     throw new Error(
       `nothing was written: ${printableText(start)}/ has no keys and had none, and ${printable(key)} is in another folder`,
     );

@@ -7,7 +7,7 @@ import {
   type WatchEvent,
   type WatchSelector,
 } from '@lockstep/client';
-import { deniedAmong, jobOfKey, shapeName, typeOf } from '@lockstep/client/internal';
+import { deniedAmong, isAlwaysText, jobOfKey, shapeName, typeOf } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
@@ -19,6 +19,7 @@ import { bytesOfText, compareBytes } from '../bytes.ts';
 import {
   byName,
   type Content,
+  type Entries,
   isSameKind,
   merged,
   only,
@@ -28,7 +29,6 @@ import {
 import {
   currentKey,
   type Folder,
-  type ReadKey,
   readEntries,
   refuseDoubt,
   settingsAmong,
@@ -73,15 +73,10 @@ export async function revertComparison(
   const { selector, until } = request;
   const { revision } = (await client.range(selector, { countOnly: true })).header;
   const target = new PastKeys(new KeyHistory(client), request);
-  const stateOf = async (keys: Pairs, read: ReadKey): Promise<State> => ({
-    keys,
-    folder: await readEntries(selector, await settingsAmong(keys.pairs(), selector), read),
-  });
-  const past = await stateOf(target, (key) => target.earlierValue(key));
-  const now = await stateOf(
-    new StoredKeys(client, { selector, revision }),
-    currentKey(client, revision),
-  );
+  const past = await target.state();
+  const keys = new StoredKeys(client, { selector, revision });
+  const values = await settingsAmong(keys.pairs(), selector);
+  const now = { keys, folder: await readEntries(selector, values, currentKey(client, revision)) };
   const origin = past.folder;
   const comparison: Comparison<StoredPair> = {
     selectors: [selector],
@@ -94,11 +89,11 @@ export async function revertComparison(
     refuseDoubt(origin, origin.entries.values());
     const staying = only(now.folder.entries, ({ name }) => target.hasForgotten(keyOf(name)));
     const forms = new Map([...(staying.size > 0 ? now.folder.forms : []), ...origin.forms]);
-    const entries = merged(origin.entries, staying);
+    const entries = withStaying(origin.entries, staying, now.folder.entries);
     return writeEntries(client, comparison, now.folder, { entries, forms, origin });
   }
   const changed = new PastKeys(new KeyHistory(client), { ...request, moment: until });
-  const after = await stateOf(changed, (key) => changed.earlierValue(key));
+  const after = await changed.state();
   const undone = await keysToUndo(
     withTypes(past),
     withTypes(after),
@@ -132,6 +127,13 @@ export async function revertComparison(
     await writeEntries(client, ofChange, now.folder, { ...wanted, origin }),
     schemas,
   );
+}
+
+/** Adds entries to the earlier ones, at the places that they have now. */
+function withStaying(earlier: Entries, staying: Entries, now: Entries): Entries {
+  if (staying.size === 0) return earlier;
+  const places = [...now.keys()].flatMap((name) => staying.get(name) ?? earlier.get(name) ?? []);
+  return merged(byName(places), earlier);
 }
 
 /** Returns the present content without what changed from `before` to `after`. */
@@ -287,8 +289,8 @@ async function keysToUndo(
 class PastKeys implements Target<StoredPair> {
   readonly #history: KeyHistory;
   readonly #request: RevertRequest;
-  /** The keys whose earlier value is unknown. */
-  readonly #unknown = new Set<string>();
+  /** The oldest versions of the keys whose earlier value is unknown. */
+  readonly #unknown = new Map<string, KeyValue>();
   #isComplete = true;
 
   constructor(history: KeyHistory, request: RevertRequest) {
@@ -312,9 +314,27 @@ class PastKeys implements Target<StoredPair> {
     );
   }
 
-  /** Returns the earlier value of a key outside the range, if it is known. */
-  async earlierValue(key: string): Promise<Uint8Array | undefined> {
-    return (await this.values([bytesOfText(key)]))[0];
+  /** Reads the entries. A forgotten shape is replaced by its oldest known version. */
+  async state(): Promise<State> {
+    const { selector } = this.#request;
+    const values = new Map(await settingsAmong(this.pairs(), selector));
+    const needsTypes = ![...values.values()].every(isAlwaysText);
+    for (const kv of this.#unknown.values()) {
+      const shape = isOfShape({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
+      if (shape !== undefined) values.set(shape.key, shape.value);
+    }
+    const folder = await readEntries(selector, values, async (key) => {
+      const chunk = (await this.#chunks({ key }).next()).value;
+      const oldest = chunk?.unknown[0];
+      if (oldest === undefined) return chunk?.kvs[0]?.valueBytes;
+      if (needsTypes) this.#startsAt(oldest);
+      return (await this.#withValue(oldest))?.valueBytes;
+    });
+    return { keys: this, folder };
+  }
+
+  async #withValue({ keyBytes: key, modRevision }: KeyValue): Promise<KeyValue | undefined> {
+    return (await this.#history.at({ key }, modRevision).next()).value?.kvs[0];
   }
 
   hasForgotten(key: Uint8Array): boolean {
@@ -351,15 +371,22 @@ class PastKeys implements Target<StoredPair> {
   /** @throws ForgottenError */
   #check({ unknown, complete }: PastChunk): void {
     for (const kv of unknown) {
-      this.#unknown.add(kv.keyBytes.join());
+      this.#unknown.set(kv.keyBytes.join(), kv);
       // A job writes its record so often that the history may not reach back far.
       if (jobOfKey(kv.wireKey) !== undefined && 'prefix' in this.#request.selector) continue;
       // The store does not keep the history of keys with a lease.
-      if (kv.lease === '0') this.#forgotten(startOf(kv), ', so it stays as it is');
+      if (kv.lease === '0') this.#startsAt(kv);
     }
     if (!complete && this.#isComplete)
       this.#forgotten('keys that were deleted since may be missing');
     this.#isComplete &&= complete;
+  }
+
+  #startsAt({ keyBytes: key, modRevision }: KeyValue): void {
+    this.#forgotten(
+      `the history of ${printable(key)} starts at revision ${modRevision}`,
+      isOfShape({ key }) ? ', so values get the types of that revision' : ', so it stays as it is',
+    );
   }
 
   #forgotten(what: string, consequence = ''): void {
@@ -368,8 +395,4 @@ class PastKeys implements Target<StoredPair> {
     const when = moment instanceof Date ? 'that time' : `revision ${moment}`;
     throw new ForgottenError(`the store no longer knows the keys of ${when}: ${what}`);
   }
-}
-
-function startOf({ keyBytes, modRevision }: KeyValue): string {
-  return `the history of ${printable(keyBytes)} starts at revision ${modRevision}`;
 }
