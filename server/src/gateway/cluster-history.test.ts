@@ -104,3 +104,55 @@ test('the watches of clients that would continue after an old revision end as af
   assert.deepEqual(plain.ends, [{ reason: 'compacted', resumeRevision: 3, compactRevision: 3 }]);
   assert.deepEqual(comparing.ends, []);
 });
+
+/** A cluster that tells no index of its log. Only ada may read the change that she has seen. */
+async function withUsers() {
+  const rig = new Rig();
+  const [seen] = rig.etcd.write((txn) => {
+    txn.put({ key: bytes('a'), value: bytes(''), lease: noLease });
+  });
+  assert.ok(seen !== undefined);
+  rig.history.received(seen, { name: 'ada', token: 'expired' });
+  await rig.history.compareProgress();
+  rig.etcd.refusedTokens = new Set(['expired']);
+  rig.etcd.refused.add('bob');
+  rig.history.lost();
+  return { rig, ada: { name: 'ada', token: 'a' }, bob: { name: 'bob', token: 'b' } };
+}
+
+test('a gateway tells a restore with a bumped revision from a compaction', async (t) => {
+  for (const [revision, replacements] of [
+    [5_000_000, 0],
+    [990_000_000, 1],
+  ] as const) {
+    const { rig, ada } = await withUsers();
+    rig.put('a');
+    rig.etcd.compact(3);
+    t.mock.method(rig.etcd, 'confirmLeader', async () => ({ revision, term: 1 }));
+    await rig.etcd.currentRevision();
+    await Promise.allSettled([rig.history.confirmWrite(ada)]);
+    assert.equal(rig.replacements, replacements);
+  }
+});
+
+test('the expired token of one user does not stop the watches of another', async () => {
+  const { rig, bob } = await withUsers();
+  await rig.history.confirm(bob);
+  assert.ok(rig.history.isConfirmed);
+});
+
+test('the expired token of one user does not hide a restore from another', async () => {
+  const { rig, bob } = await withUsers();
+  rig.etcd.empty();
+  await assert.rejects(rig.history.confirmWrite(bob), { code: 'timeout' });
+  assert.equal(rig.replacements, 1);
+});
+
+test('a change that nobody could read is compared when its user returns', async () => {
+  const { rig, ada, bob } = await withUsers();
+  rig.etcd.empty();
+  rig.put('b');
+  await rig.history.confirm(bob);
+  await assert.rejects(rig.history.confirm(ada), { code: 'no_leader' });
+  assert.equal(rig.replacements, 1);
+});

@@ -5,7 +5,7 @@ import { KV } from '../etcd/gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../etcd/messages/scalars.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import type { Upstream } from './calls.ts';
-import { isRefusal } from './errors.ts';
+import { isDenied, isRefusal } from './errors.ts';
 import { FreshRevision } from './watch/fresh-revision.ts';
 
 export interface ClusterHistoryOptions {
@@ -26,6 +26,11 @@ interface SeenChange {
 
 /** Losses without a confirmation in between are rare, so that few witnesses wait. */
 const witnessesMax = 8;
+/** Half of the usual `--bump-revision`. At 10,000 writes a second, an etcd needs 14 hours for it. */
+const bumpMin = 500_000_000;
+
+/** What the cluster says about a change. `unknown` is final, as after a compaction. */
+type Finding = 'present' | 'missing' | 'denied' | 'unknown';
 
 /**
  * Compares the history of a cluster with what a gateway knows of it. A cluster that is restored at the same addresses keeps
@@ -38,6 +43,11 @@ export class ClusterHistory {
   #latest: SeenChange | undefined;
   /** Changes from before losses, which the cluster must still have. The latest of them is the last one. */
   #witnesses: SeenChange[] = [];
+  /** Witnesses that no user could read so far, and the attempt of each later user. */
+  #unread: readonly SeenChange[] = [];
+  #attempts = new WeakMap<UpstreamUser, Promise<void>>();
+  /** The revision of the cluster at the latest comparison. */
+  #revision = Number.POSITIVE_INFINITY;
   /** The largest index in the log of the cluster that a member has reported. */
   #index = 0n;
   /** Lost connections, and how many of them had been counted when the history was confirmed. */
@@ -82,6 +92,10 @@ export class ClusterHistory {
       });
       await this.#confirming;
     }
+    if (user !== undefined && this.#unread.length > 0) {
+      if (!this.#attempts.has(user)) this.#attempts.set(user, this.#compareUnread(user));
+      await this.#attempts.get(user);
+    }
     if (this.#isReplaced) throw new TableError('no_leader', 'the cluster has a new history');
   }
 
@@ -110,12 +124,32 @@ export class ClusterHistory {
 
   async #confirm(user: UpstreamUser | undefined, kv: KeyValue | undefined): Promise<void> {
     const [losses, witnesses] = [this.#losses, this.#witnesses];
-    for (const seen of [...witnesses, kv && { kv, user }]) {
-      if (seen !== undefined && (await this.#has(seen, user)) === false) return this.#replaced();
-    }
+    // This needs no user, and a restore may have ended all tokens.
     await this.compareProgress();
+    const unread = new Set(this.#unread);
+    for (const seen of kv === undefined ? [...witnesses] : [...witnesses, { kv, user }]) {
+      if (this.#isReplaced) return;
+      const finding = await this.#find(seen, [seen.user, user, this.#options.cluster.latestUser]);
+      if (finding === 'missing') return this.#replaced();
+      if (finding === 'denied') unread.add(seen);
+    }
+    this.#unread = [...unread].slice(-witnessesMax);
+    this.#attempts = new WeakMap();
     this.#confirmed = losses;
     if (losses === this.#losses) this.#witnesses = witnesses.slice(-1);
+  }
+
+  async #compareUnread(user: UpstreamUser): Promise<void> {
+    try {
+      for (const seen of this.#unread) {
+        const finding = await this.#find(seen, [user]);
+        if (finding === 'missing') return this.#replaced();
+        if (finding !== 'denied') this.#unread = this.#unread.filter((other) => other !== seen);
+      }
+    } catch (error) {
+      this.#attempts.delete(user);
+      if (!isRefusal(error)) throw error;
+    }
   }
 
   /**
@@ -126,13 +160,23 @@ export class ClusterHistory {
   async compareProgress(): Promise<void> {
     const { cluster } = this.#options;
     const known = Math.max(cluster.stamp.revision, this.#witnesses.at(-1)?.kv.modRevision ?? 0);
-    if ((await cluster.currentRevision()) >= known && !this.#isBehind()) return;
+    const current = await cluster.currentRevision();
+    if (this.#isBumped(current)) return this.#replaced();
+    if (current >= known && !this.#isBehind()) return;
     // A member that is behind looks the same. After a request to the leader, it is no longer behind.
     this.#checkLeader();
     const losses = this.#losses;
     const revision = await this.#leaderRevision.read();
     await cluster.currentRevision();
     if (revision < known || (losses === this.#losses && this.#isBehind())) this.#replaced();
+  }
+
+  /** Without the index, a jump is the only sign of a restore that has compacted all witnesses. */
+  #isBumped(revision: number): boolean {
+    const { status, stamp } = this.#options.cluster;
+    const before = this.#revision;
+    this.#revision = Math.max(revision, stamp.revision);
+    return !status?.raftAppliedIndex && this.#revision - before >= bumpMin;
   }
 
   /** Returns whether the member has reported a lower index than another one before. */
@@ -148,23 +192,22 @@ export class ClusterHistory {
     if (this.#options.cluster.status?.leader === '0') throw new TableError('no_leader');
   }
 
-  /**
-   * Returns undefined if the revision of the change is compacted, or the users may not read it.
-   * @throws TableError (rejects) `invalid_auth_token` if no user has a valid token.
-   */
-  async #has(seen: SeenChange, other: UpstreamUser | undefined): Promise<boolean | undefined> {
+  /** @throws TableError (rejects) `invalid_auth_token` if no user has a valid token. */
+  async #find(seen: SeenChange, users: readonly (UpstreamUser | undefined)[]): Promise<Finding> {
+    let hasValidToken = false;
     let expired: TableError | undefined;
-    for (const user of new Set([seen.user, other, this.#options.cluster.latestUser])) {
+    for (const user of new Set(users)) {
       try {
-        return await this.#hasChange(seen.kv, user);
+        return (await this.#hasChange(seen.kv, user)) ? 'present' : 'missing';
       } catch (error) {
         if (!(error instanceof TableError) || error.kind.retryable) throw error;
         if (error.code === 'invalid_auth_token') expired = error;
-        else if (!isRefusal(error)) return undefined;
+        else if (isDenied(error)) hasValidToken = true;
+        else if (!isRefusal(error)) return 'unknown';
       }
     }
-    if (expired !== undefined) throw expired;
-    return undefined;
+    if (expired !== undefined && !hasValidToken) throw expired;
+    return 'denied';
   }
 
   async #hasChange(kv: KeyValue, user: UpstreamUser | undefined): Promise<boolean> {

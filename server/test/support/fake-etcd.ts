@@ -46,7 +46,7 @@ export class FakeEtcd implements UpstreamCalls {
   created = 0;
   /** The names of users without permissions. */
   readonly refused = new Set<string>();
-  /** The tokens with which no watch can be opened. */
+  /** The tokens with which no watch can be opened and no key read. */
   refusedTokens: ReadonlySet<string> = new Set();
 
   get isProgressExact(): boolean {
@@ -109,8 +109,11 @@ export class FakeEtcd implements UpstreamCalls {
   }
 
   /** Supports only the request for one key at a past revision. */
-  async call(_method: unknown, request: unknown): Promise<never> {
+  async call(_method: unknown, request: unknown, user?: UpstreamUser): Promise<never> {
     this.#checkReachable();
+    if (this.refusedTokens.has(user?.token ?? '')) throw new TableError('invalid_auth_token');
+    if (this.refused.size > 0 && user === undefined) throw new TableError('user_name_empty');
+    if (this.refused.has(user?.name ?? '')) throw new TableError('permission_denied');
     const { key, revision } = request as { readonly key: Uint8Array; readonly revision: bigint };
     if (Number(revision) < this.store.compactRevision) throw new TableError('compacted');
     if (Number(revision) > this.store.revision) throw new TableError('future_revision');
