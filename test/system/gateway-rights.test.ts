@@ -140,3 +140,68 @@ test('a request with a password succeeds after a change of users has ended its J
     await response.body?.cancel();
   }
 });
+
+test('a JWT from before a new password cannot administer', { skip }, async (t) => {
+  const { endpoints, auth } = await startWithUsers(t, { flags: jwtFlag(300) });
+  const [address = ''] = endpoints;
+  await auth.grantRole('ada', 'root');
+  const { token } = (await call(address, 'auth.login', { name: 'ada', password: 'old' })).reply;
+  await auth.changePassword('ada', 'new');
+  for (const path of ['auth/role/add', 'maintenance/defragment', 'maintenance/snapshot']) {
+    const request = { method: 'POST', body: '{"name":"x"}', headers: { authorization: token } };
+    const response = await fetch(`http://${address}/v3/${path}`, request);
+    assert.match(await response.text(), /invalid auth token/, path);
+  }
+  const roles = Array.from({ length: 10 }, (_, at) => `role ${at}`);
+  await Promise.all(roles.map((role) => auth.addRole(role)));
+});
+
+test('a refused request leaves the lease of another user as it was', { skip }, async (t) => {
+  const { endpoints, client, auth } = await startWithUsers(t, {});
+  const [address = ''] = endpoints;
+  await auth.addRole('no receipts');
+  await auth.grantPermission('no receipts', 'readwrite', { prefix: 'bob/' });
+  await auth.addUser('bob', 'his');
+  await auth.grantRole('bob', 'no receipts');
+  await using other = new Client({ endpoints, auth: { name: 'ada', password: 'old' } });
+  const requests = {
+    permission_denied: (id: string) => other.leases.revoke(id),
+    lease_exists: (id: string) => other.leases.grant({ id, ttl: 60 }),
+  };
+  const codes = [];
+  for (const [code, request] of Object.entries(requests)) {
+    const { id } = await client.leases.grant({ ttl: 600 });
+    await client.put('bob/a', '', { lease: id });
+    await assert.rejects(request(id), { code });
+    codes.push((await call(address, 'lease.revoke', { id }, basic('bob', 'his'))).code);
+  }
+  assert.deepEqual(codes, [undefined, undefined]);
+  assert.equal((await other.leases.grant({ id: '7', ttl: 60 })).id, '7');
+  await assert.rejects(other.leases.grant({ id: '7', ttl: 60 }), { code: 'lease_exists' });
+});
+
+test('concurrent writes to a lease with many keys share one check', { skip }, async (t) => {
+  const { endpoints, client } = await startWithUsers(t, {});
+  const [address = ''] = endpoints;
+  const leaseWith = async (...prefixes: string[]) => {
+    const { id: lease } = await client.leases.grant({ ttl: 600 });
+    for (const prefix of prefixes) {
+      const put = (at: number) => ({ put: { key: `${prefix}${at}`, value: '', lease } });
+      const success = Array.from({ length: 100 }, (_, at) => put(at));
+      assert.equal((await call(address, 'kv.txn', { success }, root)).status, 200);
+    }
+    return lease;
+  };
+  const txns = async () => {
+    const metrics = await (await fetch(`http://${address}/metrics`)).text();
+    return Number(/^etcd_mvcc_txn_total (\d+)/m.exec(metrics)?.[1]);
+  };
+  const put = async (lease: string) =>
+    (await call(address, 'kv.put', { key: 'config/new', value: '', lease }, ada)).code;
+  const own = await leaseWith('config/a', 'config/b', 'config/c');
+  const before = await txns();
+  assert.deepEqual(await Promise.all(Array(20).fill(own).map(put)), Array(20).fill(undefined));
+  assert.equal((await txns()) - before, 1);
+  const id = await leaseWith('config/a', 'config/b', 'secret/');
+  assert.equal((await call(address, 'lease.keepAlive', { id }, ada)).code, 'permission_denied');
+});

@@ -65,7 +65,7 @@ export interface Gateway {
 }
 
 /** What the stores of all users share. */
-interface Shared extends Gateway, Pick<SharedRights, 'checkedLeases'> {
+interface Shared extends Gateway, Pick<SharedRights, 'checkedLeases' | 'leaseChecks'> {
   readonly counts: SentCounts;
   readonly page: PageSize;
   readonly clients: ClientRecords;
@@ -117,6 +117,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
       stores: new WeakMap(),
       clients: new ClientRecords(() => gateway.clock.monotonicMs()),
       checkedLeases: new Map(),
+      leaseChecks: new Map(),
       members: [],
       alarms: [],
     };
@@ -230,6 +231,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
         'an etcd cluster makes snapshots in its own format: run "etcdctl snapshot save" with the address of the gateway or of a member; "lockstep snapshot restore FILE" reads the file';
       throw new TableError('unsupported', sentence);
     }
+    await this.rights?.requireUser();
     return cluster.openSnapshot(this.#user);
   }
 

@@ -20,6 +20,7 @@ import type {
   Store,
 } from '../../store.ts';
 import { readAt } from './first-replies.ts';
+import { probeLease } from './lease-probe.ts';
 import type { NumberedWrites, WriteOutcome } from './numbered-writes.ts';
 import { putOf, receiptKey, receiptPut } from './receipts.ts';
 
@@ -98,18 +99,13 @@ export class SeparateWrites {
     return reply;
   }
 
-  /** A key can only be attached to a lease that exists, so the receipt records whether the id was taken. */
+  /** The receipt records whether the id was taken before the first attempt. */
   async #grantReceipt(
     id: LeaseId,
     once: Once,
   ): Promise<{ readonly receipt: ByteString; readonly stamp: Stamp }> {
-    const attached = { type: 'put', request: putOf(receiptKey(once), takenValue, id) } as const;
-    try {
-      return receiptOf(await this.#writes.run(once, [attached]), takenValue);
-    } catch (error) {
-      if (!hasCode(error, 'lease_not_found')) throw error;
-    }
-    return receiptOf(await this.#writes.run(once, [receiptPut(once)]), intendedValue);
+    const value = (await probeLease(this.#store, id)) === 'missing' ? intendedValue : takenValue;
+    return receiptOf(await this.#writes.run(once, [receiptPut(once, value)]), value);
   }
 
   /** Grants a lease that exists only if this write has granted it. */

@@ -35,6 +35,8 @@ export interface SharedRights {
   readonly clock: Clock;
   /** When a user was found to have the rights to a lease, by lease and user, oldest first. */
   readonly checkedLeases: Map<string, number>;
+  /** The checks that are running, by lease and token. */
+  readonly leaseChecks: Map<string, Promise<boolean>>;
 }
 
 /** Holds a user of an etcd to the rules of a member, also where that etcd checks less. */
@@ -65,11 +67,14 @@ export class EtcdRights {
       return send();
     }
     const needs = needsOf(name, request);
-    if (openAtEtcd.has(name)) await this.requireUser();
+    // etcd refuses a JWT from before a new password only in requests for keys.
+    if (needs.root || openAtEtcd.has(name)) await this.requireUser();
     if (needs.root && !name.startsWith('auth.') && !(await this.#probes.isRoot()))
       throw rootDenied();
     if (!isCheckedByEtcd(name, request, once !== undefined)) await this.#requireKeys(needs);
-    if (name !== 'lease.revoke') for (const id of needs.leases) await this.#requireLease(id, name);
+    // etcd checks a revoke, but a numbered one attaches a key to the lease before that.
+    if (name !== 'lease.revoke' || once !== undefined)
+      for (const id of needs.leases) await this.#requireLease(id, name);
     if (name === 'lease.timeToLive')
       return this.#readLease(request as RequestOf<'lease.timeToLive'>, send);
     return send().catch((error: unknown) => this.#explain(error, needs));
@@ -95,7 +100,7 @@ export class EtcdRights {
     }
     if (checkedLeases.has(entry)) return;
     try {
-      if (!(await this.#probes.mayUseLease(id))) throw leaseDenied(id);
+      if (!(await this.#mayUseLease(id))) throw leaseDenied(id);
       checkedLeases.set(entry, clock.monotonicMs());
     } catch (error) {
       // etcd's clients renew with tokens that have expired, and a full etcd must keep its leases.
@@ -103,6 +108,16 @@ export class EtcdRights {
         name === 'lease.keepAlive' && hasCode(error, 'invalid_auth_token', 'no_space');
       if (!isExcused) throw error;
     }
+  }
+
+  #mayUseLease(id: LeaseId): Promise<boolean> {
+    const { leaseChecks } = this.#shared;
+    const entry = `${id} ${this.#user?.token}`;
+    const check =
+      leaseChecks.get(entry) ??
+      this.#probes.mayUseLease(id).finally(() => leaseChecks.delete(entry));
+    leaseChecks.set(entry, check);
+    return check;
   }
 
   async #readLease<Reply>(

@@ -1,8 +1,14 @@
-import { emptyBytes, fromKeyEnd, type LeaseId, limits } from '@lockstep/client/protocol';
-import { deleteRangeMessage, putMessage, rangeMessage } from '../../core/messages/requests.ts';
+import {
+  type ByteString,
+  emptyBytes,
+  fromKeyEnd,
+  type LeaseId,
+  limits,
+} from '@lockstep/client/protocol';
+import { deleteRangeMessage, rangeMessage } from '../../core/messages/requests.ts';
 import type { Store, TxnOperation } from '../../store.ts';
 import { hasCode, isDenied } from '../errors.ts';
-import { receiptPrefix } from '../once/user-keys.ts';
+import { probeLease } from '../once/lease-probe.ts';
 import type { KeyRight } from './needs.ts';
 
 /** Asks an etcd for the rights of a user, with requests that it checks and that change nothing. */
@@ -53,10 +59,19 @@ export class RightsProbes {
     }
   }
 
-  async mayAccess(
-    action: KeyRight['action'],
-    keys: readonly KeyRight['range']['key'][],
-  ): Promise<boolean> {
+  /** @param keys in ascending order. */
+  async mayAccess(action: KeyRight['action'], keys: readonly ByteString[]): Promise<boolean> {
+    const [first] = keys;
+    if (first !== undefined && keys.length > limits.txnOperationsMax) {
+      // Usually one permission covers all keys.
+      const range = { key: first, rangeEnd: `${keys.at(-1)}\0` as ByteString };
+      if (await this.#hasAll([{ action, range }])) return true;
+      const half = keys.length >> 1;
+      return (
+        (await this.mayAccess(action, keys.slice(0, half))) &&
+        this.mayAccess(action, keys.slice(half))
+      );
+    }
     const rights = keys.map((key) => ({ action, range: { key, rangeEnd: emptyBytes } }));
     return (await this.firstLacking(rights)) < 0;
   }
@@ -68,13 +83,8 @@ export class RightsProbes {
     } catch (error) {
       if (!isDenied(error)) throw error;
     }
-    // Newer versions list the keys only for a user who may read them. For a plain put, etcd checks
-    // the lease before it finds that the key has no value to keep.
-    const put = putMessage.of({ key: receiptPrefix, lease: id, ignoreValue: true });
-    return isPermitted(this.#etcd.run('kv.put', put)).catch((error: unknown) => {
-      if (hasCode(error, 'key_not_found', 'lease_not_found')) return true;
-      throw error;
-    });
+    // Newer versions list the keys only for a user who may read them.
+    return (await probeLease(this.#etcd, id)) !== 'denied';
   }
 }
 
