@@ -52,9 +52,7 @@ test('snapshot schedule keeps the new backup, also beside files that a wrong clo
 
 test('snapshot schedule keeps a backup with writes that the store has lost', async (t) => {
   const { into, schedule } = await prepared(t);
-  const earlier = await openApis(t);
-  await http(earlier, '/v1/kv/lost', { method: 'PUT', body: '1' });
-  writeFileSync(join(into, old[0]), await backupOf(earlier.store));
+  writeFileSync(join(into, old[0]), await backupWithLostWrite(t));
   const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
   assert.match(stderr, /kept .*2026-01-01T00-00-00Z.snap: .*writes that the store has lost/);
   assert.deepEqual(
@@ -142,4 +140,31 @@ test('snapshot schedule removes the temporary file of a killed run, and no other
       .sort(),
     [running, foreign],
   );
+});
+
+async function backupWithLostWrite(t: TestContext): Promise<Uint8Array> {
+  const earlier = await openApis(t);
+  await http(earlier, '/v1/kv/lost', { method: 'PUT', body: '1' });
+  return backupOf(earlier.store);
+}
+
+test('snapshot schedule keeps backups with lost writes on a full disk too', async (t) => {
+  const { into, schedule } = await prepared(t);
+  const lost = await backupWithLostWrite(t);
+  for (const name of old) writeFileSync(join(into, name), lost);
+  const huge = join(into, 'lockstep-2026-01-03T00-00-00Z.snap');
+  const { bavail, bsize } = statfsSync(into);
+  writeFileSync(huge, '');
+  truncateSync(huge, 2 * bavail * bsize);
+  const { stderr } = await lockstep([...schedule, '--once', '--keep', '1']);
+  assert.match(stderr, /deleted 1 old backup first/);
+  for (const name of old) assert.ok(readdirSync(into).includes(name), name);
+});
+
+test('snapshot schedule does not count the backups that it never deletes', async (t) => {
+  const { store, into, schedule } = await prepared(t);
+  writeFileSync(join(into, old[0]), await backupOf(store));
+  writeFileSync(join(into, old[1]), await backupWithLostWrite(t));
+  assert.equal((await lockstep([...schedule, '--once', '--keep', '2'])).exitCode, 0);
+  for (const name of old) assert.ok(readdirSync(into).includes(name), name);
 });

@@ -17,11 +17,13 @@ export async function ownFiles(directory: string): Promise<string[]> {
 /**
  * Keeps the verified backup, whatever the clock says, and the newest whole ones of the others.
  * Returns the deleted files.
+ * @param unique files that are neither deleted nor counted.
  */
 export async function deleteOld(
   directory: string,
   keep: number,
   verified: string,
+  unique: ReadonlySet<string>,
   note: (sentence: string) => void,
 ): Promise<string[]> {
   const others = (await ownFiles(directory)).filter((file) => file !== verified);
@@ -30,34 +32,37 @@ export async function deleteOld(
   // A name from the future says nothing about the age of its file.
   const goesFirst = (file: string): number =>
     Number(file > verified) + 2 * Number(cutOff.includes(file));
-  const old = others
-    .toSorted((one, other) => goesFirst(other) - goesFirst(one))
-    .slice(0, Math.max(0, others.length - keep + 1));
-  const unique = await withOwnWrites(others, verified);
-  const deleted: string[] = [];
-  for (const file of old) {
-    if (unique.has(file)) {
-      note(
-        `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
-      );
-      continue;
-    }
+  const surplus = (files: readonly string[]): string[] =>
+    files
+      .toSorted((one, other) => goesFirst(other) - goesFirst(one))
+      .slice(0, Math.max(0, files.length - keep + 1));
+  for (const file of surplus(others).filter((one) => unique.has(one))) {
+    note(
+      `kept ${file}: it is of another cluster, or has writes that the store has lost; delete it by hand`,
+    );
+  }
+  const deleted = surplus(others.filter((file) => !unique.has(file)));
+  for (const file of deleted) {
     await rm(file, { force: true });
-    deleted.push(file);
     if (cutOff.includes(file)) note(`${file} was cut off`);
   }
   return deleted;
 }
 
 /**
- * Returns the files with writes that the verified backup lacks. A store that was set back shows
+ * Returns the files with writes that the current backup lacks. A store that was set back shows
  * this only for a number of elections, so an empty file `NAME.keep` records the finding.
+ * @param pieces the content of the current backup, if that has no file.
  */
-async function withOwnWrites(files: readonly string[], verified: string): Promise<Set<string>> {
+export async function withOwnWrites(
+  directory: string,
+  current: string,
+  pieces?: AsyncIterable<Uint8Array>,
+): Promise<Set<string>> {
   const { lineageOf, relationOf } = await (await import('@lockstep/server/internal')).loadLineage();
-  const newest = await lineageOf(verified);
+  const newest = await lineageOf(current, pieces);
   const found = new Set<string>();
-  for (const file of files) {
+  for (const file of await ownFiles(directory)) {
     const older = await lineageOf(file);
     if (older === undefined) continue;
     const relation = newest === undefined ? 'foreign' : relationOf(newest, older);

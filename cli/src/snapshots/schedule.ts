@@ -2,11 +2,20 @@ import { createReadStream } from 'node:fs';
 import { access, constants, rm, stat, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Maintenance } from '@lockstep/client';
 import pRetry from 'p-retry';
 import { answerAlive } from '../shell/alive.ts';
-import { type Context, counted, exitCodes, show, warn, withPassword } from '../shell/index.ts';
+import {
+  type Context,
+  counted,
+  exitCodes,
+  show,
+  warn,
+  withClient,
+  withPassword,
+} from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
-import { deleteOld, ownFiles, ownName } from './retention.ts';
+import { deleteOld, ownFiles, ownName, withOwnWrites } from './retention.ts';
 import {
   confirmSaved,
   NoRoomError,
@@ -85,19 +94,40 @@ async function saveAndPrune(
   const deleted: string[] = [];
   await removeStaleFiles(directory, (name) => ownName.test(name), Date.now());
   const saved = await saveVerified(context, directory, options).catch(async (error: unknown) => {
-    const whole = error instanceof NoRoomError ? await newestWhole(directory) : undefined;
-    if (whole !== undefined) deleted.push(...(await deleteOld(directory, keep - 1, whole, note)));
+    if (!(error instanceof NoRoomError)) throw error;
+    const files = await ownFiles(directory);
+    if (files.length < Math.max(keep, 2)) throw error;
+    const unique = await aheadOfStore(context, directory, options);
+    const whole = await newestWhole([...unique, ...files.filter((file) => !unique.has(file))]);
+    if (whole !== undefined)
+      deleted.push(...(await deleteOld(directory, keep - 1, whole, unique, note)));
     if (deleted.length === 0) throw error;
     note(`deleted ${counted(deleted.length, 'old backup')} first, because the disk is full`);
     return saveVerified(context, directory, options);
   });
   await confirmSaved(context, saved);
-  deleted.push(...(await deleteOld(directory, keep, saved.file, note)));
+  const unique = await withOwnWrites(directory, saved.file);
+  deleted.push(...(await deleteOld(directory, keep, saved.file, unique, note)));
   return { saved, deleted };
 }
 
-async function newestWhole(directory: string): Promise<string | undefined> {
-  for (const file of (await ownFiles(directory)).reverse()) {
+/** Returns the files with writes that the store lacks. Reads only the start of a new backup. */
+function aheadOfStore(
+  context: Context,
+  directory: string,
+  options: SaveOptions,
+): Promise<Set<string>> {
+  return withClient(context, async (client) => {
+    const pieces = await new Maintenance(client).snapshot(undefined, {
+      ...options,
+      confirms: true,
+    });
+    return withOwnWrites(directory, 'the new backup', pieces);
+  });
+}
+
+async function newestWhole(files: readonly string[]): Promise<string | undefined> {
+  for (const file of files.toReversed()) {
     if ((await hashOf(file).catch(() => undefined)) !== undefined) return file;
   }
   return undefined;

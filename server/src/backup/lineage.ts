@@ -17,7 +17,10 @@ export interface Lineage {
 const firstChunks = 5;
 
 /** Returns undefined if the start of the file is damaged. */
-export async function lineageOf(file: string): Promise<Lineage | undefined> {
+export async function lineageOf(
+  file: string,
+  pieces: AsyncIterable<Uint8Array> = createReadStream(file),
+): Promise<Lineage | undefined> {
   const machine = new Machine();
   const restorer = new MachineRestorer(machine);
   let chunks = 0;
@@ -25,7 +28,7 @@ export async function lineageOf(file: string): Promise<Lineage | undefined> {
     if (chunks++ < firstChunks) restorer.push(chunk);
   });
   try {
-    for await (const piece of createReadStream(file)) {
+    for await (const piece of pieces) {
       decoder.push(piece);
       if (chunks >= firstChunks) break;
     }
