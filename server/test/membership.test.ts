@@ -431,3 +431,16 @@ test('a membership change fails with an ambiguous error when the leader is lost'
   const { length } = await cluster.advanceUntil(new Members(client).list());
   assert.ok(how === 'ambiguous' || (how === 'done' && length === 4), `${how}, ${length} members`);
 });
+
+test('a removal is refused if the remaining quorum needs a member that has just hung', async (t) => {
+  const cluster = await start(t);
+  const client = clientOf(cluster, leaderOf(cluster));
+  const [hung, other] = cluster.members.filter(({ isLeader }) => !isLeader);
+  const { memberId } = await cluster.advanceUntil(infoOf(client, other.name));
+  hung.pause();
+  await refusedWith(
+    'unhealthy_cluster',
+    cluster.advanceUntil(new Members(client).remove(memberId)),
+  );
+  await cluster.advanceUntil(client.put('key', 'value'));
+});

@@ -87,9 +87,7 @@ function removal(view: ClusterView, memberId: MemberId): Decision {
   if (started < quorumOf(rest.length)) return { refused: 'not_enough_started_members' };
   // A member whose link is down is not part of the working quorum.
   if (!view.isUp(memberId)) return { change };
-  const active = voters.filter((id) => view.isUp(id)).length;
-  if (active - 1 < quorumOf(rest.length)) return { refused: 'unhealthy_cluster' };
-  return { change };
+  return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
 }
 
 function move(
@@ -117,7 +115,21 @@ export function promotionOf(view: ClusterView, memberId: MemberId): Decision {
   if (replaces !== '' && recordOf(view, replaces) !== undefined) {
     change.push({ action: 'remove', member: replaces });
   }
-  return { change };
+  return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
+}
+
+/** Returns true if the members that work are a quorum of the voters after the change. */
+export function keepsQuorum(
+  voters: readonly MemberId[],
+  change: readonly MemberChange[],
+  works: (member: MemberId) => boolean,
+): boolean {
+  const after = new Set(voters);
+  for (const { action, member } of change) {
+    if (action === 'addVoter') after.add(member);
+    else after.delete(member);
+  }
+  return [...after].filter(works).length >= quorumOf(after.size);
 }
 
 function replacement(

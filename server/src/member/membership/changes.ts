@@ -4,7 +4,7 @@ import type { MemberRecord, MemberTable } from '../../core/cluster/member-table.
 import { isVoter, type MemberChange } from '../../core/raft/membership.ts';
 import { type Membership, noMember } from '../../core/raft/types.ts';
 import { type ChangeOutcome, type ChangeRequest, requestText } from './change-request.ts';
-import { type Addition, type ClusterView, decide } from './change-rules.ts';
+import { type Addition, type ClusterView, decide, keepsQuorum } from './change-rules.ts';
 import { addedMemberIdOf } from './cluster-identity.ts';
 import { highestForAll } from './cluster-upgrade.ts';
 import type { ChangesHost } from './host.ts';
@@ -24,6 +24,8 @@ interface Waiting {
   sentTo: MemberId;
   /** True if this leader, which the change removes, has already tried to transfer its leadership. */
   triedTransfer: boolean;
+  /** For each member that was pinged for this request, the bytes that it had sent until then. */
+  readonly pinged: Map<MemberId, number>;
 }
 
 /** The change that is proposed but not applied yet; one at a time. */
@@ -69,6 +71,7 @@ export class MembershipChanges {
       isForwarded,
       sentTo: noMember,
       triedTransfer: false,
+      pinged: new Map(),
     });
     this.#host.wakeUp();
   }
@@ -112,12 +115,27 @@ export class MembershipChanges {
     if ('refused' in decision) this.#settle(waiting, failed(decision.refused));
     else if ('move' in decision) this.#move(waiting, decision.move);
     else if ('add' in decision) this.#add(waiting, decision.add);
+    else if (!this.#hasQuorumAnswered(waiting, decision.change)) return false;
     else if (this.#transferBeforeRemoval(waiting, decision.change)) return false;
     else {
       const memberId = 'memberId' in request ? request.memberId : noMember;
       this.#propose(waiting, decision.change, { memberId, context: '' });
     }
     return true;
+  }
+
+  /** The link to a member that hangs stays up for some seconds, so only an answer is proof. */
+  #hasQuorumAnswered({ pinged }: Waiting, change: readonly MemberChange[]): boolean {
+    const { links, options, raft } = this.#host;
+    const answered = new Set([options.memberId]);
+    for (const { peer } of links.up()) {
+      const [before, now] = [pinged.get(peer.id), peer.traffic.receivedBytes];
+      if (before === undefined) {
+        pinged.set(peer.id, now);
+        peer.ping();
+      } else if (now > before) answered.add(peer.id);
+    }
+    return keepsQuorum(raft.membership.voters, change, (id) => answered.has(id));
   }
 
   /** A new cluster starts at the lowest version. The entry that raises the version may not be applied yet. */

@@ -139,7 +139,7 @@ class OwnRemoval {
     const { electionTicks } = options.raft;
     if (this.#isGone) {
       if (++this.#goneTicks < lingerTicks) return;
-      return this.#host.fail(new Error(removedSentence(options.name)));
+      return this.#host.fail(new ReplaceMemberError(removedSentence(options.name)));
     }
     this.#goneTicks = 0;
     if (this.#hasSuccessorHere) {
@@ -210,9 +210,6 @@ class LearnerPromotion {
       if (promotion === undefined || !isReady) continue;
       const decision = promotionOf(view, memberId);
       if (!('change' in decision)) continue;
-      const after = view.membership.voters.filter((id) => id !== promotion.replaces);
-      // The new quorum must not depend on a member that is down.
-      if (after.filter((id) => view.isUp(id)).length + 1 < quorumOf(after.length + 1)) continue;
       if (promotion.replaces === view.self && transferLeadership(this.#host, view)) return;
       raft.proposeMembership({ changes: decision.change, transition: 'auto', context: '' });
       return this.#host.wakeUp();

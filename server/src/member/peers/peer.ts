@@ -95,10 +95,10 @@ export class Peer {
     this.#lastQueued = queued;
     this.#silentTicks++;
     if (this.#silentTicks > silentTicksMax) this.disconnect('the peer does not answer');
-    else if (this.#silentTicks % pingTicks === 0) this.#ping();
+    else if (this.#silentTicks % pingTicks === 0) this.ping();
   }
 
-  #ping(): void {
+  ping(): void {
     // With two pings in flight, it would be unknown which one a pong answers.
     this.#pingedAtMs ??= this.#events.monotonicMs();
     this.send({ type: 'ping', requests: this.#events.requestTotals() });
