@@ -15,6 +15,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
 import { clearUnfinished, identityFile, readDataDirectory } from '../storage/data-directory.ts';
+import { IncompleteDataError } from '../storage/errors.ts';
 import { gaveWayFile } from '../storage/gave-way.ts';
 
 export function oldFilesOf(dataDir: string): string {
@@ -109,7 +110,8 @@ export function refuseUnfinished(disk: SystemDisk): void {
   try {
     checkFinished(disk);
   } catch (error) {
-    directoryFailed(disk)(error);
+    // The caller reads a damaged identity again, and may then find that the member was replaced.
+    if (!(error instanceof IncompleteDataError)) directoryFailed(disk)(error);
   }
 }
 

@@ -55,7 +55,18 @@ export async function askFirst(
   );
 }
 
-/** @param earlier the reason for which an earlier start has given way. */
+/** Returns the peer addresses at which a place may wait for a member that cannot read its data. */
+export async function askWithoutData(
+  config: MemberConfig,
+  host: AskingHost,
+  damage: Error,
+): Promise<readonly string[]> {
+  const starter = starterOf(config, host.bound(config.peerAdvertise), undefined);
+  const { others } = await survey(config, host, starter, damage.message);
+  return others.map(({ address }) => address);
+}
+
+/** @param earlier a reason for which the member stays down, whatever the others answer. */
 function survey(
   config: MemberConfig,
   host: AskingHost,
@@ -64,17 +75,20 @@ function survey(
 ): Promise<{ readonly verdict: Verdict; readonly others: readonly Presence[] }> {
   let { self } = starter;
   const isReturning = self.stage === 'starting' && earlier === undefined;
-  const known = isReturning ? starter.fellows : [...starter.fellows, ...listedIn(config)];
+  const known = [...starter.fellows, ...starter.listed];
   const addresses = known.filter((address) => host.bound(address) !== self.address);
   const mayBeDialed = config.hasPeerSetting || addresses.length > 0;
   // Founders of a larger cluster wait for each other anyway, and meet dialers as `Strangers`.
-  const needsDialers = starter.isAlone || config.join !== undefined || earlier !== undefined;
+  // A restored member that is still alone may have been superseded by a later restore.
+  const needsDialers = isReturning
+    ? starter.isAlone && self.formerClusterIds.length > 0
+    : starter.isAlone || config.join !== undefined || earlier !== undefined;
   // A member that stays down is no rival, and must not make others give way.
   if (earlier !== undefined) self = { ...self, stage: 'empty' };
   const plan = {
     self: () => self,
     addresses,
-    listenMs: !isReturning && mayBeDialed && needsDialers ? listenTicks * config.heartbeatMs : 0,
+    listenMs: mayBeDialed && needsDialers ? listenTicks * config.heartbeatMs : 0,
     settles: (other: Presence) =>
       isReturning ? keepsWorking(other, self) : awaits(other, self.address),
   };
@@ -92,7 +106,7 @@ function survey(
 }
 
 /** Returns the peer addresses in the settings. */
-export function listedIn({ join, initialCluster }: MemberConfig): readonly string[] {
+function listedIn({ join, initialCluster }: MemberConfig): readonly string[] {
   return join ?? initialCluster.map(({ address }) => address);
 }
 
@@ -108,9 +122,10 @@ function starterOf(
     clusterId: '',
     stage: 'empty',
   };
+  const listed = listedIn(config);
   if (recovered === undefined) {
     const isAlone = config.join === undefined && config.initialCluster.length === 1;
-    return { self, isAlone, fellows: [] };
+    return { self, isAlone, fellows: [], listed };
   }
   const { clusterId, memberId } = recovered.identity;
   const { formerClusterIds } = recovered.machine.history;
@@ -121,6 +136,7 @@ function starterOf(
     self: { ...self, clusterId, formerClusterIds, stage: stageOf(recovered) },
     isAlone: fellows.length === 0,
     fellows,
+    listed,
   };
 }
 

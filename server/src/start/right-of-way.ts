@@ -9,6 +9,8 @@ export interface Starter {
   readonly isAlone: boolean;
   /** The peer addresses in its member table, without those of members that still wait to vote. */
   readonly fellows: readonly string[];
+  /** The peer addresses in its settings. */
+  readonly listed: readonly string[];
 }
 
 export type Verdict =
@@ -52,11 +54,10 @@ function verdictOfRestored({ self, isAlone }: Starter, others: readonly Presence
   return { kind: 'stop', sentence };
 }
 
-function verdictOfReturning({ self, fellows }: Starter, others: readonly Presence[]): Verdict {
+function verdictOfReturning(starter: Starter, others: readonly Presence[]): Verdict {
+  const { self } = starter;
   if (others.some((other) => keepsWorking(other, self))) return serve;
-  const successor = others.find(
-    (other) => fellows.includes(other.address) && hasServed(other) && succeeds(other, self),
-  );
+  const successor = others.find((other) => hasServed(other) && succeeds(other, starter));
   if (successor === undefined) return serve;
   const sentence =
     `${self.name} has the data of a cluster that was replaced: ${titleOf(successor)} was ` +
@@ -74,11 +75,15 @@ function hasServed({ stage }: Presence): boolean {
 }
 
 /**
- * Two restores of one backup have only an ancestor in common. A snapshot of an etcd names no
- * ancestor, so there the operator's `member add` is the only sign.
+ * The operator has restored `other` in the place of the cluster of `self`, whose backup it need not
+ * have. A snapshot of an etcd may name no ancestor, and then `member add` is the only sign.
  */
-function succeeds(other: Presence, self: Presence): boolean {
+function succeeds(other: Presence, { self, fellows, listed }: Starter): boolean {
   const line = [self.clusterId, ...self.formerClusterIds];
   if (line.includes(other.clusterId)) return false;
-  return other.formerClusterIds.some((id) => line.includes(id)) || awaits(other, self.address);
+  const isAwaited = awaits(other, self.address);
+  if (fellows.includes(other.address)) return isAwaited || other.formerClusterIds.length > 0;
+  // Any cluster can add a wrong address, or take over one that the settings still list.
+  const isRelated = other.formerClusterIds.some((id) => line.includes(id));
+  return isRelated ? other.stage === 'led' : isAwaited && listed.includes(other.address);
 }

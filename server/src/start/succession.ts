@@ -2,13 +2,14 @@
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { mustBeReplaced } from '../storage/errors.ts';
-import { listedIn, waitingPlace } from './ask-first.ts';
+import { askWithoutData, waitingPlace } from './ask-first.ts';
 import { close, type DataHost, type OpenedData, openData, takePlace } from './data.ts';
 
 /** Opens the data directory, or the one of the successor if the cluster has replaced this member. */
 export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
   const opened = await openData(config, host).catch(async (error: Error) => {
-    if (!(await prepareSuccessor(error, config, host, listedIn(config)))) throw error;
+    const addresses = mustBeReplaced(error) ? await askWithoutData(config, host, error) : [];
+    if (!(await prepareSuccessor(error, config, host, addresses))) throw error;
     return openData(config, host);
   });
   for (const warning of opened.recovered.warnings) host.log.process('recovered', warning);

@@ -58,8 +58,8 @@ export const slipBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'server/src/start/right-of-way.ts',
-        find: 'line.includes(id)',
-        replace: 'id === self.clusterId',
+        find: 'other.formerClusterIds.length > 0',
+        replace: 'other.formerClusterIds.includes(self.clusterId)',
       },
     ],
     effect: 'The members of one restore serve beside the next restore of the same backup.',
