@@ -3,8 +3,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
-import { removeLeftovers, replaceFile } from './atomic-file.ts';
+import { turn } from '../../test/support/turn.ts';
+import { removeLeftovers, replaceFile } from '../src/files/atomic-file.ts';
 
 function emptyDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-atomic-'));
@@ -27,7 +27,7 @@ test('writers with the same process id keep their files apart', async (t) => {
 test('a file is written although another process deletes its temporary file', async (t) => {
   const directory = emptyDirectory(t);
   const writing = write(directory, 'a');
-  while (readdirSync(directory).length === 0) await setImmediate();
+  while (readdirSync(directory).length === 0) await turn();
   for (const name of readdirSync(directory)) if (name !== 'a') rmSync(join(directory, name));
   await writing;
   assert.equal(readFileSync(join(directory, 'a'), 'utf8'), 'a');
