@@ -165,6 +165,9 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
    * The position for {@link WatchOptions.resume}, after the last revision that the consumer has processed. A revision
    * is treated as processed when the consumer requests the next one. Undefined before that, and until an initial
    * listing is complete.
+   *
+   * If the keys rarely change, a saved token can become older than the cluster's history. To avoid
+   * that, set `progressNotify`, and also save the token at the marks of {@link Watch.items}.
    */
   get resumeToken(): string | undefined {
     const history = this.#history ?? this.#source.history;

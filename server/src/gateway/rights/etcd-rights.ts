@@ -39,7 +39,11 @@ export interface SharedRights {
   readonly leaseChecks: Map<string, Promise<boolean>>;
 }
 
-/** Holds a user of an etcd to the rules of a member, also where that etcd checks less. */
+/**
+ * Holds a user of an etcd to the rules of a member, also where that etcd checks less. That costs
+ * one extra request for a transaction with a receipt or with nested transactions, and two requests
+ * a minute for each lease in use.
+ */
 export class EtcdRights {
   readonly #shared: SharedRights;
   readonly #probes: RightsProbes;
