@@ -8,6 +8,9 @@ import { Client, Maintenance, Members } from '@lockstep/client';
 import { freePorts } from '../../test/support/ports.ts';
 import { until } from '../../test/support/processes.ts';
 import { restoreBackup } from '../src/backup/restore.ts';
+import { Machine } from '../src/core/machine.ts';
+import { emptyMembership } from '../src/core/raft/membership.ts';
+import { EtcdWriter } from '../src/etcd/file/etcd-writer.ts';
 import { type RunningMember, type Settings, startMember } from '../src/main.ts';
 
 class Host {
@@ -108,6 +111,20 @@ describe('a member that starts with its old files', { concurrency: true }, () =>
     const [, a, b, c] = await stoppedPair(t);
     await serve(c);
     await a.restoreAndServe(await c.save());
+    await assert.rejects(b.start(), /a cluster that was replaced/);
+  });
+
+  test('stops if its fellow was restored from a snapshot that names no cluster, as those of etcd', async (t) => {
+    const [file, a, b] = await stoppedPair(t);
+    const position = { index: 9, term: 2, membership: emptyMembership };
+    const writer = new EtcdWriter({
+      tables: new Machine().tables(),
+      position,
+      clusterId: '',
+      memberId: '',
+    });
+    writeFileSync(file, Buffer.concat([...writer.parts()].filter((part) => part !== undefined)));
+    await a.restoreAndServe(file);
     await assert.rejects(b.start(), /a cluster that was replaced/);
   });
 

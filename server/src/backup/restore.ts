@@ -117,7 +117,8 @@ function restoredMember(options: RestoreOptions): NewMember {
       ? soleIds(own, header.clusterId, directoryId)
       : restoredIds(members, options.initialClusterToken, { ...mark, revisionBump });
   const state = new NewClusterState(recordsOf(members, memberIds), {
-    clusterId: header.clusterId,
+    // A snapshot of an etcd names no cluster, but the old members must recognise a restore.
+    clusterId: header.clusterId || (inPlace ? clusterIdIn(options.dataDir) : ''),
     keepsReplies: false,
   });
   readBackup(file, (chunk) => state.push(chunk));
@@ -129,6 +130,15 @@ function restoredMember(options: RestoreOptions): NewMember {
     snapshot: { index: genesisIndex, term: genesisTerm, membership: membershipOf(memberIds) },
     segmentBytes: options.segmentBytes ?? segmentBytesDefault,
   };
+}
+
+/** Returns '' if the directory is missing, empty or damaged. */
+function clusterIdIn(dataDir: string): string {
+  try {
+    return readDataDirectory(new SystemDisk(dataDir, 'read'))?.identity.clusterId ?? '';
+  } catch {
+    return '';
+  }
 }
 
 export interface NewMember {
