@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, Maintenance, Members } from '@lockstep/client';
-import { freePorts } from '../../test/support/ports.ts';
-import { until } from '../../test/support/processes.ts';
-import { restoreBackup } from '../src/backup/restore.ts';
-import { Machine } from '../src/core/machine.ts';
-import { emptyMembership } from '../src/core/raft/membership.ts';
-import { EtcdWriter } from '../src/etcd/file/etcd-writer.ts';
-import { type RunningMember, type Settings, startMember } from '../src/main.ts';
+import { restoreBackup } from '../../server/src/backup/restore.ts';
+import { Machine } from '../../server/src/core/machine.ts';
+import { emptyMembership } from '../../server/src/core/raft/membership.ts';
+import { EtcdWriter } from '../../server/src/etcd/file/etcd-writer.ts';
+import { type RunningMember, type Settings, startMember } from '../../server/src/main.ts';
+import { freePorts } from '../support/ports.ts';
+import { until } from '../support/processes.ts';
 
 class Host {
   readonly name: string;
