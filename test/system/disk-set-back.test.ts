@@ -9,7 +9,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { test } from 'node:test';
 import { http, lockstep, temporaryDirectory, until } from '../support/processes.ts';
 import { type MemberProcess, smallFiles, startCluster } from '../support/real-cluster.ts';
@@ -187,7 +187,7 @@ test('the schedule keeps backups with lost writes, however far the store has gon
       await run([member], 'snapshot', 'schedule', into, '--once', '--keep', '1', '-w', 'json'),
     );
     renameSync(file, join(into, `lockstep-2020-01-0${count}T00-00-00Z.snap`));
-    return readdirSync(into).map((name) => Number(name[18]));
+    return readdirSync(into).map((name) => name[18] + extname(name));
   };
   const stopped = async (change) => {
     await member.kill();
@@ -201,13 +201,13 @@ test('the schedule keeps backups with lost writes, however far the store has gon
       filter: (path) => !path.endsWith('.sock'),
     }),
   );
-  assert.deepEqual(await save(), [2]);
+  assert.deepEqual(await save(), ['2.snap']);
   await stopped(() => {
     rmSync(dataDir, { recursive: true });
     renameSync(`${dataDir}.copy`, dataDir);
   });
-  assert.deepEqual(await save(), [2, 3]);
+  assert.deepEqual(await save(), ['2.snap', '2.keep', '3.snap']);
   await stopped(() => rmSync(dataDir, { recursive: true }));
   count = 8;
-  assert.deepEqual(await save(), [2, 3, 9]);
+  assert.deepEqual(await save(), ['2.snap', '2.keep', '3.snap', '9.snap']);
 });
