@@ -92,3 +92,22 @@ test('copy refuses prefixes that overlap or have no keys', async (t) => {
   assertEnds(await run('copy', 'typo', 'c', '--delete', '--yes'), 1, /no key begins with "typo\/"/);
   assert.equal((await member.pairs({ key: 'c/d' })).length, 1);
 });
+
+test('copy and rename warn if the target of --exact looks like a folder', async (t) => {
+  const { member, run } = await start(t);
+  member.put('a/b', '1');
+  member.put('c/', '');
+  for (const verb of ['copy', 'rename']) {
+    const said = async (...words: string[]) => (await run(verb, ...words, '--dry-run')).stderr;
+    assert.match(await said('a/b', 'd/', '--exact'), /"d\/" is the name of a key.*write d\/b$/m);
+    assert.equal(await said('a/b', 'd/b', '--exact'), '');
+    assert.equal(await said('c/', 'd/', '--exact'), '');
+  }
+});
+
+test('copy of a key without --exact names that option', async (t) => {
+  const { member, run } = await start(t);
+  member.put('a/b', '1');
+  assertEnds(await run('copy', 'a/b', 'a/c', '--yes'), 1, /for the key a\/b, add --exact/);
+  assert.doesNotMatch((await run('copy', 'a', 'c', '--yes')).stderr, /--exact/);
+});

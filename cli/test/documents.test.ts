@@ -533,3 +533,13 @@ test('revert warns if the name of a key also selects other keys', async (t) => {
   await run('put', 'app/portal', '1');
   assert.match((await run(...words)).stderr, /all keys that begin with app\/port.*--exact/);
 });
+
+test('the import of an export with --upcase warns that it adds other keys', async (t) => {
+  const { member, run, pipe } = await start(t);
+  member.put('a/db/host', 'h');
+  member.put('a/PORT', '1');
+  const file = `${(await run('export', 'a', '--format', 'env', '--upcase')).stdout}`;
+  const { stderr } = await pipe('env', file, 'a', '--yes');
+  assert.match(stderr, /DB_HOST becomes a new key, and does not set a\/db\/host/);
+  assert.equal((await pipe('env', file, 'a', '--yes')).stderr, '');
+});

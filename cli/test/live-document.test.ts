@@ -146,6 +146,7 @@ describe('with users', () => {
     const doubt =
       /whether c\/app\/a and other values are text, .* may not read c\/.lockstep-document/;
     assert.match(warned.mock.calls[0].arguments[0], doubt);
+    assert.match(warned.mock.calls[0].arguments[0], /after the grant, start this program again/);
     assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
 
@@ -160,6 +161,7 @@ describe('with users', () => {
     await files.seen('wrote');
     await member.at('put', 'c/app/late/tag', '1.10', '--user', 'root:secret');
     await files.said('cannot tell whether c/app/late/tag');
+    await files.said('after the grant, start this program again');
     files.stop('SIGINT');
     await files.done;
   });

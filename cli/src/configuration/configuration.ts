@@ -1,4 +1,4 @@
-import { type Context, UsageError, verb } from '../shell/index.ts';
+import { type Context, printableText, UsageError, verb } from '../shell/index.ts';
 import { type ApplyOptions, applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 import { erase } from './erase.ts';
 import { exportVerb } from './export.ts';
@@ -65,7 +65,7 @@ async function copy(
   how: { readonly renames: boolean; readonly deletes: boolean },
 ): Promise<number> {
   checkApplyOptions(given);
-  const { folderPrefix } = await import('@lockstep/client/internal');
+  const { deniedAmong, folderPrefix } = await import('@lockstep/client/internal');
   const { overlap } = await import('@lockstep/editing');
   const { copyComparison } = await import('@lockstep/editing/moves');
   const { apply } = await import('./apply.ts');
@@ -74,7 +74,11 @@ async function copy(
   if (from === undefined || to === undefined || overlap(from, to, exact)) {
     throw new UsageError(`"${given.from}" and "${given.to}" select the same keys`);
   }
-  return apply(context, given, (client, note) =>
-    copyComparison(client, { from, to, exact, ...how, note }),
-  );
+  return apply(context, given, async (client, note) => {
+    const key = given.from;
+    const mayBeKey = key !== from && (await deniedAmong(client, [key])).length === 0;
+    if (mayBeKey && (await client.range(key, { countOnly: true })).count > 0)
+      note(printableText(`this selects the folder ${from}; for the key ${key}, add --exact`));
+    return copyComparison(client, { from, to, exact, ...how, note });
+  });
 }

@@ -239,7 +239,8 @@ function warningsOf(
     if (hidden.length === 0) return [];
     const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
     const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
-    return doubt === undefined ? [] : printableText(doubt);
+    if (doubt === undefined) return [];
+    return `${printableText(doubt)}\n  after the grant, start this program again`;
   });
 }
 

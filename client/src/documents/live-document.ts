@@ -161,7 +161,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       const doubt = !this.#doubted.has(folder) && doubtOfTypes(folder, layer, this.#hidden);
       if (doubt) {
         this.#doubted.add(folder);
-        warn(`LiveDocument ${doubt}`);
+        warn(`LiveDocument ${doubt}\n  after the grant, start this program again`);
       }
       return layer;
     });

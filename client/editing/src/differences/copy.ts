@@ -31,6 +31,12 @@ export interface CopyRequest {
 /** Compares keys with what they are after a copy or a rename, in which values keep their types and a folder its schema. */
 export async function copyComparison(client: Client, request: CopyRequest): Promise<Comparison> {
   const { from, to, exact, renames, deletes, note } = request;
+  if (exact && to.endsWith('/') && !from.endsWith('/')) {
+    const inside = to + from.slice(from.lastIndexOf('/') + 1);
+    note(
+      printableText(`"${to}" is the name of a key here; for a key in that folder, write ${inside}`),
+    );
+  }
   const selectorOf = (key: string): Range => (exact ? { key } : { prefix: key });
   const { count, header } = await client.range(selectorOf(to), { countOnly: true });
   const { revision } = header;

@@ -3,10 +3,12 @@ import { DocumentError, isReserved, recordFilter } from '@lockstep/client/intern
 import { noLease } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import type { Comparison } from '../differences/difference.ts';
+import type { Entries } from '../entries/entries.ts';
 import { currentKey, readEntries } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
-import { printable, textOf } from '../printable.ts';
+import { printable, printableText, textOf } from '../printable.ts';
 import { changeTo } from './document-change.ts';
+import { upcased } from './env.ts';
 import type { DocumentFormat } from './formats.ts';
 import { type FileContent, readDocument } from './read-document.ts';
 
@@ -63,6 +65,13 @@ export class DocumentFile {
       now,
       (one, other) => (ages.get(one.name) ?? 0) < (ages.get(other.name) ?? 0),
     );
+    const renamed = this.#format === 'env' ? upcasedIn(change.imported, now.entries) : undefined;
+    if (renamed !== undefined)
+      note(
+        printableText(
+          `${upcased(renamed)} becomes a new key, and does not set ${prefix}${renamed}; to edit such keys in a file, export them as JSON or YAML`,
+        ),
+      );
     const pairs = [...change.imported.values()].map(({ name, text }) => {
       if (isRecord(prefix + name, text))
         throw new DocumentError(
@@ -102,4 +111,10 @@ export class DocumentFile {
     };
     return writeEntries(client, comparison, now, change);
   }
+}
+
+/** Returns a stored name that a file has only as a new variable, such as `db/host` as DB_HOST. */
+function upcasedIn(imported: Entries, stored: Entries): string | undefined {
+  const isNew = (name: string): boolean => imported.has(name) && !stored.has(name);
+  return [...stored.keys()].find((name) => !imported.has(name) && isNew(upcased(name)));
 }

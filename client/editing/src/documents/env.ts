@@ -81,3 +81,7 @@ const ofRuntimes =
 export function isInterpreted(variable: string): boolean {
   return interpreted.test(variable) || ofRuntimes.test(variable);
 }
+
+export function upcased(name: string): string {
+  return name.toUpperCase().replace(/[^A-Z0-9_]/g, '_');
+}

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client/internal';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
-import { isInterpreted } from './env.ts';
+import { isInterpreted, upcased } from './env.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
@@ -156,10 +156,6 @@ const rowOf: Readonly<Record<DocumentFormat, (pair: Pair) => string>> = {
   },
   env: ({ name, value }) => `${name}=${envText(value)}`,
 };
-
-function upcased(name: string): string {
-  return name.toUpperCase().replace(/[^A-Z0-9_]/g, '_');
-}
 
 function isVariable(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name);
