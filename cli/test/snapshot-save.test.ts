@@ -136,3 +136,14 @@ test('snapshot save names the file that it cannot write', async (t) => {
     new RegExp(`cannot write the snapshot ${file}: ENOENT`),
   );
 });
+
+test('snapshot save does not take "-" for the name of a file', async (t) => {
+  const { apis } = await openApis(t);
+  const outcome = await lockstep(['snapshot', 'save', '-', '--endpoints', apis.address]);
+  assertEnds(outcome, 1, /is not a regular file/);
+});
+
+test('snapshot status says that it needs a regular file', async (t) => {
+  for (const path of ['/dev/null', directory(t)])
+    assertEnds(await lockstep(['snapshot', 'status', path]), 1, /is not a regular file/);
+});

@@ -76,7 +76,7 @@ async function saveOnce(
   const { force = false, serializable = false, signal } = options;
   const present = statSync(file, { throwIfNoEntry: false });
   // The new file takes the place of the name. /dev/stdout may lead to a regular file.
-  if (present?.isFile() === false || dirname(resolve(file)) === '/dev')
+  if (file === '-' || present?.isFile() === false || dirname(resolve(file)) === '/dev')
     throw new Error(`${file} is not a regular file: name a file, and copy that afterwards`);
   if (!force && present !== undefined) throw alreadyExists(file);
   const { BackupDecoder } = await import('@lockstep/server/backup');

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { messageOf } from '@lockstep/client/internal/base';
 import { MachineRestorer } from '../core/machine-restorer.ts';
 import { isDatabase, type ReadableFile } from '../etcd/file/database.ts';
@@ -78,6 +78,7 @@ export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void):
 
 function opened(file: string): number {
   try {
+    if (!statSync(file).isFile()) throw new Error('it is not a regular file');
     return openSync(file, 'r');
   } catch (error) {
     const reason = messageOf(error);
