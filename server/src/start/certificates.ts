@@ -1,9 +1,7 @@
-import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
+import type { Purpose } from '../io/tls/certificate-flaws.ts';
 import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import type { CertificateReading } from '../metrics/readings.ts';
@@ -15,28 +13,24 @@ export interface MemberTls {
   readonly peer: TlsIdentity | undefined;
   /** Reloads changed files now instead of at the next connection. Never rejects. */
   check(): Promise<void>;
+  /** Also begins to reload changed files, because the peer port rarely gets a new connection. */
   readings(): CertificateReading[];
   close(): void;
 }
 
 /** A gateway has no peer port. */
-type TlsPorts = Pick<MemberConfig, 'clientTls' | 'advertise'> &
+export type TlsPorts = Pick<MemberConfig, 'clientTls' | 'advertise'> &
   Partial<Pick<MemberConfig, 'peerTls' | 'peerAdvertise'>>;
 
 const checkMs = 60 * 60 * 1_000;
 
 /** Opens the certificates, and checks them every hour. @throws Error that names the file if one cannot be used. */
 export async function openTls(config: TlsPorts, log: Log): Promise<MemberTls> {
-  const { clientTls, peerTls } = config;
-  const open = async (settings: TlsSettings | undefined): Promise<TlsIdentity | undefined> =>
-    settings &&
-    TlsIdentity.open(settings, {
-      reloaded: (sentence) => log.process('certificate_reloaded', sentence),
-      warned: (sentence) => log.process('certificate_problem', sentence),
-    });
-  const ports = { client: await open(clientTls), peer: await open(peerTls) };
-  warnOfName(clientTls, config.advertise, log);
-  if (config.peerAdvertise !== undefined) warnOfName(peerTls, config.peerAdvertise, log);
+  const { clientTls, advertise, peerTls, peerAdvertise = advertise } = config;
+  const ports = {
+    client: clientTls && (await openPort(clientTls, advertise, ['serverAuth'], log)),
+    peer: peerTls && (await openPort(peerTls, peerAdvertise, peerUsages(peerTls), log)),
+  };
   const check = async (): Promise<void> => {
     await Promise.all([ports.client?.check(), ports.peer?.check()]);
   };
@@ -45,28 +39,42 @@ export async function openTls(config: TlsPorts, log: Log): Promise<MemberTls> {
     ...ports,
     check,
     readings: () =>
-      (['client', 'peer'] as const).flatMap((port) =>
-        Object.entries(ports[port]?.firstToExpire ?? {}).flatMap(([certificate, found]) => {
+      (['client', 'peer'] as const).flatMap((port) => {
+        void ports[port]?.refresh();
+        return Object.entries(ports[port]?.firstToExpire ?? {}).flatMap(([certificate, found]) => {
           if (found === undefined) return [];
           const startsSeconds = Date.parse(found.validFrom) / 1_000;
           const expiresSeconds = Date.parse(found.validTo) / 1_000;
           return [{ port, certificate, startsSeconds, expiresSeconds }];
-        }),
-      ),
+        });
+      }),
     close: () => clearInterval(timer),
   };
 }
 
-/** Logs a warning if a certificate is not valid for the address that others connect to. */
-function warnOfName(tls: TlsSettings | undefined, advertised: string, log: Log): void {
-  if (tls === undefined) return;
-  const { host } = splitAddress(advertised);
-  const certificate = new X509Certificate(readFileSync(tls.certFile));
-  const isValid = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  if (isValid !== undefined) return;
-  const names = certificate.subjectAltName ?? 'no name';
-  const sentence = `${tls.certFile} is for ${names}, but others connect to ${host}: they will refuse it`;
-  log.process('configured', sentence);
+function peerUsages({ caFile }: TlsSettings): Purpose['usages'] {
+  return caFile === undefined ? ['serverAuth'] : ['serverAuth', 'clientAuth'];
+}
+
+async function openPort(
+  settings: TlsSettings,
+  advertised: string,
+  usages: Purpose['usages'],
+  log: Log,
+): Promise<TlsIdentity> {
+  const purpose = { host: splitAddress(advertised).host, usages };
+  const identity = await TlsIdentity.open(
+    { ...settings, purpose },
+    {
+      reloaded: (sentence) => log.process('certificate_reloaded', sentence),
+      warned: (sentence) => log.process('certificate_problem', sentence),
+    },
+  );
+  for (const { kind, text } of identity.flaws) {
+    // The identity warns of its expiry by itself.
+    if (kind !== 'time') log.process('configured', `${settings.certFile} ${text}`);
+  }
+  return identity;
 }
 
 const quietMs = 10_000;

@@ -4,12 +4,13 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished } from '../backup/old-files.ts';
+import { portOf } from '../config/advertised.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
+import { isSameAddress } from '../config/setting-kinds.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
-import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import { checkDataDirectory, readDataDirectory } from '../storage/data-directory.ts';
-import { openTls, readUpstreamTls } from './certificates.ts';
+import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { logOver } from './log.ts';
 
 export interface CheckedMember {
@@ -21,17 +22,14 @@ export interface CheckedMember {
 /**
  * Checks the data directory, certificates and keys of a member without starting it or changing a file. The member may
  * be running.
- * @throws Error that `runMember` would also throw.
+ * @throws Error that `runMember` would also throw, or for a certificate that is not valid now.
  */
 export async function checkMember(config: MemberConfig): Promise<CheckedMember> {
+  refuseTakenPort(config.metricsListen, [config.listen, ...config.alsoListen, config.peerListen]);
   refuseEtcdDirectory(config.dataDir);
   const disk = new SystemDisk(config.dataDir, 'read');
   const isNew = !existsSync(disk.location) || isUnused(disk, config);
-  const warnings: string[] = [];
-  const warn = (_: object, sentence: string): void => {
-    warnings.push(sentence);
-  };
-  (await openTls(config, logOver({ info: () => {}, warn, error: warn }, config.name))).close();
+  const warnings = await checkCertificates(config);
   await (await openCredentials(config)).close();
   return { isNew, warnings };
 }
@@ -41,17 +39,33 @@ export async function checkMember(config: MemberConfig): Promise<CheckedMember> 
  * @returns warnings.
  * @throws Error (rejects) that names the file.
  */
-export async function checkGateway({
-  clientTls,
-  upstreamTls,
-}: GatewayConfig): Promise<readonly string[]> {
-  const warnings: string[] = [];
-  const warned = (sentence: string): void => {
-    warnings.push(sentence);
-  };
-  if (clientTls !== undefined) await TlsIdentity.open(clientTls, { reloaded: () => {}, warned });
-  if (upstreamTls !== undefined) await readUpstreamTls(upstreamTls);
+export async function checkGateway(config: GatewayConfig): Promise<readonly string[]> {
+  refuseTakenPort(config.metricsListen, [config.listen, ...config.alsoListen]);
+  const warnings = await checkCertificates(config);
+  if (config.upstreamTls !== undefined) await readUpstreamTls(config.upstreamTls);
   return warnings;
+}
+
+function refuseTakenPort(metricsListen: readonly string[], taken: readonly string[]): void {
+  for (const address of metricsListen) {
+    if (portOf(address) === 0 || !taken.some((other) => isSameAddress(address, other))) continue;
+    throw new ConfigError([
+      `--metrics-listen needs its own port: ${address} is for clients or members`,
+    ]);
+  }
+}
+
+/** Returns warnings. A wrong name is only a warning, because clients may use another address. */
+async function checkCertificates(config: TlsPorts): Promise<string[]> {
+  const warnings = new Set<string>();
+  const warn = (_: object, sentence: string): void => void warnings.add(sentence);
+  const tls = await openTls(config, logOver({ info: () => {}, warn, error: warn }, ''));
+  tls.close();
+  for (const port of ['client', 'peer'] as const) {
+    const flaw = tls[port]?.flaws.find(({ kind }) => kind === 'time');
+    if (flaw !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${flaw.text}`);
+  }
+  return [...warnings];
 }
 
 /** @throws DataDirectoryError if the directory belongs to another member. */

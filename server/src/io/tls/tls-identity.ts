@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { messageOf } from '@lockstep/client/internal/base';
+import { type Flaw, flawsOf, type Purpose, timeFlaw, type Validity } from './certificate-flaws.ts';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
 import { isRevoked, type RevocationList, readRevocationLists } from './revocation-list.ts';
@@ -15,6 +16,8 @@ export interface TlsIdentityOptions {
   readonly caFile?: string | undefined;
   readonly crlFile?: string | undefined;
   readonly allowedNames?: AllowedNames | undefined;
+  /** What others expect of the certificate. */
+  readonly purpose?: Purpose | undefined;
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
   /** Allowed ciphers in OpenSSL's format; undefined for those of Node. */
@@ -46,7 +49,7 @@ export class TlsIdentity {
   #generation = 0;
   #checkedAt = performance.now();
   #refusedStamp = '';
-  #untimelyStamp = '';
+  #flawedStamp = '';
   #warnedAt = 0;
   #checking: Promise<void> | undefined;
 
@@ -90,6 +93,11 @@ export class TlsIdentity {
     return this.#loaded.firstToExpire;
   }
 
+  /** Why others will refuse the certificate that is in use. */
+  get flaws(): readonly Flaw[] {
+    return flawsOf(this.#loaded.leaf, this.#options.purpose);
+  }
+
   /** Returns why the peer's certificate is refused although a trusted CA signed it, or undefined if it is accepted. */
   refusal(socket: TLSSocket): string | undefined {
     const { allowedNames } = this.#options;
@@ -122,8 +130,8 @@ export class TlsIdentity {
     if (stamp === this.#loaded.stamp || stamp === this.#refusedStamp) return;
     try {
       const loaded = await load(this.#options);
-      if (!isValidNow(loaded.leaf) && isValidNow(this.#loaded.leaf))
-        return await this.#keepCertificate(loaded);
+      const flaw = this.#reasonToKeep(loaded.leaf);
+      if (flaw !== undefined) return await this.#keepCertificate(loaded.stamp, flaw);
       this.#loaded = loaded;
       this.#refusedStamp = '';
       this.#generation++;
@@ -141,13 +149,19 @@ export class TlsIdentity {
     }
   }
 
+  /** Returns a flaw that only the new certificate has, unless the old one is not valid now. */
+  #reasonToKeep(next: X509Certificate): Flaw | undefined {
+    const present = this.flaws.map(({ kind }) => kind);
+    if (present.includes('time')) return undefined;
+    return flawsOf(next, this.#options.purpose).find(({ kind }) => !present.includes(kind));
+  }
+
   /** Takes only the new CAs and revocation lists. The new certificate may become valid, so each check reads it again. */
-  async #keepCertificate({ leaf, stamp }: Loaded): Promise<void> {
-    if (this.#untimelyStamp === stamp) return;
-    this.#untimelyStamp = stamp;
-    this.#warnOf(
-      `the old certificate stays in use, because the new one in ${this.#options.certFile}`,
-      leaf,
+  async #keepCertificate(stamp: string, flaw: Flaw): Promise<void> {
+    if (this.#flawedStamp === stamp) return;
+    this.#flawedStamp = stamp;
+    this.#events.warned(
+      `the old certificate stays in use, because the new one in ${this.#options.certFile} ${flaw.text}`,
     );
     this.#loaded = { ...(await load(this.#options, this.#loaded.pair)), stamp: '' };
     this.#generation++;
@@ -164,25 +178,18 @@ export class TlsIdentity {
     }
   }
 
-  #warnOf(
-    what: string,
-    { validFrom, validTo }: Pick<X509Certificate, 'validFrom' | 'validTo'>,
-  ): void {
-    const now = Date.now();
-    const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
-    let problem: string;
-    if (to < now) problem = `has expired: it was valid until ${validTo}`;
-    else if (from > now) problem = `is not valid before ${validFrom}; check the system clock`;
-    else if (to - now < Math.min(warnMsMax, (to - from) / 4)) {
-      problem = `expires on ${validTo}: replace the file (no restart needed)`;
-    } else return;
-    this.#warnedAt = now;
+  #warnOf(what: string, validity: Validity): void {
+    const problem = timeFlaw(validity)?.text ?? nearExpiry(validity);
+    if (problem === undefined) return;
+    this.#warnedAt = Date.now();
     this.#events.warned(`${what} ${problem}`);
   }
 }
 
-function isValidNow({ validFrom, validTo }: X509Certificate): boolean {
-  return Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
+function nearExpiry({ validFrom, validTo }: Validity): string | undefined {
+  const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
+  if (to - Date.now() >= Math.min(warnMsMax, (to - from) / 4)) return undefined;
+  return `expires on ${validTo}: replace the file (no restart needed)`;
 }
 
 interface FirstToExpire {

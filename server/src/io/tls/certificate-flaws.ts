@@ -1,0 +1,50 @@
+/** Finds the reasons for which others will refuse the certificate of a port. */
+import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+
+const usageIds = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
+type Usage = keyof typeof usageIds;
+
+export interface Purpose {
+  /** The host name or IP address that others connect to. */
+  readonly host: string;
+  readonly usages: readonly Usage[];
+}
+
+export interface Flaw {
+  readonly kind: 'time' | 'name' | Usage;
+  /** The rest of a sentence that begins with the name of the file. */
+  readonly text: string;
+}
+
+export type Validity = Pick<X509Certificate, 'validFrom' | 'validTo'>;
+
+export function flawsOf(certificate: X509Certificate, purpose: Purpose | undefined): Flaw[] {
+  return [
+    timeFlaw(certificate),
+    purpose && nameFlaw(certificate, purpose.host),
+    ...(purpose?.usages ?? []).map((usage) => usageFlaw(certificate, usage)),
+  ].filter((flaw) => flaw !== undefined);
+}
+
+export function timeFlaw({ validFrom, validTo }: Validity): Flaw | undefined {
+  if (Date.parse(validTo) < Date.now())
+    return { kind: 'time', text: `has expired: it was valid until ${validTo}` };
+  if (Date.parse(validFrom) > Date.now())
+    return { kind: 'time', text: `is not valid before ${validFrom}; check the system clock` };
+  return undefined;
+}
+
+function nameFlaw(certificate: X509Certificate, host: string): Flaw | undefined {
+  const match = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
+  if (match !== undefined) return undefined;
+  const names = certificate.subjectAltName ?? 'no name';
+  const text = `is for ${names}, but others connect to ${host}: they will refuse it`;
+  return { kind: 'name', text };
+}
+
+function usageFlaw(certificate: X509Certificate, usage: Usage): Flaw | undefined {
+  // Node's `keyUsage` is the extended key usage. A certificate without it allows every usage.
+  if (certificate.keyUsage?.includes(usageIds[usage]) ?? true) return undefined;
+  return { kind: usage, text: `lacks the extended key usage ${usage}: others will refuse it` };
+}
