@@ -86,3 +86,27 @@ test('a holder with a worker learns that its lock was freed, although its event 
     other: 'held',
   });
 });
+
+const newPasswordProgram = `
+(async () => {
+const { Auth, Client, Session } = await import('@lockstep/client');
+const { setTimeout: sleep } = await import('node:timers/promises');
+let password = 'old';
+const client = new Client({ endpoints: process.argv[1], auth: () => ({ name: 'root', password }) });
+const auth = new Auth(client);
+await auth.addUser('root', password);
+await auth.grantRole('root', 'root');
+await auth.enable();
+const session = await Session.open(client, { keepAlive: 'worker' });
+await client.put('mine', '1', { lease: session.leaseId });
+await auth.changePassword('root', 'new');
+password = 'new';
+await sleep(1.2 * session.ttlMs);
+console.log(JSON.stringify({ isLost: session.lost.aborted }));
+await client.close();
+})();
+`;
+
+test('a session with a worker outlives a change of the password', async (t) => {
+  assert.deepEqual(await resultOf(t, newPasswordProgram), { isLost: false });
+});

@@ -31,8 +31,8 @@ export const platform: Platform = {
   onStopSignal,
   guard: async (client, lease) =>
     (await import('../guardian/guardian-node.ts')).Guardian.guard(client, lease),
-  keepAliveWorker: async (params) =>
-    (await import('../session/keep-alive-worker-node.ts')).start(params),
+  keepAliveWorker: async (source, lease) =>
+    (await import('../session/keep-alive-worker-node.ts')).start(source, lease),
 };
 
 function explainBundle(cause: unknown): never {

@@ -1,6 +1,10 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../client.ts';
-import type { KeepAliveParams, KeepAliveWorker } from '../session/keep-alive-worker.ts';
+import type {
+  ConnectionSource,
+  KeepAliveParams,
+  KeepAliveWorker,
+} from '../session/keep-alive-worker.ts';
 import type { Dial } from './transport.ts';
 
 /**
@@ -14,7 +18,10 @@ export interface Platform {
   /** Has a lease revoked when this process dies. Undefined in browsers. */
   readonly guard?: (client: Client, lease: GuardedLease) => Promise<Guard>;
   /** Undefined if the runtime has no worker threads. */
-  readonly keepAliveWorker?: (params: KeepAliveParams) => Promise<KeepAliveWorker>;
+  readonly keepAliveWorker?: (
+    source: ConnectionSource,
+    lease: KeepAliveParams,
+  ) => Promise<KeepAliveWorker>;
 }
 
 export interface GuardedLease {

@@ -6,19 +6,40 @@ import { Client } from '../client.ts';
 import { wireOf } from '../connection/wire.ts';
 import { DeadlineError, LeaseNotFoundError } from '../errors.ts';
 import type { KeyRead } from './keep-alive-worker.ts';
-import { slots, type WorkerData, type WorkerMessage } from './keep-alive-worker-node.ts';
+import {
+  type Credentials,
+  slots,
+  type WorkerData,
+  type WorkerMessage,
+} from './keep-alive-worker-node.ts';
 
-const { leaseId, ttlMs, endpoints, tls, auth, shared, keys }: WorkerData = workerData;
+const { leaseId, ttlMs, endpoints, credentials: first, shared, keys }: WorkerData = workerData;
 const sent = new BigInt64Array(shared);
+const { tls, auth } = first;
+let latest = first;
 const client = new Client({
   endpoints,
-  auth,
+  auth: auth && (() => latest.auth ?? auth),
   callTimeoutMs: Math.min(2_000, ttlMs / 6),
-  tls,
+  tls: tls && (() => latest.tls ?? tls),
 });
+parentPort?.on('message', (credentials: Credentials) => {
+  latest = credentials;
+});
+parentPort?.unref();
 
 function post(message: WorkerMessage): void {
   parentPort?.postMessage(message);
+}
+
+const askEveryMs = 1_000;
+let askedAt = Number.NEGATIVE_INFINITY;
+
+/** Asks for the current password and certificate, because a change of them may be why a renewal has failed. */
+function askForCredentials(): void {
+  if (performance.now() - askedAt < askEveryMs) return;
+  askedAt = performance.now();
+  post('failing');
 }
 
 const followed = new Set<string>();
@@ -62,6 +83,7 @@ async function renew(): Promise<void> {
         post('gone');
         break;
       }
+      askForCredentials();
       if (error instanceof DeadlineError) wireOf(client).rotate('a lease keep-alive timed out');
       await sleep(20 + Math.random() * 180);
     }

@@ -6,8 +6,10 @@ import {
   Worker,
 } from 'node:worker_threads';
 import { messageOf } from '../base/message-of.ts';
+import type { ClientAuth } from '../connection/login.ts';
+import type { ClientTls } from '../connection/transport.ts';
 import { bundleAdvice, InvalidError } from '../errors.ts';
-import type { KeepAliveParams, KeepAliveWorker } from './keep-alive-worker.ts';
+import type { ConnectionSource, KeepAliveParams, KeepAliveWorker } from './keep-alive-worker.ts';
 
 /**
  * Indexes into the shared memory: when the last successful keep-alive was sent, in nanoseconds (monotonic) and
@@ -15,23 +17,38 @@ import type { KeepAliveParams, KeepAliveWorker } from './keep-alive-worker.ts';
  */
 export const slots = { monotonic: 0, wall: 1, unheard: 2, count: 3 } as const;
 
+export interface Credentials {
+  readonly tls: ClientTls | undefined;
+  readonly auth: ClientAuth | undefined;
+}
+
 export interface WorkerData extends KeepAliveParams {
+  readonly endpoints: readonly string[];
+  readonly credentials: Credentials;
   readonly shared: SharedArrayBuffer;
   /** The thread receives which keys to follow, and sends their reads. */
   readonly keys: MessagePort;
 }
 
-export type WorkerMessage = 'started' | 'renewed' | 'gone';
+/** The answer to `failing` is the current {@link Credentials}. */
+export type WorkerMessage = 'started' | 'renewed' | 'failing' | 'gone';
 
 /**
  * Starts a worker thread that renews a lease over its own connection, even while this thread is blocked.
  * @throws InvalidError if the thread does not start, for example because a bundle lacks its file.
  */
-export async function start(params: KeepAliveParams): Promise<KeepAliveWorker> {
+export async function start(
+  source: ConnectionSource,
+  lease: KeepAliveParams,
+): Promise<KeepAliveWorker> {
   const shared = new SharedArrayBuffer(slots.count * BigInt64Array.BYTES_PER_ELEMENT);
   const sent = new BigInt64Array(shared);
   const { port1: keys, port2 } = new MessageChannel();
-  const worker = await startThread({ ...params, shared, keys: port2 });
+  const { endpoints } = source;
+  const credentials = await credentialsOf(source);
+  const worker = await startThread({ ...lease, endpoints, credentials, shared, keys: port2 });
+  const sendCredentials = async (): Promise<void> =>
+    worker.postMessage(await credentialsOf(source));
   let stopped = false;
   return {
     age() {
@@ -47,6 +64,7 @@ export async function start(params: KeepAliveParams): Promise<KeepAliveWorker> {
       worker.on('message', (message: WorkerMessage) => {
         Atomics.store(sent, slots.unheard, 0n);
         if (message === 'renewed') events.renewed();
+        else if (message === 'failing') sendCredentials().catch(events.failed);
         else events.gone();
       });
       // 'exit' is also emitted after 'error'.
@@ -68,6 +86,11 @@ export async function start(params: KeepAliveParams): Promise<KeepAliveWorker> {
       worker.terminate().catch(() => {});
     },
   };
+}
+
+async function credentialsOf(source: ConnectionSource): Promise<Credentials> {
+  const [tls, auth] = await Promise.all([source.tls(), source.auth()]);
+  return { tls, auth };
 }
 
 async function startThread(workerData: WorkerData): Promise<Worker> {

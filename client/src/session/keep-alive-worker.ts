@@ -6,9 +6,13 @@ import type { OnRead } from './keep-alive.ts';
 export interface KeepAliveParams {
   readonly leaseId: LeaseId;
   readonly ttlMs: number;
+}
+
+/** How the client of a session connects. */
+export interface ConnectionSource {
   readonly endpoints: readonly string[];
-  readonly tls?: ClientTls | undefined;
-  readonly auth?: ClientAuth | undefined;
+  tls(): Promise<ClientTls | undefined>;
+  auth(): Promise<ClientAuth | undefined>;
 }
 
 export interface KeyRead {
@@ -22,7 +26,7 @@ export interface KeepAliveWorker {
    * the first. Reads shared memory, so it works while the event loop is blocked.
    */
   age(): { readonly now: number; readonly wall: number } | undefined;
-  /** `gone` is called if the lease has expired, `failed` if the thread has exited. */
+  /** `gone` is called if the lease has expired, `failed` if the thread cannot renew it. */
   listen(events: { renewed(): void; gone(): void; failed(reason: unknown): void }): void;
   /** Sets whether the thread reads this key at each renewal while the event loop is blocked. */
   follow(key: string, isFollowed: boolean): void;

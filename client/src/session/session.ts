@@ -19,7 +19,7 @@ type KeepAliveOption =
       /**
        * `loop`, the default, renews the lease in the event loop of this thread. `worker` (Node only) uses a worker thread
        * with its own connection, for programs that block their event loop for longer than the TTL. If the client's `tls` or
-       * `auth` is a function, the thread keeps the values of its start.
+       * `auth` is a function, the thread gets new values only while the event loop runs.
        */
       readonly keepAlive?: 'loop' | 'worker';
     }
@@ -402,8 +402,5 @@ async function keepAliveWorker(
   if (platform.keepAliveWorker === undefined) {
     throw invalid("keepAlive: 'worker' requires Node; use 'loop' in this runtime");
   }
-  const { endpoints, clock } = wire;
-  const [tls, auth] = await Promise.all([wire.tls(), wire.auth()]);
-  const params = { ...lease, endpoints, tls, auth };
-  return new RemoteKeepAlive(await platform.keepAliveWorker(params), clock);
+  return new RemoteKeepAlive(await platform.keepAliveWorker(wire, lease), wire.clock);
 }
