@@ -515,6 +515,20 @@ for (const selection of ['app/', 'app/db/', 'app/db/pin --exact']) {
   });
 }
 
+for (const neighbour of ['web-eu/a', 'webhook']) {
+  test(`erase refuses the name of a folder that also selects ${neighbour}`, async (t) => {
+    const { run } = await start(t);
+    const erase = (prefix) => run('erase', prefix, '--prefix', '--yes');
+    await run('put', 'web/a', '1');
+    assert.equal((await erase('web')).exitCode, 0);
+    await run('put', neighbour, 'earlier');
+    await run('del', neighbour);
+    assertEnds(await erase('web'), 1, new RegExp(`nothing was erased.* but also ${neighbour};`));
+    assert.equal((await erase('web/')).exitCode, 0);
+    assert.match(`${(await run('history', neighbour)).stdout}`, /earlier/);
+  });
+}
+
 test('a key that revert --partial leaves keeps its place', async (t) => {
   const { member, run, pipe } = await start(t);
   await pipe('yaml', 'z: 1\nsecret: old\na: 1', 'app', '--yes');

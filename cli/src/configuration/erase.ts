@@ -1,8 +1,9 @@
-import type { Client } from '@lockstep/client';
+import type { Client, KeyHistory, Selector } from '@lockstep/client';
 import {
   counted,
   exitCodes,
   isAffirmed,
+  printable,
   printableText,
   UsageError,
   verb,
@@ -43,11 +44,11 @@ lockstep erase app/password --yes`,
     const { KeyHistory } = await import('@lockstep/client');
     return withClient(context, async (client) => {
       const history = new KeyHistory(client);
-      const { events } = await history.changes(selector, { limit: 1, keysOnly: true });
+      if (options.prefix === true) await refuseNeighbours(history, key);
       const hint =
         options.prefix === true ? '' : ', and --prefix selects all keys that begin with it';
       // The compaction can cost other keys their history.
-      if (events.length === 0)
+      if ((await knownKeyIn(history, selector)) === undefined)
         throw new Error(
           `nothing was erased: the store knows no value of ${what}${hint}\n  the files may still have a value that the history has forgotten; to clear them, put a new key, and erase that`,
         );
@@ -67,6 +68,28 @@ lockstep erase app/password --yes`,
     });
   },
 });
+
+async function knownKeyIn(
+  history: KeyHistory,
+  selector: Selector,
+): Promise<Uint8Array | undefined> {
+  const { events } = await history.changes(selector, { limit: 1, keysOnly: true });
+  return events[0]?.kv.keyBytes;
+}
+
+/** @throws Error if the prefix `web` selects both the folder `web/` and a neighbour such as `web-eu/`. */
+async function refuseNeighbours(history: KeyHistory, prefix: string): Promise<void> {
+  const folder = `${prefix}/`;
+  if (prefix.endsWith('/') || (await knownKeyIn(history, { prefix: folder })) === undefined) return;
+  // "0" follows "/", and no text has the byte 0xff.
+  const before = { key: `${prefix}\0`, rangeEnd: folder };
+  const after = { key: `${prefix}0`, rangeEnd: Buffer.from([...Buffer.from(prefix), 0xff]) };
+  const neighbour = (await knownKeyIn(history, before)) ?? (await knownKeyIn(history, after));
+  if (neighbour === undefined) return;
+  throw new Error(
+    `nothing was erased: ${printableText(prefix)} selects the folder ${printableText(folder)}, but also ${printable(neighbour)}; end the name of a folder with "/"`,
+  );
+}
 
 async function explain(error: unknown): Promise<never> {
   const { LockstepError } = await import('@lockstep/client');
