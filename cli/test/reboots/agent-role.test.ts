@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -13,6 +13,7 @@ import {
 } from '@lockstep/reboot-coordinator';
 import { type Running, startLockstep } from '../../../test/support/command.ts';
 import { CommandedMember } from '../../../test/support/commanded-member.ts';
+import { stateDirDefault } from '../../src/reboots/agent/agent-options.ts';
 
 const steps = [
   'granted',
@@ -186,6 +187,11 @@ describe('the role for the agent of one host', () => {
 
     const other = await start('--no-coordinate', '--state-dir', path('other')).done;
     assert.match(other.stderr, /the id a belongs to another machine/);
+    // A dry run finds the directory of the service by itself.
+    cpSync(path('state'), path('host/var/lib/lockstep-reboot-agent'), { recursive: true });
+    const beside = await start('--dry-run', '--root', path('host'), '--state-dir', stateDirDefault)
+      .done;
+    assert.equal(beside.exitCode, 0, beside.stderr);
     assert.equal((await kinds()).join(' '), steps.join(' '));
   });
 

@@ -1,5 +1,7 @@
 import { type OptionsOf, repeated } from '../../shell/index.ts';
 
+export const stateDirDefault = '/var/lib/lockstep-reboot';
+
 export const agentOptions = {
   '--group <name>': { help: 'group of this host', required: true },
   '--zone <zone>': 'rack or region of this host',
@@ -59,7 +61,7 @@ export const agentOptions = {
   '--dry-run': 'print what the agent would find and do, then exit',
   '--state-dir <directory>': {
     help: 'directory for the credential of this host',
-    default: '/var/lib/lockstep-reboot',
+    default: stateDirDefault,
   },
   '--root <directory>': 'directory with the files of this host, for containers (/)',
   '--boot-id-file <file>':

@@ -27,8 +27,9 @@ import {
 import { onReload } from '../../shell/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
+import { pathsBelow } from '../set-up/paths.ts';
 import { withoutRepeats } from '../without-repeats.ts';
-import type { AgentOptions } from './agent-options.ts';
+import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
 import { followTrialOption } from './trial-boots.ts';
@@ -99,7 +100,7 @@ async function dryRun(
     const values: Record<string, unknown> = {};
     const { signal } = new AbortController();
     const member = settings.member ?? (await memberFinder(context, client, options)?.(signal));
-    const preview = { ...settings, member, host, stateDirectory: options.stateDir };
+    const preview = { ...settings, member, host, stateDirectory: directoryToInspect(options) };
     for await (const finding of previewAgent(client, preview)) {
       const { name, value, lines } = finding;
       values[name === 'dry run' ? 'dryRun' : name] = value;
@@ -110,6 +111,14 @@ async function dryRun(
     }
     return { json: values, text: '' };
   });
+}
+
+/** Prefers the directory of the service. Without its secret, a dry run would count as a clone of this host. */
+function directoryToInspect({ stateDir, root = '/' }: AgentOptions): string {
+  const { agentState } = pathsBelow(root);
+  return stateDir === stateDirDefault && StateDirectory.hasSecret(agentState)
+    ? agentState
+    : stateDir;
 }
 
 /** Returns the option `findMember` of the agent. */

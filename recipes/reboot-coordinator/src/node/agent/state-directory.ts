@@ -1,4 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
@@ -44,6 +45,11 @@ export class StateDirectory {
       claim?.close();
       throw error;
     }
+  }
+
+  /** Returns false also if this user may not look into the directory. */
+  static hasSecret(directory: string): boolean {
+    return existsSync(join(directory, secretFile));
   }
 
   /** Returns the credential, if any, and the process id of a running agent. Read-only. */
