@@ -458,6 +458,19 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await suite.values('typed/'), { port: '5432' });
   });
 
+  test('hides a chosen file with a password until the user asks for it', async (t) => {
+    const path = join(temporaryDirectory(), 'db.yaml');
+    await writeFile(path, 'password: hunter2\n');
+    const page = await suite.open(t, 'keys/hidden/');
+    await button(page, 'Import').click();
+    await page.getByLabel('Choose a file').setInputFiles(path);
+    await shows(page.locator('#summary'), ['1 key to add']);
+    assert.equal(await page.getByLabel('Text of the file').count(), 0);
+    assert.doesNotMatch(await dialog(page).innerText(), /hunter2/);
+    await button(page, 'Show the file').click();
+    assert.equal(await page.getByLabel('Text of the file').inputValue(), 'password: hunter2\n');
+  });
+
   test('imports the same keys as the command, and exports the file again', async (t) => {
     const path = join(temporaryDirectory(), 'app.yaml');
     const yaml = 'db:\n  port: 5432\n  version: "1.10"\nhosts:\n  - a\n  - b\n';

@@ -112,7 +112,7 @@ function transferContent(
         : 'Enter the new name.';
   return html`
     <h2 id="dialog-title">${verbOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
-    ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job)}
+    ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job, showsSecrets)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
       ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
     </div>
@@ -130,6 +130,7 @@ function transferContent(
 function fields(
   transfer: Transfer,
   { kind, exact }: Exclude<Job, { kind: 'undo' }>,
+  showsSecrets: boolean,
 ): TemplateResult | typeof nothing {
   if (kind === 'delete' || kind === 'revert' || kind === 'restore') return nothing;
   const { to, deletes } = transfer.choices;
@@ -143,7 +144,7 @@ function fields(
   const atEnd = ({ target }: Event) =>
     (target as HTMLInputElement).setSelectionRange(to.length, to.length);
   return html`
-    ${kind === 'import' ? fileFields(transfer) : nothing}
+    ${kind === 'import' ? fileFields(transfer, showsSecrets) : nothing}
     <p class="field">
       <label for="target">${label}</label>
       <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to}
@@ -185,7 +186,7 @@ function localTime(time: number): string {
   return new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
 
-function fileFields(transfer: Transfer): TemplateResult {
+function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
   const { text, format } = transfer.choices;
   const chosen = async ({ target }: Event) => {
     const input = target as HTMLInputElement;
@@ -194,13 +195,18 @@ function fileFields(transfer: Transfer): TemplateResult {
     // Lets the user choose the same file again, after a correction.
     input.value = '';
   };
+  const content =
+    transfer.hidesText && !showsSecrets
+      ? html`<div class="bar"><p class="quiet">The file has secrets, so it is not shown.</p>
+          ${tool('eye', 'Show the file', () => transfer.showText())}</div>`
+      : html`<textarea class="box" rows="5" aria-label="Text of the file" placeholder="or paste its text here" spellcheck="false"
+          autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: typedIn(event) })}></textarea>`;
   return html`
     <div class="bar">
       <label class="button">${icon('import')}Choose a file<input class="hidden" type="file" @change=${chosen}></label>
       ${choice(formatField, formatLabels, format, (one) => transfer.choose({ format: one }))}
     </div>
-    <textarea class="box" rows="5" aria-label="Text of the file" placeholder="or paste its text here" spellcheck="false"
-      autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: typedIn(event) })}></textarea>`;
+    ${content}`;
 }
 
 function summaryOf(plan: Plan): string {

@@ -12,6 +12,7 @@ import { formatOf } from '@lockstep/editing/formats';
 import { ForgottenError } from '@lockstep/editing/moves';
 import { textOfFile } from '@lockstep/editing/read';
 import { bytesText, countOf, countText, failureText } from '../page/wording.ts';
+import { maskedText } from '../values/secrets.ts';
 import { type Choices, comparisonOf, type Job, targetOf, undoing } from './comparisons.ts';
 import { fileBytesMax } from './export.ts';
 
@@ -39,6 +40,7 @@ export class Transfer {
   #state: 'idle' | 'comparing' | 'writing' = 'idle';
   #fault: string | undefined;
   #hasForgotten = false;
+  #hidesText = false;
   #stop = new AbortController();
 
   constructor(client: Client, job: Job, changed: () => void) {
@@ -88,6 +90,16 @@ export class Transfer {
     return this.#hasForgotten;
   }
 
+  /** True if the chosen file has secrets, until the user asks to see it. */
+  get hidesText(): boolean {
+    return this.#hidesText;
+  }
+
+  showText(): void {
+    this.#hidesText = false;
+    this.#changed();
+  }
+
   choose(choices: Partial<Choices>): void {
     if (this.#state === 'writing') return;
     this.#choices = { ...this.#choices, ...choices };
@@ -103,6 +115,7 @@ export class Transfer {
         );
       }
       const text = textOfFile(new Uint8Array(await file.arrayBuffer()));
+      this.#hidesText = maskedText(text).secrets.length > 0;
       this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
     } catch (error) {
       this.#stop.abort();
