@@ -1,6 +1,7 @@
 /** Starts gateways before an etcd that cannot serve them yet, or not with these settings. */
 
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -134,6 +135,10 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     writeFileSync(foreign.keyFile, own.key);
     await gateway.ready();
     const endpoints = gateway.address;
+    const metrics = await (await fetch(`http://${endpoints}/metrics`)).text();
+    const expiry = Date.parse(new X509Certificate(own.cert).validTo) / 1_000;
+    const line = `expiration_timestamp_seconds{port="upstream",certificate="own"} ${expiry}\n`;
+    assert.ok(metrics.includes(line), metrics);
     await using anonymous = new Client({ endpoints });
     const auth = new Auth(anonymous);
     await auth.addUser('root', 'secret');

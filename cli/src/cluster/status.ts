@@ -129,7 +129,7 @@ function cells({ endpoint, status }: Row): string[] {
     clusterVersion(status),
     role(status),
     ...[status.raftTerm, status.raftIndex, status.appliedIndex].map(String),
-    ...[status.header.revision, status.keys, status.watchers].map(String),
+    ...[status.header.revision, isGateway(status) ? '' : status.keys, status.watchers].map(String),
     status.errors.length === 0 ? '' : String(status.errors.length),
   ];
 }
@@ -149,7 +149,7 @@ function sentence({ endpoint, status }: Row): string {
     `term ${raftTerm}`,
     `log ${raftIndex}, applied ${appliedIndex}`,
     `revision ${header.revision}`,
-    counted(keys, 'key'),
+    isGateway(status) ? 'keys not counted' : counted(keys, 'key'),
     ...status.errors,
   ];
   return parts.join(', ');
@@ -162,6 +162,10 @@ function clusterVersion({
 }: Partial<StatusResult>): string {
   const { highest } = clusterVersions ?? { highest: now };
   return highest > now ? `${now} (knows ${highest})` : String(now);
+}
+
+function isGateway(status: StatusResult): boolean {
+  return status.clusterVersion === 0;
 }
 
 function role({ isLeader, isLearner, leaderId }: StatusResult): string {

@@ -110,7 +110,7 @@ export interface ApiReadings {
 }
 
 export interface CertificateReading {
-  readonly port: 'client' | 'peer';
+  readonly port: 'client' | 'peer' | 'upstream';
   /** `own` or `ca`. */
   readonly certificate: string;
   /** Seconds since 1970. */

@@ -1,7 +1,7 @@
 import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
-import type { Purpose } from '../io/tls/certificate-flaws.ts';
+import { firstToExpireOf, type Purpose, type Validity } from '../io/tls/certificate-flaws.ts';
 import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import type { CertificateReading } from '../metrics/readings.ts';
@@ -41,15 +41,22 @@ export async function openTls(config: TlsPorts, log: Log): Promise<MemberTls> {
     readings: () =>
       (['client', 'peer'] as const).flatMap((port) => {
         void ports[port]?.refresh();
-        return Object.entries(ports[port]?.firstToExpire ?? {}).flatMap(([certificate, found]) => {
-          if (found === undefined) return [];
-          const startsSeconds = Date.parse(found.validFrom) / 1_000;
-          const expiresSeconds = Date.parse(found.validTo) / 1_000;
-          return [{ port, certificate, startsSeconds, expiresSeconds }];
-        });
+        return readingsOf(port, ports[port]?.firstToExpire ?? {});
       }),
     close: () => clearInterval(timer),
   };
+}
+
+function readingsOf(
+  port: CertificateReading['port'],
+  firstToExpire: { readonly own?: Validity | undefined; readonly ca?: Validity | undefined },
+): CertificateReading[] {
+  return Object.entries(firstToExpire).flatMap(([certificate, found]) => {
+    if (found === undefined) return [];
+    const startsSeconds = Date.parse(found.validFrom) / 1_000;
+    const expiresSeconds = Date.parse(found.validTo) / 1_000;
+    return [{ port, certificate, startsSeconds, expiresSeconds }];
+  });
 }
 
 function peerUsages({ caFile }: TlsSettings): Purpose['usages'] {
@@ -116,6 +123,12 @@ export async function readUpstreamTls({
   const key = await readTextOf('private key', keyFile);
   checkKeyPair(certificatesIn(cert, certFile), key, { certFile, keyFile });
   return { ca, cert, key };
+}
+
+export function upstreamReadings({ cert, ca }: UpstreamPem = {}): CertificateReading[] {
+  const firstIn = (text: string | undefined): Validity | undefined =>
+    text === undefined ? undefined : firstToExpireOf(certificatesIn(text, 'a checked file'));
+  return readingsOf('upstream', { own: firstIn(cert), ca: firstIn(ca) });
 }
 
 const upstreamCheckMs = 2_000;

@@ -48,7 +48,7 @@ export const processRows: readonly Row<ProcessReadings>[] = [
   {
     name: 'lockstep_certificate_expiration_timestamp_seconds',
     type: 'gauge',
-    help: 'When the first certificate expires, in seconds since 1970: the own ones and the trusted CA certificates of each port.',
+    help: 'When the first certificate expires, in seconds since 1970: the own ones and the trusted CA certificates of each port, and of the upstream connection of a gateway.',
     read: ({ certificates }) =>
       certificates.map(({ port, certificate, expiresSeconds: value }) => ({
         labels: { port, certificate },

@@ -27,6 +27,10 @@ export function flawsOf(certificate: X509Certificate, purpose: Purpose | undefin
   ].filter((flaw) => flaw !== undefined);
 }
 
+export function firstToExpireOf(all: readonly X509Certificate[]): X509Certificate | undefined {
+  return [...all].sort((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo))[0];
+}
+
 export function timeFlaw({ validFrom, validTo }: Validity): Flaw | undefined {
   if (Date.parse(validTo) < Date.now())
     return { kind: 'time', text: `has expired: it was valid until ${validTo}` };

@@ -2,7 +2,14 @@ import type { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { messageOf } from '@lockstep/client/internal/base';
-import { type Flaw, flawsOf, type Purpose, timeFlaw, type Validity } from './certificate-flaws.ts';
+import {
+  type Flaw,
+  firstToExpireOf,
+  flawsOf,
+  type Purpose,
+  timeFlaw,
+  type Validity,
+} from './certificate-flaws.ts';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
 import { isRevoked, type RevocationList, readRevocationLists } from './revocation-list.ts';
@@ -238,9 +245,7 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     const reason = messageOf(error);
     throw new Error(`${certFile} cannot be used: ${reason}`, { cause: error });
   }
-  const [own = leaf, firstCa] = [chain, trusted].map(
-    (all) => [...all].sort((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo))[0],
-  );
+  const [own = leaf, firstCa] = [chain, trusted].map(firstToExpireOf);
   const revoked = new Set(lists.flatMap(({ serials }) => serials));
   return {
     context,
