@@ -78,7 +78,8 @@ printf '%s\\n' 'create("owner") = "0"' '' 'put owner me' '' 'get owner' '' | loc
   watch,
 ];
 
-const inputBytesMax = 4 * 1024 * 1024;
+/** The highest value of `--max-request-bytes`. Below it, the member decides. */
+const inputBytesMax = 10 * 1024 * 1024;
 
 async function readAll({ io }: Context): Promise<Uint8Array> {
   if (io.stdin.isTTY === true)
@@ -90,7 +91,7 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
     chunks.push(bytes);
     size += bytes.length;
     if (size > inputBytesMax) {
-      throw new UsageError('the value is too large: the limit for a key and its value is 1.5 MiB');
+      throw new UsageError('the value is too large: no member takes more than 10 MiB');
     }
   }
   if (size === 0)

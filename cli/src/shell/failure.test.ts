@@ -49,7 +49,7 @@ test('describeFailure adds the next step for an error code', () => {
     ['lease_exists', /choose another --id/],
     ['future_revision', /"lockstep status" prints the current revision/],
     ['no_space', /free space: delete keys, then run "lockstep compact REVISION"/],
-    ['too_many_operations', /the limit is 128/],
+    ['too_many_operations', /split the transaction/],
   ] as const) {
     const { message, exitCode } = describeFailure(new LockstepError(code, 'refused'), at);
     assert.match(message, next);

@@ -124,11 +124,10 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
 const nextSteps: Readonly<Record<string, string>> = {
   empty_key: "a key must not be empty; to select all keys with get, del or watch, use: '' --prefix",
   answer_too_large: 'narrow the range, or page through it with --limit',
-  request_too_large:
-    'the limit is 64 KiB for a key and 1.5 MiB for a request: split the value over several keys',
+  request_too_large: 'use a shorter key, or split the value over several keys',
   key_not_found:
     '--ignore-value and --ignore-lease need an existing key: put it without them first',
-  too_many_operations: 'the limit is 128 in one transaction: split it',
+  too_many_operations: 'split the transaction',
   duplicate_key: 'a transaction can write each key only once: remove one of the writes',
   schema_violation: '"lockstep schema get PREFIX" prints the schema',
   future_revision: '"lockstep status" prints the current revision',
