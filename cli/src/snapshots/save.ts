@@ -4,6 +4,7 @@ import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/
 import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance, UnavailableError } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
+import { syncDirectory } from '../files/atomic-file.ts';
 import { type Context, warn, withClient } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 
@@ -168,9 +169,7 @@ async function moveInto(temporary: string, file: string, force: boolean): Promis
       await rename(temporary, file);
     });
   }
-  if (process.platform === 'win32') return;
-  const directory = await open(dirname(resolve(file)), 'r');
-  await directory.sync().finally(() => directory.close());
+  await syncDirectory(dirname(resolve(file)));
 }
 
 /** Adds the name of the file to errors of the system. */
