@@ -300,9 +300,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [/^docs\/operate\/(production\.md|backup\.md: Restore)/, 'production.test.ts types them'],
   [/^docs\/reboots\/(agent|kubernetes|updates)\.md/, 'needs systemd or Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
-  [/Find the members by DNS/, 'needs a domain; see discovery.test.ts'],
   [/from-etcd\.md: Move (the keys|back)/, 'migration.test.ts types them'],
-  [/A disk that was set back/, 'disk-set-back.test.ts types them as the member prints them'],
   [/config-files\.md|history\.md|schemas\.md/, 'shows output with times and authors'],
 ];
 
