@@ -44,7 +44,8 @@ const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
 
 /**
  * JSON without validation; see {@link schema}. Numbers that JavaScript rounds, such as 64-bit ids, are written back
- * exactly if the program has not changed them.
+ * exactly if the program has not changed them. A copy made with `structuredClone` has only the
+ * rounded numbers.
  */
 export function json<Value>(): Codec<Value> {
   return jsonWith((value) => value as Value);

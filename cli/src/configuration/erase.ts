@@ -26,7 +26,11 @@ export const erase = verb({
   help: `
 Erasing compacts the store, and each member needs free disk space for a snapshot and a new log file.
 The exit code is 1 if the store knows no value of the key, and 3 if a member has not confirmed that
-its disk is clean.`,
+its disk is clean.
+
+The command waits up to five minutes for the members, but cannot ask them through a gateway. The
+name of a deleted key is kept. Stored replies that contain the value are erased too: a client that
+repeats such a write gets the error reply_evicted, and the write does not run twice.`,
   examples: `
 lockstep put app/password new
 lockstep erase app/password --yes`,

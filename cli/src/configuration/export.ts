@@ -15,6 +15,13 @@ export const exportVerb = verb({
     },
     '--upcase': 'with --format env, write the key db/host as DB_HOST',
   },
+  help: `
+In an env file, a value that has only the characters A-Za-z0-9_./:@- gets no quotes, because Docker
+and kubectl would keep them.
+
+A replaced file keeps its owner, mode and access control list (ACL). The ACL is copied with GNU cp.
+Without that program the ACL is lost, and the file's group gets the rights of the ACL's mask. On
+such a system, give the directory a default ACL instead: setfacl -d -m u:app:r DIRECTORY`,
   examples: `
 lockstep put app/db/port 5432
 lockstep export app/

@@ -14,7 +14,10 @@ export const history = verb({
   help: `
 The store keeps the last 1,000 versions of each key, also of a deleted one, within the memory of
 "lockstep serve --archive-bytes". Keys with a lease have their history for an hour.
-"lockstep revert" writes the values of an earlier revision.`,
+"lockstep revert" writes the values of an earlier revision.
+
+The archive's settings on the current leader apply to all members. The age limit of the archive is
+not exact: a value can stay longer by a tenth of that time, but at most by an hour.`,
   examples: `
 lockstep put app/color blue
 lockstep put app/color red

@@ -34,6 +34,16 @@ Of a JSON or YAML file, each value becomes a key, and a list is one value. A tex
 is, anything else as JSON. The key PREFIX${shapeName} holds the order of the names, and which
 values are text, so that "lockstep export" writes the same document. Comments are not stored.
 
+The names get the order of the file; other names keep their places. To replace a section with a
+value, or the reverse, add --delete. Without --delete, {} or null leaves the keys of a section. A
+key that "put" has created has no fixed type until a JSON or YAML import changes its value or adds
+names beside it. An import to app/db/ changes the order that readers of app/ see only if you may
+write app/.lockstep-document.
+
+A JSON or env file may have 64 MiB, a YAML file 16 MiB, and values may be nested 256 levels deep.
+Numbers keep all their digits. If a file cannot be read or stored, nothing is written. A dry run
+checks the schemas. If you may not write, a dry run warns, but exits with 0.
+
 Of a directory, each file becomes a key with exactly its bytes, with the line break at the end.
 Names that begin with "." or end with "~" are skipped, as are links to directories. --delete keeps
 keys whose files would be skipped, or that cannot have a file, such as "a/b" beside the file "a".

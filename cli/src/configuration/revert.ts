@@ -25,6 +25,10 @@ A missing "/" at the end of PREFIX is added if that folder has keys, or had them
 PREFIX is the start of key names, and selects no other folder. Keys with a lease stay as they are,
 and a deleted key that had a lease is not created again. The records of jobs, semaphores and reboots
 also stay as they are, unless you select one with --exact.
+
+To reset the records of reboots, you can also name reboot/ or one of its folders. --change also
+resets a schema that the change has set or moved. If the types of that time are lost, --partial
+gives the values the oldest known types.
 ${guardHelp}`,
   examples: `
 # show what has changed since revision 1, and undo it

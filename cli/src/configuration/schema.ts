@@ -31,7 +31,19 @@ export const schema = group({
       help: `
 The keys with the prefix make up the document that the schema describes: with the prefix app/, the
 key app/db/port is the property port of the property db. A prefix without keys matches every schema.
-A missing "/" at the end of PREFIX is added.`,
+A missing "/" at the end of PREFIX is added.
+
+The drafts 2020-12 (the default), 2019-09 and 7 are supported, with formats such as hostname and
+uri. A $ref must point into the same schema. Unknown keywords are ignored, unless they look
+misspelt. An imported name with a slash, such as "db/port", is one property. Its value must also
+obey the rules for port in db, because both have the same key.
+
+A store may have 1,000 schemas of 64 KiB each. A prefix with a schema may have 10,000 keys, with 4
+MiB in total. Compiling a schema may take 20 seconds of CPU time. Checking a write may take 2
+seconds and 256 MiB; a pattern with nested repeats, such as (a+)+, can exceed this time. If the
+member is too busy to finish a check, the client retries the write.
+
+Schemas are stored below .lockstep-schema/. To get or list them, you need read access there.`,
       examples: `${flagsSchema}
 lockstep put flags/search true`,
       async run(context, { prefix: given, file }) {

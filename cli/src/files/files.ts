@@ -25,6 +25,15 @@ mode. A deleted key deletes its file; files that never had a key stay. The names
 files are in PATH/.lockstep-files.json. While the store does not answer, or if it has lost its data,
 all files stay as they are.
 
+After a loss of data, updates continue when PREFIX and its defaults have settings again. If PREFIX
+is empty at the start, an existing file of --format stays; delete the file to get only the defaults.
+To turn off a section of the defaults, set the section to null in PREFIX; {} keeps the defaults. A
+--mode that permits less than the old mode drops the access control list of a file.
+
+If a file cannot be saved, as on a full disk, the write is repeated. The command waits until all
+files are written, so a service does not load a new certificate with an old key. Later changes wait
+while the command runs. If the command may hang, run it with "timeout".
+
 After a restart, the command runs only if files have changed since its last success. With --once,
 the exit code is 4 if it fails, and 1 if a key cannot be written.
 

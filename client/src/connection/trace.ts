@@ -1,3 +1,15 @@
+/**
+ * A call of the client, as published through `node:diagnostics_channel`:
+ *
+ *     tracingChannel('lockstep.call').asyncEnd.subscribe((call) => console.log(call));
+ *
+ * The tracing channel `lockstep.wait` publishes a {@link TracedWait}. Both channels pass the same
+ * object to all five tracing events, and support `bindStore` on `start`. The plain channels
+ * `lockstep.connection`, `lockstep.watch`, `lockstep.session` and `lockstep.lock` publish changes.
+ *
+ * No message contains a stored value. Messages do contain the keys of locks, and an `error` may
+ * name a key.
+ */
 export interface TracedCall {
   readonly method: string;
   endpoint: string | undefined;

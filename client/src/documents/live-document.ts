@@ -19,7 +19,10 @@ import {
 } from './layers.ts';
 
 export interface DocumentOptions extends CallOptions {
-  /** A second folder, whose document has the values that the first one lacks. */
+  /**
+   * A second folder, whose document has the values that the first one lacks. A default never
+   * changes the type of a value in the first folder.
+   */
   readonly defaults?: string | undefined;
 }
 

@@ -1,6 +1,10 @@
 import type { Clock } from '../ports.ts';
 
-/** Each second has this many terms, of which an election takes one at random. */
+/**
+ * Each second has this many terms, of which an election takes one at random. With correct clocks, a
+ * term is never used twice, even after disks were set back. With wrong clocks, two elections share
+ * a term with a chance of at most 1 in this number.
+ */
 export const termStepMax = 2 ** 16;
 const termsStartMs = Date.UTC(2026, 0);
 /** Keeps terms below the limit of `message-check.ts`, whatever a clock says. */

@@ -23,7 +23,10 @@ export interface ConflictHost {
   fail(error: Error): void;
 }
 
-/** Stops this member when its log and that of the leader show that a disk was set back to an earlier state. */
+/**
+ * Stops this member when its log and that of the leader show that a disk was set back to an earlier
+ * state. The member may have the only copy of some writes, so a person must decide about them.
+ */
 export class LogConflict {
   readonly #host: ConflictHost;
   #ticks = 0;

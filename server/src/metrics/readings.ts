@@ -1,6 +1,8 @@
 /**
  * The values that a member collects for monitoring. Counters start at 0 with the process and only increase;
  * durations are in seconds. The metric names are in `api/metrics`.
+ *
+ * A metrics registry would be a dependency, and would mix the values of members in one process.
  */
 import type { HistogramReading } from './histogram.ts';
 

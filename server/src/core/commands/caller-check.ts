@@ -18,7 +18,10 @@ const userCommands: ReadonlySet<Command['type']> = new Set([
   'auth',
 ]);
 
-/** Refuses a command that was authorised at another auth revision or while auth was disabled. The client may retry. */
+/**
+ * Refuses a command that was authorised at another auth revision or while auth was disabled. The
+ * command could otherwise use a permission that was revoked while it waited. The client may retry.
+ */
 export function staleRefusal(
   auth: AuthState,
   { command, authInfo }: Envelope,

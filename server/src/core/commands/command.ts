@@ -86,7 +86,11 @@ const described = {
   hashReport: command(15, new Message({ memberId: text(), check: count(), hash: count() })),
   /** Permitted at every cluster version, because it raises the version. */
   raiseClusterVersion: command(16, new Message({ version: count() })),
-  /** Like `compact`, but also accepts a future revision, at which the store then continues. */
+  /**
+   * Like `compact`, but also accepts a future revision, at which the store then continues. Both
+   * happen in one entry: between two entries, a watch that comes from another cluster could start
+   * and skip events, instead of getting `compacted`.
+   */
   advance: command(18, new Message({ revision: count() }), 3),
   /** Gives the history of the store its id, which is derived from the origin of the proposal. */
   beginHistory: command(19, nothing, 4),

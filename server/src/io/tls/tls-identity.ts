@@ -47,6 +47,7 @@ const warnMsMax = 14 * dayMs;
 /**
  * A certificate with its private key, and the requirements for the peer's certificate. The files are checked for
  * changes when a connection begins, so that renewed certificates are used without a restart.
+ * A file watcher would miss mounted secrets, which are replaced through symbolic links.
  */
 export class TlsIdentity {
   readonly #options: TlsIdentityOptions;

@@ -39,6 +39,9 @@ interface ChangeInProgress {
 /**
  * Requests to change the membership. The member that receives a request forwards it to the leader. The leader
  * handles one request at a time, based on the last applied membership.
+ *
+ * Requests travel as messages, so that the leader can refuse an invalid change. A change in the log
+ * takes effect even if it is invalid.
  */
 export class MembershipChanges {
   readonly #host: ChangesHost;
