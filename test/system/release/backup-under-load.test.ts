@@ -39,13 +39,10 @@ test('a cluster restored from a snapshot taken under load has all keys and lease
   await cluster.kill();
 
   const plans = await planMembers(3);
-  const peers = Object.fromEntries(
-    plans.map(({ peerAddress }, at) => [`127.0.0.1:700${2 * at + 1}`, peerAddress]),
-  );
-  const restores = commandsOf('Restore a snapshot');
-  assert.equal(restores.length, 3);
-  for (const line of restores) {
-    const { code, stderr } = await typeCommand(line, directory, peers);
+  const peers = plans.map(({ name, peerAddress }) => `${name}=${peerAddress}`).join();
+  for (const { name } of plans) {
+    const line = `lockstep snapshot restore backup.snap --name ${name} --data-dir ./new/${name} --initial-cluster ${peers}`;
+    const { code, stderr } = await typeCommand(line, directory);
     assert.deepEqual([code, stderr], [0, '']);
   }
   const restored = new RealCluster(
