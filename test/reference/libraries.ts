@@ -17,6 +17,7 @@ const libraries = {
   redis: 'a replacement for Redlock, fencing, and a mirror of keys',
   'reboot-coordinator': 'the coordinator and the agent of reboots',
   server: 'a member within your process',
+  'server/backup': 'restoring a snapshot, and recovering a member',
   'server/testing': 'a cluster in virtual time, for your tests',
 };
 
