@@ -1,13 +1,14 @@
 /** The drain commands for Kubernetes nodes, with the real `kubectl`. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
-import { type HostState, Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys, type HostState, Operator } from '@lockstep/reboot-coordinator';
 import { FakeKubernetes } from '../../recipes/reboot-coordinator/test/support/fake-kubernetes.ts';
 import { builtCommand } from '../support/built-command.ts';
 import { run, write } from '../support/installed-package.ts';
@@ -18,6 +19,8 @@ const noKubectl =
   spawnSync('kubectl', ['help']).error === undefined
     ? false
     : "there is no kubectl; install Debian's package kubernetes-client";
+
+const noJq = spawnSync('jq', ['--version']).error === undefined ? false : 'there is no jq';
 
 const folder = new URL('../../recipes/reboot-coordinator/kubernetes/', import.meta.url);
 const drain = fileURLToPath(new URL('kubernetes-drain.sh', folder));
@@ -238,6 +241,54 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
     assert.equal(node.unschedulable, false);
     after.kill('SIGTERM');
     assert.equal((await after.ended()).code, 0, after.describe());
+  });
+
+  test('remove a deleted node, but not while its reboot may still fail', {
+    skip: noJq,
+  }, async (t) => {
+    const { variables } = await startNode(t);
+    const { endpoints } = await startCluster(t, 1);
+    const client = new Client({ endpoints });
+    t.after(() => client.close());
+    const cluster = createHash('sha256').digest('hex').slice(0, 12);
+    const at = Date.now();
+    const slot = {
+      request: { at, reason: 'a kernel', isAsking: true },
+      grant: { id: '1', at, startBy: at },
+    };
+    const late = { overdueIn: 'rebooting', failure: { at, reason: 'not back in time' } };
+    const records = [
+      { id: 'a', state: 'rebooting', ...slot },
+      { id: 'b', state: 'verifying', ...slot },
+      { id: 'c', state: 'overdue', ...slot, ...late },
+      { id: 'd', state: 'idle' },
+    ];
+    for (const record of records) {
+      const labels = { 'kubernetes-cluster': cluster, 'kubernetes-node': record.id };
+      const whole = { ...record, group: 'workers', via: 'agent', since: at, labels };
+      await client.put(new FleetKeys().host(record.id), JSON.stringify(whole));
+    }
+    // "sleep" ends the script after its first round.
+    const programs = temporaryDirectory();
+    const scripts = {
+      lockstep: `#!/bin/sh\nexec "${process.execPath}" "${builtCommand}" "$@"`,
+      sleep: '#!/bin/sh\nexit 7',
+    };
+    write(programs, scripts);
+    for (const name of Object.keys(scripts)) chmodSync(join(programs, name), 0o755);
+    const env = {
+      ...variables,
+      LOCKSTEP_ENDPOINTS: endpoints.join(','),
+      PATH: `${programs}:${process.env.PATH}`,
+      TMPDIR: programs,
+    };
+    const departures = fileURLToPath(new URL('kubernetes-departures.sh', folder));
+    await assert.rejects(run(departures, [], { env }), { code: 7 });
+    const { hosts } = await new Operator(client, { by: 'test' }).status();
+    assert.deepEqual(
+      hosts.map(({ id }) => id),
+      ['a', 'b'],
+    );
   });
 
   test('work in a pod on each node', async (t) => {

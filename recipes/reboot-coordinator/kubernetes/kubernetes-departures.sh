@@ -7,11 +7,13 @@ set -eu
 trap exit TERM INT
 
 # Prints the id and the node of each host of this cluster whose agent is not connected, and whether another host has
-# taken over the node.
+# taken over the node. A cloud also deletes a node that an update has broken. So a host that has
+# begun its reboot stays until it is overdue, which counts as a failure.
 absent='
   [.hosts[] | select(.labels["kubernetes-cluster"] == $cluster) | .node = .labels["kubernetes-node"]]
   | (map(select(.isAlive) | { key: .node, value: true }) | from_entries) as $running
-  | .[] | select(.isAlive | not) | "\(.node) \($running[.node] // false) \(.id)"'
+  | .[] | select(.isAlive | not) | select(.state != "rebooting" and .state != "verifying")
+  | "\(.node) \($running[.node] // false) \(.id)"'
 
 remove_departed() {
   status=$(lockstep reboot status --output json) || return
