@@ -191,6 +191,39 @@ for (const [what, update] of Object.entries(updates)) {
   });
 }
 
+const rollbacks: Record<string, (fleet: TestFleet, machine: Machine) => Promise<void>> = {
+  'by an order, because it was red': async (fleet, machine) => {
+    machine.turnRed('it leaks memory');
+    await fleet.pass(minuteMs);
+    await fleet.run(fleet.operator.now(machine.id));
+  },
+  'by hand': async (fleet, machine) => {
+    await fleet.run(fleet.operator.pause({ host: machine.id }));
+    machine.shutDown(20_000);
+  },
+};
+
+for (const [how, reboot] of Object.entries(rollbacks)) {
+  test(`no further host tries a version after the first host was rolled back ${how}`, async (t) => {
+    const { fleet, machines, rebooted } = await startOwnCanary(t);
+    await fleet.pass(10 * minuteMs);
+    for (const { habits } of machines) habits.installed = 'v2';
+    await fleet.pass(4 * minuteMs);
+    const first = machines.find(({ running }) => running === 'v2');
+    assert.ok(first);
+    first.habits.comesUp = () => {
+      first.habits.installed = 'v1';
+      first.turnRed(undefined);
+    };
+    await reboot(fleet, first);
+    await fleet.pass(8 * minuteMs);
+    assert.deepEqual([first.running, rebooted()], ['v1', 1]);
+    await fleet.run(fleet.operator.resume({ version: 'v2' }));
+    await fleet.pass(2 * minuteMs);
+    assert.equal(rebooted(), 2);
+  });
+}
+
 test('a group cannot become its own canary while an agent of 1.1 runs', {
   skip: noHistory,
 }, async (t) => {

@@ -10,7 +10,13 @@ import {
   slotOf,
 } from '../policy/phases.ts';
 import { refused } from '../policy/refusals.ts';
-import { failedTrial, type HostFacts, left, registered } from '../policy/registration.ts';
+import {
+  failedTrial,
+  type HostFacts,
+  left,
+  registered,
+  rollbackOf,
+} from '../policy/registration.ts';
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
@@ -172,7 +178,9 @@ export class Agent {
           return { ...step, failure: failedTrial(facts.id, failedKernel, this.#clock.now()) };
         // A crash during a trial ends in the kernel before, which the verification reports.
         const isTrial = this.#settings.host.trialBoot !== undefined && isNewKernel(was);
-        return isExpected || isTrial ? { ...step, failure: undefined } : step;
+        if (isTrial) return { ...step, failure: undefined };
+        if (!isExpected) return step;
+        return { ...step, failure: was && rollbackOf(was, facts.version, this.#clock.now()) };
       });
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;

@@ -100,6 +100,22 @@ function crashOf(host: RegisteredHost, booted: string | undefined, at: number): 
   return { id: `crash-${at}-${id}`, at, reason, version, isCrash: true };
 }
 
+/**
+ * Returns the failure of a host that an operator has booted into an earlier version soon after an
+ * update, by hand or while it was red. Otherwise the next host would try the same version.
+ */
+export function rollbackOf(
+  host: RegisteredHost,
+  booted: string | undefined,
+  at: number,
+): Step['failure'] {
+  const { id, version, phase } = host;
+  if (isHolding(phase) && phase.slot.wasRed !== true) return undefined;
+  if (booted === version || crashOf(host, booted, at) === undefined) return undefined;
+  const reason = `it was rolled back to ${booted}`;
+  return { id: `rollback-${at}-${id}`, at, reason, version, isFallback: true };
+}
+
 export function failedTrial(id: string, version: string, at: number): Step['failure'] {
   const reason = `it has not come up with ${version}`;
   return { id: `trial-${at}-${id}`, at, reason, version, isFallback: true };
