@@ -40,3 +40,20 @@ test('a FleetLock host that has a slot and asks again during a pause must wait, 
   await fleet.run(fleet.operator.resume({ group: 'web' }));
   assert.equal(await ask(), 200);
 });
+
+test('a FleetLock host that has not used its permission in time must wait for a window again', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 }, overdueAfterMs: 60_000 });
+  const ask = () =>
+    fleet.run(new FleetLock(fleet.client).preReboot({ id: 'a', group: 'web', signal }));
+  assert.equal((await ask()).status, 200);
+  await fleet.run(fleet.operator.setFleet({ blackouts: ['daily 00:00-24:00'] }));
+  assert.equal((await ask()).status, 200);
+  await fleet.inState('a', 'overdue');
+  assert.equal((await ask()).kind, 'failed_lock_window_closed');
+  await fleet.run(fleet.operator.openGroup('web', 'urgent'));
+  assert.equal((await ask()).status, 200);
+  await fleet.run(fleet.operator.closeGroup('web'));
+  await fleet.run(fleet.operator.now('a', 'urgent', { ignoresWindows: true }));
+  assert.equal((await ask()).status, 200);
+});

@@ -1,6 +1,9 @@
 import { type Client, compare, LockstepError, op, pause } from '@lockstep/client';
 import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
 import { PolicyError } from '../policy/fault.ts';
+import { Fleet } from '../policy/fleet.ts';
+import { ignoresWindows } from '../policy/fleet-host.ts';
+import { closedWindow } from '../policy/group-blocks.ts';
 import { FleetKeys } from '../policy/keys.ts';
 import { isHolding, type RegisteredHost, slotOf } from '../policy/phases.ts';
 import { registered } from '../policy/registration.ts';
@@ -221,10 +224,26 @@ export class FleetLock {
   }
 
   /** Answers a host that has a slot already. The host has not rebooted yet, so a pause still stops it. It keeps the slot. */
-  async #repeated({ id, group }: RegisteredHost): Promise<FleetLockAnswer> {
+  async #repeated({ id, group, phase }: RegisteredHost): Promise<FleetLockAnswer> {
     const isFree = this.#keys.stops(group, id).map((key) => compare.missing(key));
     const { succeeded } = await this.#client.txn({ compare: isFree });
-    return succeeded ? permitted : stoppedWithSlot;
+    if (!succeeded) return stoppedWithSlot;
+    // Zincati waits some minutes for logged-in users, but repeats a failed reboot without end.
+    return phase.kind === 'overdue' ? this.#answerByWindows(id, group) : permitted;
+  }
+
+  async #answerByWindows(id: string, group: string): Promise<FleetLockAnswer> {
+    const keys = this.#keys;
+    const fleet = new Fleet(keys);
+    for (const key of [keys.fleet, keys.group(group), keys.host(id), keys.now(id)]) {
+      const kv = await this.#client.get(key);
+      if (kv !== undefined) fleet.apply(key, kv.value, kv.modRevision);
+    }
+    const now = this.#clock.now();
+    const block = closedWindow({ fleet, group: fleet.group(group), now });
+    const ordered = fleet.hosts.get(id)?.ordered;
+    if (block === undefined || ignoresWindows({ ordered }, now)) return permitted;
+    return { status: 423, kind: `failed_lock_${block.kind}`, value: block.message };
   }
 
   #requestStep({ host }: StoredHost, { id, group }: FleetLockCall): Step | undefined {
