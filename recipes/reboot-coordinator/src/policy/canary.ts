@@ -59,7 +59,7 @@ function versionTrial(what: TrialCase, target: string): Trial {
   const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
   if (canary === group.name)
     return behind(
-      coming.find(({ phase }) => isHolding(phase)),
+      [...running, ...coming].find(({ phase }) => isHolding(phase)),
       target,
     );
   const message = `no host of the group ${canary} runs ${target} yet`;
