@@ -6,7 +6,7 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { checkedName } from './name.ts';
-import { snapshots } from './snapshot.ts';
+import { type SnapshotOptions, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 export interface CloseBarrierOptions extends CallOptions {
@@ -95,12 +95,14 @@ export class Barrier {
   async wait(options: WaitOptions = {}): Promise<void> {
     const message = `the barrier ${JSON.stringify(this.name)} was not opened`;
     const late = { message, waitedFor: 'others' } as const;
-    await withTimeout(this.#client, options, late, (signal) => this.#waitUntilOpen(signal));
+    await withTimeout(this.#client, options, late, (signal, timeoutMs) =>
+      this.#waitUntilOpen({ signal, timeoutMs }),
+    );
   }
 
-  async #waitUntilOpen(signal: AbortSignal): Promise<void> {
+  async #waitUntilOpen(call: SnapshotOptions): Promise<void> {
     let closedAt: number | undefined;
-    for await (const { kvs } of snapshots(this.#client, [this.name], { signal })) {
+    for await (const { kvs } of snapshots(this.#client, [this.name], call)) {
       const kv = kvs.get(this.name);
       closedAt ??= kv?.createRevision;
       // A different create revision means that the barrier was open in between.

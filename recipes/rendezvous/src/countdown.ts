@@ -10,7 +10,7 @@ import {
 import { checkedClient, invalid } from '@lockstep/client/internal';
 import { ResetError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
-import { snapshots } from './snapshot.ts';
+import { type SnapshotOptions, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 /**
@@ -93,7 +93,9 @@ export class Countdown {
   async wait(options: WaitOptions = {}): Promise<void> {
     const message = `the countdown ${JSON.stringify(this.name)} did not reach 0`;
     const late = { message, waitedFor: 'others' } as const;
-    await withTimeout(this.#client, options, late, (signal) => this.#waitUntilZero(signal));
+    await withTimeout(this.#client, options, late, (signal, timeoutMs) =>
+      this.#waitUntilZero({ signal, timeoutMs }),
+    );
   }
 
   /** Resets the countdown to its state before {@link start}. @returns false if it had not started. */
@@ -106,10 +108,10 @@ export class Countdown {
     return reply.results[0].deleted > 0;
   }
 
-  async #waitUntilZero(signal: AbortSignal): Promise<void> {
+  async #waitUntilZero(call: SnapshotOptions): Promise<void> {
     const ranges = [this.#countKey, this.#done];
     let startedAt: number | undefined;
-    for await (const { kvs } of snapshots(this.#client, ranges, { signal })) {
+    for await (const { kvs } of snapshots(this.#client, ranges, call)) {
       const kv = kvs.get(this.#countKey);
       startedAt ??= kv?.createRevision;
       if (kv?.createRevision !== startedAt) throw new ResetError(this.name);

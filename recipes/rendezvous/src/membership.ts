@@ -14,7 +14,7 @@ import {
   TooLargeError,
   WatchCompactedError,
 } from '@lockstep/client';
-import { backoffMs, LinkedController } from '@lockstep/client/internal';
+import { backoffMs, LinkedController, onStoreReplaced } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
@@ -177,6 +177,10 @@ export class Membership<Value> implements AsyncDisposable {
   async #maintain(first: Written): Promise<void> {
     let written: Written | undefined = first;
     let failures = 0;
+    // A backup can contain the entry of an earlier process with this id, which is no successor.
+    const stopListening = onStoreReplaced(this.#parts.client, () => {
+      this.#hasJoined = false;
+    });
     while (!this.ended.aborted) {
       try {
         if (written !== undefined && (await this.#watchEntry(written)) === 'gone') {
@@ -194,6 +198,7 @@ export class Membership<Value> implements AsyncDisposable {
         else await this.#pause(failures++);
       }
     }
+    stopListening();
     await this.#removeEntry();
   }
 

@@ -1,4 +1,11 @@
-import { type Client, type KeyValue, LockstepError, op, type Selector } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  type KeyValue,
+  LockstepError,
+  op,
+  type Selector,
+} from '@lockstep/client';
 import { follow, type KeyChanges, type KeySource } from '@lockstep/client/internal';
 
 /** The keys of several ranges at one revision. */
@@ -10,6 +17,8 @@ export interface Snapshot {
 
 export interface SnapshotOptions {
   readonly signal: AbortSignal;
+  /** How long a read waits for the cluster. Default: as long as any call. */
+  readonly timeoutMs?: number | undefined;
   /** Yield only later states than this snapshot. */
   readonly after?: Snapshot;
 }
@@ -39,12 +48,12 @@ export function snapshotOf(
 export async function* snapshots(
   client: Client,
   ranges: readonly Selector[],
-  { signal, after }: SnapshotOptions,
+  { after, ...call }: SnapshotOptions,
 ): AsyncGenerator<Snapshot, void, undefined> {
-  let snapshot = after ?? (await read(client, ranges, signal));
+  let snapshot = after ?? (await read(client, ranges, call));
   let isCurrent = true;
   const source: KeySource = async () => {
-    if (!isCurrent) snapshot = await read(client, ranges, signal);
+    if (!isCurrent) snapshot = await read(client, ranges, call);
     isCurrent = false;
     return { ranges, revision: snapshot.revision };
   };
@@ -53,7 +62,7 @@ export async function* snapshots(
     if (error instanceof LockstepError && error.retryable) return retryMs;
     throw error;
   };
-  for await (const changes of follow(client, source, { signal, retryAfter })) {
+  for await (const changes of follow(client, source, { signal: call.signal, retryAfter })) {
     if (!changes.isFirst) snapshot = applyBatch(snapshot, changes);
     if (snapshot !== after) yield snapshot;
   }
@@ -72,8 +81,8 @@ function applyBatch({ kvs }: Snapshot, { revision, events }: KeyChanges): Snapsh
 async function read(
   client: Client,
   ranges: readonly Selector[],
-  signal: AbortSignal,
+  call: CallOptions,
 ): Promise<Snapshot> {
-  const reply = await client.txn({ success: snapshotReads(ranges) }, { signal });
+  const reply = await client.txn({ success: snapshotReads(ranges) }, call);
   return snapshotOf(reply.results, reply.header.revision);
 }

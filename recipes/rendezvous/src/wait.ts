@@ -26,7 +26,7 @@ export async function withTimeout<Result>(
   client: Client,
   options: WaitOptions,
   late: { readonly message: string; readonly waitedFor: 'store' | 'others' },
-  run: (signal: AbortSignal) => Promise<Result>,
+  run: (signal: AbortSignal, timeoutMs: number | undefined) => Promise<Result>,
   ...otherSignals: readonly AbortSignal[]
 ): Promise<Result> {
   const { signal, timeoutMs } = checkedValues('a wait', options, waitRules);
@@ -41,7 +41,7 @@ export async function withTimeout<Result>(
         });
   try {
     giveUp.signal.throwIfAborted();
-    return await run(giveUp.signal);
+    return await run(giveUp.signal, timeoutMs);
   } finally {
     cancel();
     giveUp.unlink();

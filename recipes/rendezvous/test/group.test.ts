@@ -13,6 +13,7 @@ import {
 } from '@lockstep/client';
 import { Barrier, Countdown, Group, type GroupChange, ReplacedError } from '@lockstep/rendezvous';
 import { contender, cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { reportReplacedStore } from '../../../test/support/replaced-store.ts';
 
 function webOf(client: Client): Group<string> {
   return new Group<string>(client, 'web');
@@ -431,3 +432,19 @@ test('a session in the place of the client is refused', async (t) => {
     assert.throws(() => new Recipe(session, 'web'), /not a Session: pass session\.client$/);
   }
 });
+
+for (const ifTaken of ['replace', 'refuse'] as const) {
+  test(`a member returns after a restore with the entry of its predecessor: ${ifTaken}`, async (t) => {
+    const cluster = await startCluster(t, 1, 4);
+    const [client, other] = [cluster.client(), cluster.client()];
+    const membership = await webOf(client).join({ id: 'a', value: 'new', ifTaken });
+    const { id: lease } = await other.leases.grant({ ttl: 10 });
+    reportReplacedStore(client);
+    await other.put('web/a', '"old"', { lease });
+    await cluster.advance(30_000);
+    assert.deepEqual(await listed(other), ['a=new']);
+    await webOf(other).join({ id: 'a', value: 'newer' });
+    await cluster.advance(1_000);
+    assert.ok(membership.ended.reason instanceof ReplacedError);
+  });
+}
