@@ -15,9 +15,11 @@ import {
   checkedValues,
   invalid,
   LinkedController,
+  messageOf,
   type OptionRules,
   RevisionWaiters,
   optionRule as rule,
+  warn,
 } from '@lockstep/client/internal';
 import { MirrorMismatchError } from './errors.ts';
 import { type Mark, MirrorTarget } from './mirror-target.ts';
@@ -41,7 +43,7 @@ export interface MirrorOptions {
   readonly redisTimeoutMs?: number | undefined;
   /** Maximum total size of the keys and values in bytes. Default 64 MiB. */
   readonly bytesMax?: number | undefined;
-  /** Called with the error when the mirror restarts. */
+  /** Called with the error when the mirror restarts. Default: one warning for each outage. */
   readonly onTrouble?: ((error: unknown) => void) | undefined;
 }
 
@@ -192,6 +194,7 @@ export class Mirror implements AsyncDisposable {
         await this.#mirrorOnce();
       } catch (error) {
         if (signal.aborted) break;
+        if (error instanceof MirrorMismatchError) this.#warn('has stopped', error);
         if (error instanceof MirrorMismatchError || error instanceof ClosedError) {
           this.#ending.abort(error);
           break;
@@ -208,7 +211,16 @@ export class Mirror implements AsyncDisposable {
     this.#waiters.fail(signal.reason);
   }
 
+  #warn(what: string, error: unknown): void {
+    // The advice in that error is for the owner of a watch.
+    const why = error instanceof WatchCompactedError ? 'it has missed changes' : messageOf(error);
+    warn(`the mirror to ${JSON.stringify(this.#keyPrefix)} ${what}: ${why}`);
+  }
+
   #onFailure(error: unknown): void {
+    const isFirst = this.#state === 'live' || this.#lastError === undefined;
+    if (isFirst && this.#options.onTrouble === undefined)
+      this.#warn('has failed, and keeps trying', error);
     this.#state = 'filling';
     this.#staleSince ??= this.#client.clock.now();
     this.#lastError = error;

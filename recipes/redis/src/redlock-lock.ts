@@ -1,5 +1,5 @@
 import type { Session, TxnBuilder } from '@lockstep/client';
-import { invalid } from '@lockstep/client/internal';
+import { invalid, messageOf } from '@lockstep/client/internal';
 import { type Lock, LockLostError } from '@lockstep/locks';
 import { detectLoss } from '@lockstep/locks/internal';
 import { ExecutionError } from './errors.ts';
@@ -93,16 +93,25 @@ export class RedlockLock implements AsyncDisposable {
   }
 
   /**
-   * Extends the locks to `duration` milliseconds from now. The TTL of the lease stays the same.
+   * Extends the locks to `duration` milliseconds from now. The TTL of the lease stays the same, so
+   * an outage that lasts for the `duration` of `acquire` still ends the locks.
    * @returns this lock.
-   * @throws ExecutionError if the lock is lost; InvalidError.
+   * @throws ExecutionError if the lock is lost, or the cluster does not answer; InvalidError.
    */
   async extend(duration: number): Promise<this> {
     const durationMs = checkedDuration(duration);
-    if (this.remainingMs() <= 0) {
-      throw new ExecutionError('the lock cannot be extended: it is lost', this.lost.reason);
+    const { client, leaseId } = this.#session;
+    try {
+      this.assertHeld();
+      if (this.#expiresAt !== undefined) this.#setExpiry(durationMs);
+      // The answer to a renewal can wait for the member's next tick, so a read follows the renewal.
+      // The read shows that the member has a quorum, and that the locks are still held.
+      client.leases.keepAlive(leaseId, { signal: this.lost }).catch(() => {});
+      await this.txn().commit({ signal: this.lost });
+      this.assertHeld();
+    } catch (error) {
+      throw new ExecutionError(`the lock cannot be extended: ${messageOf(error)}`, error);
     }
-    if (this.#expiresAt !== undefined) this.#setExpiry(durationMs);
     return this;
   }
 
@@ -121,6 +130,12 @@ export class RedlockLock implements AsyncDisposable {
   giveUp(): Promise<boolean> {
     this.#releasing ??= this.#giveUp();
     return this.#releasing;
+  }
+
+  /** @internal A routine of `using` is only told to stop, and keeps its locks until it has ended. */
+  async quit(): Promise<void> {
+    if (this.#expiresAt !== undefined) await this.giveUp();
+    else this.#lose(new LockLostError('quit() was called'));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

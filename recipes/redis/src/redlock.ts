@@ -138,9 +138,12 @@ export class Redlock {
     return finished;
   }
 
-  /** Releases all locks that were acquired through this object. Does not close the client. */
+  /**
+   * Releases the locks from {@link acquire}, and aborts the signals of {@link using}. A routine
+   * keeps its locks until it has ended. Does not close the client.
+   */
   async quit(): Promise<void> {
-    await Promise.all([...this.#held].map((lock) => lock.giveUp()));
+    await Promise.all([...this.#held].map((lock) => lock.quit()));
   }
 
   async #acquire(

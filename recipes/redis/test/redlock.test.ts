@@ -4,6 +4,7 @@ import { type Client, InvalidError, op, pause, Session } from '@lockstep/client'
 import { LockLostError, Mutex } from '@lockstep/locks';
 import { ExecutionError, Redlock } from '@lockstep/redis';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
+import { cuttableClient } from '../../../test/support/contenders.ts';
 
 interface Scene {
   readonly cluster: TestCluster;
@@ -288,4 +289,37 @@ test('Redlock rejects invalid arguments', async (t) => {
   assert.throws(() => new Redlock([] as never), isInvalid(/must be a Lockstep client/));
   assert.throws(() => new Redlock(client, { retryDelay: -1 }), isInvalid(/retryDelay is -1/));
   assert.equal((await client.leases.list()).length, 0);
+});
+
+test('extend() fails while the cluster is unreachable, because the lease would end earlier', async (t) => {
+  const { cluster, one } = await scene(t);
+  const lock = await one.acquire(['a'], 5_000);
+  cluster.cutClients('all');
+  await cluster.advance(4_000);
+  await cluster.advanceUntil(assert.rejects(lock.extend(5_000), ExecutionError));
+});
+
+test('a lock lasts for the duration of extend(), even if an outage follows', async (t) => {
+  const { cluster, client } = await scene(t);
+  const holder = cuttableClient(cluster);
+  const lock = await new Redlock(holder.client).acquire(['a'], 30_000);
+  await cluster.advance(9_000);
+  await lock.extend(30_000);
+  holder.cutOff(true);
+  await cluster.advance(29_900);
+  assert.equal(await countEntries(client, 'a'), 1);
+});
+
+test('after quit(), the next holder waits for the end of a routine', async (t) => {
+  const { cluster, one, two, client } = await scene(t);
+  const steps: string[] = [];
+  const first = one.using(['a'], 5_000, async (signal) => {
+    await pause(client.clock, 1_000);
+    steps.push(`first ends, aborted: ${signal.aborted}`);
+  });
+  await cluster.advance(100);
+  const second = two.using(['a'], 5_000, async () => steps.push('second begins'));
+  await one.quit();
+  await cluster.advanceUntil(Promise.all([assert.rejects(first, LockLostError), second]));
+  assert.deepEqual(steps, ['first ends, aborted: true', 'second begins']);
 });

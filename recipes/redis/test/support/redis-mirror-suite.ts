@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { ClosedError, DeadlineError, InvalidError, op } from '@lockstep/client';
 import { Mirror, MirrorMismatchError, type MirrorOptions } from '@lockstep/redis';
+import { warningsOf } from '../../../../test/support/warnings.ts';
 import { GatedRedis, type RedisKind } from './redis.ts';
 import { record, revisionOf, scene } from './redis-mirror-scene.ts';
 
@@ -356,6 +357,21 @@ export function mirrorSuite(kind: RedisKind): void {
     await client.put('config/a', 'x');
     await reach(one.ready({ timeoutMs: 30_000 }));
     assert.deepEqual(await shown(), { a: 'x' });
+  });
+
+  claim('a mirror warns once while it cannot copy, and when it stops', async (t) => {
+    const { redis, cluster, client, mirror, reach } = await scene(t, kind);
+    const warnings = warningsOf(t);
+    await client.put('config/a', 'x'.repeat(2_000));
+    const one = mirror({ bytesMax: 1_000 });
+    const until = cluster.now + 10_000;
+    await reach(() => cluster.now > until && one.lastError !== undefined);
+    await redis.hset(one.markKey, { cluster: '42', prefix: 'config/', revision: 1 });
+    await reach(() => one.state === 'ended');
+    assert.match(
+      warnings.filter((text) => text.startsWith('the mirror')).join('\n'),
+      /^.* keeps trying: .*\n.* has stopped: .* delete "lockstep:mirror:.*$/,
+    );
   });
 
   claim('values may be binary', async (t) => {
