@@ -1,6 +1,5 @@
 /** Connections through the proxy in `HTTPS_PROXY` or `HTTP_PROXY`, with the exceptions in `NO_PROXY`. */
-import { type RequestOptions, request } from 'node:http';
-import { request as requestTls } from 'node:https';
+import type { RequestOptions } from 'node:http';
 import { BlockList, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 
@@ -110,7 +109,11 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
   if (proxy instanceof Error) throw proxy;
   const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
   const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
-  const asked = (proxy.protocol === 'https:' ? requestTls : request)({
+  // From Node 22 on, an import of node:http also loads all of `fetch`, which slows the start of every client.
+  const { request } = await (proxy.protocol === 'https:'
+    ? import('node:https')
+    : import('node:http'));
+  const asked = request({
     host: hostOf(proxy),
     port: portOf(proxy),
     method: 'CONNECT',
