@@ -717,7 +717,7 @@ function tooFarBehind(raft: Raft, change: MembershipChange): string | undefined 
   return undefined;
 }
 
-/** Schedules the turns of a member. TurnScheduler never run nested. */
+/** Schedules the turns of a member. Turns never run nested. */
 class TurnScheduler {
   readonly #clock: Clock;
   readonly #turn: () => void;
