@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parseEnv } from 'node:util';
-import { Client } from '@lockstep/client';
+import { Client, leaseInHex } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import fc from 'fast-check';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
@@ -334,6 +334,15 @@ test('a file with --format has no entry of a lock, and stays if only the types a
   member.put('config/.lockstep-document', '{"indent":"  ","shape":{"a":1}}');
   assert.equal((await run(...json)).exitCode, 1);
   assert.deepEqual(JSON.parse(read(home, 'a.json')), { a: 'x' });
+});
+
+test('a directory has the address of a service, but no entry of a lock', async (t) => {
+  const { member, home, run } = await start(t);
+  await using client = new Client({ endpoints: member.address });
+  const { id: lease } = await client.leases.grant({ ttl: 60 });
+  await client.put(`config/${leaseInHex(lease)}`, 'web-1:80', { lease });
+  const { stdout } = await new Mutex(client, 'config/deploy').run(() => run(home, '--once'));
+  assert.equal(String(stdout), `wrote ${leaseInHex(lease)}\n`);
 });
 
 test('a command that does not end is reported', async (t) => {

@@ -1,6 +1,6 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type Client, type LiveCache, LockstepError } from '@lockstep/client';
+import { type Client, type KeyValue, type LiveCache, LockstepError } from '@lockstep/client';
 import {
   doubtOfTypes,
   type FollowedFolders,
@@ -12,7 +12,7 @@ import {
   reservedStart,
   settingsIn,
 } from '@lockstep/client/internal';
-import { noLease } from '@lockstep/client/protocol';
+import { isQueueKeyOf, kindInQueueKey, noLease } from '@lockstep/client/protocol';
 import {
   isValue,
   type Layout,
@@ -217,11 +217,19 @@ async function openCache(
 }
 
 function folderIn(cache: LiveCache, prefix: string): Folder {
-  const own = settingsIn(cache, prefix);
+  const own = settingsIn(cache, prefix).filter((kv) => !isOfLock(kv));
   const values = own.map((kv) => namedValue(kv, prefix));
   const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
   const filling = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
   return { prefix, filling, values, outer: outerIn(cache, prefix) };
+}
+
+/** Returns false for a candidate, and for an entry without a kind: both may hold an address. */
+function isOfLock({ keyBytes, lease }: KeyValue): boolean {
+  const last = textOf(keyBytes)?.split('/').at(-1) ?? '';
+  const kind = kindInQueueKey(last);
+  if (lease === noLease || kind === undefined || kind === 'election') return false;
+  return isQueueKeyOf(lease, last);
 }
 
 function warningsOf(
