@@ -20,6 +20,19 @@ test('pastTime reads the times that people type', () => {
   }
 });
 
+test('pastTime finds yesterday after a day of 23 hours', (t) => {
+  const { TZ } = process.env;
+  t.after(() => {
+    if (TZ === undefined) delete process.env.TZ;
+    else process.env.TZ = TZ;
+  });
+  process.env.TZ = 'Europe/Berlin';
+  assert.deepEqual(
+    pastTime('yesterday 17:00', '--at', new Date(2026, 2, 30, 0, 30)),
+    new Date(2026, 2, 29, 17),
+  );
+});
+
 test('pastTime refuses other texts and the future', () => {
   for (const given of ['', 'soon', '25:00', '9:75', '5', '3x', 'tomorrow 9:00']) {
     assert.throws(() => pastTime(given, '--at', now), /--at/, given);

@@ -1,7 +1,5 @@
 import { durationMs, UsageError } from '../shell/index.ts';
 
-const dayMs = 24 * 3_600_000;
-
 /**
  * Parses a past time: "2h" for that long ago, "17:00", "yesterday 17:00" or a date, in the time zone of this computer unless
  * the date has its own.
@@ -31,7 +29,8 @@ function timeOf(text: string, flag: string, now: Date): Date {
     /^(yesterday|today)?\s*(?:(\d{1,2}):(\d{2}))?$/i.exec(text) ?? [];
   if (!whole) return new Date(Number.NaN);
   // Without a time, the start of the day.
-  const time = new Date(day?.toLowerCase() === 'yesterday' ? now.getTime() - dayMs : now);
+  const time = new Date(now);
+  if (day?.toLowerCase() === 'yesterday') time.setDate(time.getDate() - 1);
   if (Number(hours ?? 0) > 23 || Number(minutes) > 59) return new Date(Number.NaN);
   time.setHours(Number(hours ?? 0), Number(minutes), 0, 0);
   return time;
