@@ -419,6 +419,23 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await suite.values('live/'), { a: 'theirs', c: '3', later: 'stays' });
   });
 
+  test('refuses an undo that would drop the type of a later value', async (t) => {
+    const shape = (names: object) => JSON.stringify({ indent: '  ', shape: names });
+    await suite.put({ 'draft/a': '1', 'draft/.lockstep-document': shape({ a: 1 }) });
+    const page = await suite.open(t, 'keys/draft/');
+    await inFolderMenu(page, 'Copy folder…');
+    await page.getByLabel('To the folder').fill('final');
+    await confirm(page, 'Copy');
+    await suite.put({ 'final/pin': '1234', 'final/.lockstep-document': shape({ a: 1, pin: 1 }) });
+    await button(page, 'Undo').click();
+    await shows(page.locator('#dialog-fault'), [/^This document was changed again/]);
+    await button(dialog(page), 'Cancel').click();
+    await page.locator('.log .undo').last().click();
+    await confirm(page, 'Undo');
+    const { stdout } = await lockstep(['export', 'final/', '--endpoints', suite.address]);
+    assert.deepEqual(JSON.parse(stdout), { pin: '1234' });
+  });
+
   test('renames and deletes a folder, but not the keys of running programs', async (t) => {
     const { id } = await suite.client.leases.grant({ ttl: 600 });
     await suite.client.put('move/old/alive', 'x', { lease: id });

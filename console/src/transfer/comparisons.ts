@@ -139,13 +139,14 @@ function deletion(prefix: string, leftOut: (key: Uint8Array) => void): Compariso
   };
 }
 
-/** Compares the keys that were written with what they were at an earlier revision. Other keys stay as they are. */
+/** Compares the keys that were written with what they were before these revisions. Other keys stay as they are. */
 export function undoing(
   client: Client,
   { selectors }: Comparison,
   written: readonly Change[],
-  revision: number,
+  revisions: readonly number[],
 ): Comparison {
+  const revision = (revisions[0] ?? 1) - 1;
   const keys = new Set(written.map(({ key }) => bytesFromArray(key)));
   const parts = inKeyOrder(selectors).map(
     (selector) => new StoredKeys(client, { selector, revision }),
@@ -160,6 +161,13 @@ export function undoing(
       // Each part reads any key at the revision.
       values: async (wanted) => (await parts[0]?.values(wanted)) ?? [],
     },
-    includes: (one) => keys.has(bytesFromArray(keyIn(one))),
+    includes: (one) => {
+      const key = keyIn(one);
+      if (!keys.has(bytesFromArray(key))) return false;
+      // The dialog does not list shapes, and the old shape lacks the types of later values.
+      if (isOfShape({ key }) && one.current && !revisions.includes(one.current.modRevision))
+        throw new Error('this document was changed again; undo your change under Recent changes');
+      return true;
+    },
   };
 }

@@ -157,7 +157,7 @@ export class Transfer {
         this.#plan.retyped.filter(({ keepsText }) => keepsText).length;
       return {
         count,
-        undo: undoing(this.#client, comparison, changes, (writing.revisions[0] ?? 1) - 1),
+        undo: undoing(this.#client, comparison, changes, writing.revisions),
       };
     } catch (error) {
       const count = writing.written;
