@@ -144,7 +144,7 @@ function bytesOf(wire: WireBytes): Uint8Array {
   if (typeof wire === 'string') return encoder.encode(wire);
   const bytes = bytesFromWire(wire);
   if (bytes === undefined) {
-    throw new LockstepError('protocol_violation', 'the member sent bytes that are not base64');
+    throw new LockstepError('protocol_violation', 'the member sent invalid base64');
   }
   return arrayFromBytes(bytes);
 }

@@ -82,7 +82,7 @@ export class Requests {
   readonly #delayed = new TransientMap<number, Call>();
   #nextId = 1;
   #flushing = false;
-  #sweepAt = Number.POSITIVE_INFINITY;
+  #sweepAt = Infinity;
   #cancelSweep: () => void = () => {};
   #whenIdle: (() => void) | undefined;
   #ledger: Ledger | undefined;
@@ -127,8 +127,7 @@ export class Requests {
     if (fault) return Promise.reject(fault);
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (!(timeoutMs > 0)) {
-      const message = `timeoutMs is ${timeoutMs}; it must be a number of milliseconds above 0`;
-      return Promise.reject(invalid(message));
+      return Promise.reject(invalid(`timeoutMs is ${timeoutMs}; it must be above 0`));
     }
     const waiting = this.#waiting.size + this.#unnumbered.size;
     if (waiting >= this.#settings.waitingCallsMax && method !== 'lease.keepAlive') {
@@ -400,14 +399,14 @@ export class Requests {
   }
 
   #sweep(): void {
-    this.#sweepAt = Number.POSITIVE_INFINITY;
+    this.#sweepAt = Infinity;
     const now = this.#clock.now();
-    let next = Number.POSITIVE_INFINITY;
+    let next = Infinity;
     for (const call of this.#all()) {
       if (call.deadlineAt <= now) this.#expire(call);
       else if (call.deadlineAt < next) next = call.deadlineAt;
     }
-    if (next < Number.POSITIVE_INFINITY) this.#scheduleSweep(next);
+    if (next < Infinity) this.#scheduleSweep(next);
   }
 
   #expire(call: Call): void {

@@ -149,7 +149,7 @@ function startPosition(options: WatchOptions): {
 
 function createParams(ranges: readonly KeySelector[], options: WatchOptions): CreateParams {
   const [only] = ranges;
-  if (only === undefined) throw invalid('ranges is empty; a watch needs at least one range');
+  if (only === undefined) throw invalid('ranges is empty; set at least one range');
   return {
     ...(ranges.length === 1 ? only : { ranges }),
     // Without fragments, a member could not deliver a revision larger than a frame.
