@@ -1,7 +1,7 @@
 /** Conditional writes of a single key, each in one transaction. */
 import type { CallOptions } from './calls/call.ts';
 import { ConflictError, KeyExistsError, quoted } from './errors.ts';
-import { type Bytes, type KeyValue, toWireBytes } from './key-value.ts';
+import { type Bytes, KeyValue, toWireBytes } from './key-value.ts';
 import type { PutOptions } from './options.ts';
 import { compare, op } from './txn.ts';
 import type { TxnBuilder } from './txn-builder.ts';
@@ -56,7 +56,7 @@ async function writeIf(
   options: UpdateOptions,
   conflict: (modRevision: number, name: string) => ConflictError,
 ): Promise<WrittenReply> {
-  const { timeoutMs: _, signal: __, ifRevision, ...how } = options;
+  const { ifRevision, ...how } = options;
   const reply = await client
     .txn()
     .if(compare.modRevision(key, '=', ifRevision))
@@ -77,8 +77,8 @@ export async function modify(
   options: CallOptions & { readonly lease?: string | undefined },
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
   const { lease, ...call } = options;
-  let current = await client.get(key, call);
   for (;;) {
+    const current = await client.get(key, call);
     const next = await change(current);
     const modRevision = current?.modRevision ?? 0;
     if (next === undefined || (next === deleteKey && current === undefined)) {
@@ -92,13 +92,15 @@ export async function modify(
             next,
             lease === undefined ? { ignoreLease: current !== undefined } : { lease },
           );
+    // The reply has no value, because the cluster stores only small replies for a retry.
     const reply = await client
       .txn()
       .if(compare.modRevision(key, '=', modRevision))
-      .do(write, op.get(key))
-      .else(op.get(key))
+      .do(write, op.get(key, { keysOnly: true }))
       .commit(call);
-    if (reply.succeeded) return { kv: reply.results[1].kv, revision: reply.results[1].revision };
-    current = reply.results[0].kv;
+    if (!reply.succeeded) continue;
+    const { kv, revision } = reply.results[1];
+    const value = write.wire.put?.value ?? '';
+    return { kv: kv && new KeyValue({ ...kv.toJSON(), value }), revision };
   }
 }

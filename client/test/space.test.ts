@@ -225,6 +225,21 @@ test('concurrent modify() calls lose no change, even when responses are lost', a
   assert.equal((await spaces[0]?.get('n'))?.value, 80);
 });
 
+test('modify() changes a large value once, if the responses to a conflict and to the write are lost', async (t) => {
+  const cluster = await createTestCluster();
+  t.after(() => cluster.close());
+  const client = cluster.client();
+  const large = 'x'.repeat(20_000);
+  const modified = client.modify('a', async (current) => {
+    if (current === undefined) await client.put('a', large);
+    cluster.dropReplies(1);
+    return `${current?.value}+`;
+  });
+  const { kv } = await cluster.advanceUntil(modified);
+  assert.equal(kv?.value, `${large}+`);
+  assert.deepEqual(kv.toJSON(), (await client.get('a'))?.toJSON());
+});
+
 test('modify() and put() do not round numbers that the program has not changed', async (t) => {
   const client = connect(t, await startMember(t));
   const accounts = new Space(client, 'j/', codecs.json<{ steamId: number; x: number }>());
