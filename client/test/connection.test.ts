@@ -81,6 +81,26 @@ test('a client updates its endpoints when the member list changes during a conne
   assert.equal(client.endpoint, two.address);
 });
 
+test('a client behind a broken tunnel does not write to another store at the address of its member', async (t) => {
+  const far = await createTestCluster({ members: 1 });
+  const near = await createTestCluster({ members: 1, seed: 2 });
+  t.after(() => Promise.all([far.close(), near.close()]));
+  const client = far.client({
+    endpoints: 'tunnel:1',
+    dial: (url, handler) => {
+      const { dial } = (url.includes('tunnel') ? far : near).clientOptions();
+      return dial(url.replace('tunnel:1', far.member('a').address), handler);
+    },
+  });
+  await client.put('a', '1');
+  far.cutClients('all', 'refused');
+  await far.advance(3_000);
+  far.restoreClients();
+  await far.advanceUntil(client.put('a', '2'));
+  assert.equal((await far.client().get('a'))?.value, '2');
+  assert.equal(await near.client().get('a'), undefined);
+});
+
 test('calls reject at their deadline while no member is reachable, and succeed afterwards', async (t) => {
   noUnhandledRejections(t);
   const cluster = await createTestCluster();

@@ -252,7 +252,7 @@ export class Wire {
       endpoint: this.#machine.endpoint,
       reason: reason === '' ? undefined : reason,
     });
-    if (connectionChannel.hasSubscribers) connectionChannel.publish(this.statuses.now);
+    connectionChannel.publish(this.statuses.now);
   }
 
   /**
@@ -307,9 +307,12 @@ export class Wire {
       ({ members, header }) => {
         if (linearizable) this.store.checkRevision(header.revision, seenRevision);
         if (!isLearning) return;
+        // Behind a tunnel or a container's port, the address of a single member can lead to another
+        // store. All single members with default settings have the same cluster id.
+        const isAlone = members.every(({ memberId }) => memberId === header.memberId);
         // The address is empty until a member has started once.
         const endpoints = members.map(({ clientAddress }) => this.endpointOf(clientAddress));
-        this.#machine.setMembers(endpoints.filter(isEndpoint));
+        this.#machine.setMembers(isAlone ? [] : endpoints.filter(isEndpoint));
       },
       () => {},
     );
