@@ -22,3 +22,10 @@ test('endpointUrl() rejects an invalid endpoint with a valid example', () => {
     assert.throws(() => endpointUrl(bad), /write host:port, for example 127\.0\.0\.1:2379/, bad);
   }
 });
+
+test('an endpoint without a scheme keeps the ports 80 and 443', () => {
+  assert.equal(endpointUrl('a.example:80'), 'ws://a.example/v1/ws');
+  assert.equal(endpointUrl('a.example:443', true), 'wss://a.example/v1/ws');
+  assert.equal(endpointUrl('[::1]:80/behind/'), 'ws://[::1]/behind/v1/ws');
+  assert.equal(endpointUrl('[::80]'), 'ws://[::80]:2379/v1/ws');
+});

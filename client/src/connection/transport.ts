@@ -80,7 +80,8 @@ export function endpointUrl(endpoint: string, isTls = false): string {
     const right = endpoint.replace(/^(http|ws):/, '$1s:');
     throw invalid(`the endpoint "${endpoint}" is plaintext, but TLS is configured: write ${right}`);
   }
-  if (url.port === '' && !endpoint.includes('://')) url.port = String(defaultClientPort);
+  // `url.port` is also empty for the ports 80 and 443.
+  if (!/:\/\/|:\d+(\/|$)/.test(endpoint)) url.port ||= `${defaultClientPort}`;
   if (url.pathname.endsWith('/')) url.pathname += webSocketPath.slice(1);
   return url.href;
 }
