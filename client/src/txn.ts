@@ -8,6 +8,7 @@ import type {
   TxnResult,
   Compare as WireCompare,
 } from '@lockstep/client/protocol';
+import { checkTxnRequest } from '#platform';
 import { LockstepError } from './errors.ts';
 import {
   type Bytes,
@@ -205,6 +206,7 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
   readonly params: TxnParams;
   readonly changes: boolean;
 } {
+  checkTxnRequest(request);
   const { compare: conditions = [], success = [], failure = [] } = request;
   const wireOf = <Wire>(list: readonly { readonly wire: Wire }[]): Wire[] | undefined =>
     list.length > 0 ? list.map(({ wire }) => wire) : undefined;

@@ -7,6 +7,7 @@ export { httpGet } from './transport-browser.ts';
 
 // Bundlers remove calls of empty functions, and of those that return their argument.
 export function checkParams(): void {}
+export function checkTxnRequest(): void {}
 export function checkLeaseRequest(): void {}
 export function callFault(): undefined {}
 export function lookUpDomain(): void {}
