@@ -132,3 +132,24 @@ test('with --auto-tls and --peer-auto-tls, members create their certificates and
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /--peer-trusted-ca-file cannot verify: use only one of them/);
 });
+
+test('no empty store begins in the directory of an etcd whose log is elsewhere', async () => {
+  const dataDir = temporaryDirectory();
+  mkdirSync(join(dataDir, 'member', 'snap'), { recursive: true });
+  const refused = await lockstep(['serve', '--data-dir', dataDir, '--check']);
+  assert.equal(refused.code, 1);
+  assert.match(refused.stderr, /is the data directory of an etcd \(it contains member\/snap\)/);
+});
+
+test('a member starts beside the files of an etcd if it has its own data there', async (t) => {
+  const [plan] = await planMembers(1);
+  assert.ok(plan !== undefined);
+  const args = ['serve', '--data-dir', plan.dataDir, '--listen', '127.0.0.1:0', ...smallFiles];
+  const first = new Program(args);
+  t.after(() => first.kill('SIGKILL'));
+  await first.serving;
+  for (const name of ['snap', 'wal'])
+    mkdirSync(join(plan.dataDir, 'member', name), { recursive: true });
+  const checked = await lockstep([...args, '--check']);
+  assert.equal(checked.code, 0, checked.stderr);
+});

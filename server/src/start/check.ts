@@ -9,7 +9,7 @@ import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/co
 import { isSameAddress } from '../config/setting-kinds.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
-import { checkDataDirectory, readDataDirectory } from '../storage/data-directory.ts';
+import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { logOver } from './log.ts';
 
@@ -80,9 +80,12 @@ function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberC
 
 /** The data directory of an etcd would otherwise be treated as empty. @throws Error */
 export function refuseEtcdDirectory(dataDir: string): void {
-  if (!existsSync(path.join(dataDir, 'member', 'wal'))) return;
+  const has = (name: string): boolean => existsSync(path.join(dataDir, name));
+  // With --wal-dir, an etcd has its log elsewhere.
+  const found = ['member/wal', 'member/snap'].find(has);
+  if (found === undefined || has(identityFile)) return;
   throw new Error(
-    `${dataDir} is the data directory of an etcd (it contains member/wal), which Lockstep cannot read: choose another with ` +
+    `${dataDir} is the data directory of an etcd (it contains ${found}), which Lockstep cannot read: choose another with ` +
       '--data-dir, and copy the keys from the running etcd',
   );
 }
