@@ -11,6 +11,7 @@ function hostWith(
   connections: (readonly [from: number, to: number])[] = [],
   isDrained = false,
   hadRequests = false,
+  hadBalancer = false,
 ) {
   const world = { now: 0, changedAt: 0, isDrained: false, intervals, connections };
   const check = {
@@ -33,6 +34,7 @@ function hostWith(
     drainMs: 10 * minuteMs,
     isDrained,
     hadRequests,
+    hadBalancer,
     log: () => {},
     surroundings: {
       now: () => world.now,
@@ -93,6 +95,24 @@ test('a host whose balancers have stopped asking is out of rotation', () => {
   assert.deepEqual(service.inRotation(), { isGreen: true });
   world.intervals = {};
   assert.match(JSON.stringify(service.inRotation()), /false.*no longer uses this server/);
+});
+
+test('a host stays out of rotation after a restart, once its balancers have had time to ask', () => {
+  const { world, service } = hostWith({}, [], false, false, true);
+  assert.equal(service.inRotation().isGreen, true);
+  world.now = 30_000;
+  assert.equal(service.inRotation().isGreen, false);
+  world.intervals = { a: 2_000 };
+  assert.equal(service.inRotation().isGreen, true);
+});
+
+test('a host that had requests before its installation is undrained only when it gets one again', async () => {
+  const { world, service } = hostWith({ a: 2_000 }, [[1_000, 1_100]]);
+  await service.drain(signal);
+  service.prepareInstallation();
+  assert.equal((await service.undrain(signal)).isDone, false);
+  world.connections.push([world.now + 9_000, world.now + 9_100]);
+  assert.deepEqual(await service.undrain(signal), { isDone: true });
 });
 
 test('after its reboot, a host stays drained, and is undrained only when a balancer has heard it', async () => {

@@ -22,6 +22,8 @@ export interface ServiceOptions {
   readonly isDrained: boolean;
   /** Whether balancers were sending requests when that drain began. */
   readonly hadRequests: boolean;
+  /** Whether a balancer has asked an earlier run of the agent. */
+  readonly hadBalancer: boolean;
   readonly log: (line: string) => void;
   /** Tests replace the clock and the kernel. */
   readonly surroundings?: Surroundings | undefined;
@@ -58,9 +60,10 @@ export class Service {
   readonly #options: ServiceOptions;
   readonly #surroundings: Surroundings;
   readonly #check: Answers | undefined;
+  readonly #startedAt: number;
   #state: State;
   #hasHadBalancer = false;
-  /** Whether the undrain must see a request, because there were some before the reboot. */
+  /** Whether the undrain must see a request, because there were some before the update. */
   #awaitsRequest: boolean;
   /** Whether balancers were sending requests when the last drain began. */
   hadRequests: boolean;
@@ -69,6 +72,7 @@ export class Service {
     const { announcement, isDrained, surroundings = real } = options;
     this.#options = options;
     this.#surroundings = surroundings;
+    this.#startedAt = surroundings.now();
     this.#check = announcement.by === 'agent-check' ? announcement.check : undefined;
     this.#state = isDrained ? { kind: 'draining', mayBeKnown: true } : { kind: 'serving' };
     this.#check?.setDrained(isDrained);
@@ -132,6 +136,11 @@ export class Service {
     }
   }
 
+  /** Lets the undrain wait for a request as it does after a reboot. */
+  prepareInstallation(): void {
+    this.#awaitsRequest = this.hadRequests;
+  }
+
   /** Tells the balancers to send requests again. The host is not back in service before one of them does. */
   async undrain(signal: AbortSignal): Promise<HookResult> {
     const [check, state] = [this.#check, this.#state];
@@ -143,7 +152,7 @@ export class Service {
         return { isDone: false, why: this.#whyUnasked() ?? 'aborted' };
       // HAProxy also asks a server whose health check fails, for example behind a firewall.
       if (this.#awaitsRequest && !(await this.#seesRequest(askedWithinMs, signal))) {
-        const why = `no balancer sends requests to port ${this.#options.port} as before the reboot: see why HAProxy has this server down`;
+        const why = `no balancer sends requests to port ${this.#options.port} as before the drain: see why HAProxy has this server down`;
         return { isDone: false, why };
       }
     }
@@ -224,6 +233,8 @@ export class Service {
       this.#hasHadBalancer = true;
       return undefined;
     }
+    if (this.#surroundings.now() >= this.#startedAt + askedWithinMs)
+      this.#hasHadBalancer ||= this.#options.hadBalancer;
     return this.#hasHadBalancer
       ? `no balancer has asked on port ${port} for ${durationText(askedWithinMs)}: HAProxy is away, or no longer uses this server`
       : `no balancer has asked on port ${port}: give HAProxy "agent-check agent-port ${port}", and open that port`;

@@ -368,3 +368,17 @@ test('the ready checks count after a boot, and not when a reboot is called off',
   assert.equal(await isReady(agentInBoot('boot-1')), true);
   assert.equal(await isReady(agentInBoot('boot-2')), false);
 });
+
+test('a service that an installation has broken is not ready, unless the drain has stopped it', async (t) => {
+  for (const isStopped of [false, true]) {
+    const root = new FakeRoot(t);
+    const { host } = hostOn(root, {
+      readyChecks: [`command:test ! -e ${root.path}/down`],
+      drainCommand: isStopped ? `touch ${root.path}/down` : 'true',
+      stateDirectory: root.path,
+    });
+    await host.drain({ ...facts, packages: ['nginx=2'] }, signal);
+    root.write('down');
+    assert.equal((await host.isReady(signal)).isGreen, isStopped);
+  }
+});

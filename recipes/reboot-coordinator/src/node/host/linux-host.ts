@@ -197,7 +197,10 @@ export class LinuxHost implements Host {
     const { serves, drainCommand, agentCheck = { port: agentCheckPort } } = this.#options;
     if (serves === undefined) return;
     const isDrained = this.#hasFile(drainedName);
+    const askedName = `asked-on-${agentCheck.port}`;
+    let writing = Promise.resolve();
     const onBalancer = (address: string): void => {
+      writing = writing.then(() => this.#keepFile(askedName, true));
       this.#log(`the balancer ${address} asks this host`);
       this.#onNeedChange();
     };
@@ -211,6 +214,7 @@ export class LinuxHost implements Host {
       drainMs: this.#times.hookTimeoutMs,
       isDrained,
       hadRequests: this.#hasFile(requestsName),
+      hadBalancer: this.#hasFile(askedName),
       log: this.#log,
     });
   }
@@ -377,8 +381,21 @@ export class LinuxHost implements Host {
     }
     const { serves, drainCommand } = this.#options;
     if ((serves ?? drainCommand) !== undefined) await this.#keepDrained(true);
-    const result = await this.#runHook('drain', drainCommand, facts, signal);
-    if (!result.isDone || serves === undefined || dryRun === true) return result;
+    const ofCommand = await this.#runHook('drain', drainCommand, facts, signal);
+    if (!ofCommand.isDone || dryRun === true) return ofCommand;
+    const result = serves === undefined ? ofCommand : await this.#drainService(signal, onWait);
+    if (result.isDone && facts.packages !== undefined) await this.#prepareInstallation(signal);
+    return result;
+  }
+
+  /** Notes what works before an installation, so that the undrain can require it afterwards. */
+  async #prepareInstallation(signal: AbortSignal): Promise<void> {
+    this.#service?.prepareInstallation();
+    const { isGreen } = await runChecks(this.#readyChecks, this.#checkContext(signal));
+    await this.#keepFile(readyName, isGreen);
+  }
+
+  async #drainService(signal: AbortSignal, onWait: OnWait | undefined): Promise<HookResult> {
     const why = 'the program has not called answerBalancers()';
     const drained = await this.#service?.drain(signal, onWait);
     await this.#keepFile(requestsName, this.#service?.hadRequests === true);
@@ -400,8 +417,8 @@ export class LinuxHost implements Host {
     const why = await this.#whyBooting(signal);
     if (why !== undefined) return { isGreen: false, why };
     // Without a boot, only the undrain starts again what the drain command has stopped.
-    const hasCommand = this.#options.drainCommand !== undefined;
-    if (hasCommand && (await this.#wasDrainedInThisBoot())) return { isGreen: true };
+    const mayBeStopped = this.#options.drainCommand !== undefined && !this.#hasFile(readyName);
+    if (mayBeStopped && (await this.#wasDrainedInThisBoot())) return { isGreen: true };
     return runChecks([...this.#readyChecks, ...this.#portChecks()], this.#checkContext(signal));
   }
 
@@ -427,6 +444,7 @@ export class LinuxHost implements Host {
 
   async #keepDrained(is: boolean): Promise<void> {
     this.#isDrained = is;
+    if (!is) await this.#keepFile(readyName, false);
     await this.#keepFile(drainedName, is);
   }
 
@@ -619,6 +637,8 @@ const fileName = 'last-reboot.json';
 const drainedName = 'drained';
 /** Exists if balancers were sending requests before the last drain. */
 const requestsName = 'had-requests';
+/** Exists until the undrain if the ready checks passed between the drain and an installation. */
+const readyName = 'was-ready';
 
 /** Returns undefined if the agent has not rebooted this host yet, or the file is damaged. */
 async function readLastReboot(directory: string): Promise<LastReboot | undefined> {
