@@ -216,6 +216,31 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     assert.match((await on(other, 'reboot', 'groups', 'get', 'web')).output, /limit +2\n/);
   });
 
+  test('init pauses a fleet whose data is lost, and asks for its webhook again', async (t) => {
+    const { first, options } = await startFleet(t);
+    await first.init({});
+    assert.doesNotMatch((await on(first, 'reboot', 'status')).output, /paused/);
+    await first.stop(memberUnit);
+    rmSync(first.paths.data, { recursive: true });
+    await assertRefused(first, () => first.init({}), /missing --notify/);
+    await first.init(options);
+    assert.match((await on(first, 'reboot', 'status')).output, /paused.*has lost its policies/);
+  });
+
+  test('after a purge of the package, init says how to begin anew', async (t) => {
+    const { first, options } = await startFleet(t);
+    const { member, settings, data } = first.paths;
+    await first.stop(memberUnit);
+    rmSync(member);
+    const input = readFileSync(new URL('../../packaging/deb/postrm', import.meta.url));
+    const env = { PATH: process.env.PATH, DPKG_ROOT: first.root };
+    const said = execFileSync('sh', ['-s', 'purge'], { input, env, encoding: 'utf8' });
+    assert.match(said, /secrets .* remain/);
+    await assertRefused(first, () => first.init(options), /has lost the settings.*begin anew/);
+    for (const path of [settings, data]) rmSync(path, { recursive: true });
+    await first.init(options);
+  });
+
   test('the store grows as the manual says, and the token then names all members', async (t) => {
     const { first, port } = await startFleet(t);
     const [block] = codeOf('docs/reboots/set-up.md: From one member to three');
@@ -236,7 +261,9 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     });
     first.services.set('second', second);
     await second.serving;
-    const endpoints = async () => decodeToken((await first.init({})).token)?.endpoints;
+    // The script has put these variables into the shell.
+    const env = { ...localAccess(first.paths)?.variables };
+    const endpoints = async () => decodeToken((await first.init({}, env)).token)?.endpoints;
     await until('the token names both', async () => (await endpoints())?.length === 2);
   });
 });

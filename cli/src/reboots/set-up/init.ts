@@ -14,7 +14,7 @@ import { type Answer, type Context, UsageError, withClient } from '../../shell/i
 import { operatorOf } from '../operator.ts';
 import { Changes, readIfAny, secretMode } from './changes.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from './machine.ts';
-import { type OwnMember, planMember, startMember } from './own-member.ts';
+import { isOwnMember, type OwnMember, planMember, startMember } from './own-member.ts';
 import { contextOf, decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
 
 export interface InitOptions {
@@ -39,13 +39,14 @@ interface Plan {
 /** What the store has before `init` changes it. */
 interface Found {
   readonly hasUsers: boolean;
-  readonly hasGroup: boolean;
+  readonly groups: readonly string[];
   readonly webhooks: readonly string[];
 }
 
 const userName = 'reboot-agents';
 const canaryForMs = 3_600_000;
-const newStore: Found = { hasUsers: true, hasGroup: false, webhooks: [] };
+const lostText = 'the store has lost its policies, pauses and stops';
+const newStore: Found = { hasUsers: true, groups: [], webhooks: [] };
 
 export async function init(
   given: Context,
@@ -71,7 +72,8 @@ export async function init(
       const token = await tokenOf(context, client, { plan, found });
       const text = encodeToken(token);
       const operator = await operatorOf(client);
-      if (!found.hasGroup)
+      if (hasLostFleet(plan, found)) await operator.pause('fleet', lostText);
+      if (!found.groups.includes(group))
         await operator.setGroup(group, { limit: { count: 1 }, canary: group, canaryForMs });
       const webhook = newWebhook(plan, found);
       if (webhook !== undefined) await operator.setWebhooks([webhook]);
@@ -85,7 +87,9 @@ export async function init(
 async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<Plan> {
   const { notify, address, dryRun } = options;
   if (typeof notify === 'string') webhookUrl(notify);
-  const hasStore = context.endpointsFrom !== undefined;
+  // The shell may have read the file of the administrator.
+  const hasStore =
+    context.endpointsFrom !== undefined && !(await isOwnMember(machine.paths, context.endpoints));
   if (hasStore && address !== undefined)
     throw new UsageError(
       `--address is for a new member, but ${context.endpointsFrom} names a store`,
@@ -115,7 +119,7 @@ function storeOf({ endpoints, tls }: Context): Pick<Token, 'endpoints' | 'ca'> {
 }
 
 /** @throws Error if the agents' user exists, and this host has not made it. */
-async function inspect(client: Client, { group, earlier, options }: Plan): Promise<Found> {
+async function inspect(client: Client, { earlier, options }: Plan): Promise<Found> {
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
   const users = isEnabled === false ? [] : await auth.users();
@@ -126,9 +130,14 @@ async function inspect(client: Client, { group, earlier, options }: Plan): Promi
   }
   return {
     hasUsers: isEnabled ?? users.includes('root'),
-    hasGroup: (await client.get(keys.group(group))) !== undefined,
+    groups: [...(await (await operatorOf(client)).groups()).keys()],
     webhooks: (await readWebhooks(client, keys, {})).urls,
   };
+}
+
+/** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
+function hasLostFleet({ earlier }: Plan, { groups }: Found): boolean {
+  return earlier !== undefined && groups.length === 0;
 }
 
 function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string | undefined {
@@ -140,7 +149,8 @@ function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string 
 /** @throws Error if nobody would be told, another webhook would be replaced, or the new one does not work. */
 async function checkWebhook(plan: Plan, found: Found): Promise<void> {
   const { options, earlier } = plan;
-  if (options.notify === undefined && found.webhooks.length === 0 && earlier === undefined) {
+  const isNewFleet = earlier === undefined || hasLostFleet(plan, found);
+  if (options.notify === undefined && found.webhooks.length === 0 && isNewFleet) {
     throw new UsageError(
       'missing --notify URL: without a webhook, nobody hears of a rollout that stops; to accept that, give --no-notify',
     );
@@ -206,7 +216,7 @@ function fleetLines(plan: Plan, found: Found): string[] {
     ...(member === undefined
       ? []
       : [`member   ${member.access.endpoints}, with TLS and users, as ${memberUnit}`]),
-    found.hasGroup
+    found.groups.includes(group)
       ? `group    ${group}, which keeps its policy`
       : `group    ${group}: one host at a time; the first host tries each update for an hour`,
     `webhook  ${origins.join(', ') || 'none'}`,
@@ -245,6 +255,11 @@ function answerOf(plan: Plan, found: Found, { token, text, written }: Outcome): 
       `  default-server check agent-check agent-port ${agentCheckPort}`,
     ],
     warnings: [
+      ...(hasLostFleet(plan, found)
+        ? [
+            `the fleet is paused, because ${lostText}: set them anew, then run "lockstep reboot resume --all"`,
+          ]
+        : []),
       ...(isReplaced
         ? ['the earlier token has ended: no host reboots until it has joined again']
         : []),

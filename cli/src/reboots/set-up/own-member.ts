@@ -35,6 +35,12 @@ export async function planMember(
 ): Promise<OwnMember> {
   const [settings, admin] = [await readIfAny(paths.member), await readIfAny(paths.admin)];
   const hasData = (await namesIn(paths.data)).length > 0;
+  const hasSettings = activeLines(settings).some((line) => !packagedLines.includes(line));
+  if (isMarked(admin) && !hasSettings) {
+    throw new Error(
+      `${paths.member} has lost the settings of an earlier init: restore it, or to begin anew, delete ${paths.settings} and ${paths.data}`,
+    );
+  }
   // The file of the administrator is written last.
   if (isMarked(admin)) return { access: await accessIn(paths, admin, given), files: [], hasData };
   const refuse = (what: string): never => {
@@ -43,8 +49,7 @@ export async function planMember(
   };
   if (hasData) refuse(`${paths.data} holds a store`);
   if (!isMarked(settings)) {
-    if (activeLines(settings).some((line) => !packagedLines.includes(line)))
-      refuse(`${paths.member} has settings`);
+    if (hasSettings) refuse(`${paths.member} has settings`);
     const { ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin } = paths;
     const foreign = [ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin].find(
       existsSync,
@@ -52,6 +57,13 @@ export async function planMember(
     if (foreign !== undefined) refuse(`this host has ${foreign}`);
   }
   return { ...newMember(paths, await memberAddress(given)), hasData };
+}
+
+/** Returns whether these endpoints name the member that an earlier `init` has started here. */
+export async function isOwnMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
+  // A dry run may lack the right to read the file.
+  const admin = await readIfAny(paths.admin).catch(() => undefined);
+  return isMarked(admin) && variablesIn(admin).LOCKSTEP_ENDPOINTS === endpoints.join();
 }
 
 function namesIn(folder: string): Promise<string[]> {
