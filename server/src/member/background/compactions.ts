@@ -23,6 +23,8 @@ export interface CompactionEvents {
 
 /** Archiving this many events delays writes by a few milliseconds. */
 const stepsMin = 2_000;
+/** More than half, so that a leader with the same quota compacts before its followers do. */
+const followerHistoryPart = 2 / 3;
 
 /** Proposes the commands of automatic compactions one after the other, and keeps the archive within its limit. */
 export class Compactions {
@@ -42,26 +44,32 @@ export class Compactions {
 
   /** What the existing keys leave of quota and disk. History may take half of it, of which the archive may take half. */
   get #roomBytes(): number {
-    const inMemory = this.#options.quotaBytes - this.#events.machine().store.liveBytes;
-    return Math.max(0, Math.min(inMemory, this.#events.disk.roomBytes));
+    return Math.min(this.#quotaRoomBytes, this.#events.disk.roomBytes);
   }
 
-  /** The leader does not know the disks of the others, so they compact when theirs demands it. */
+  get #quotaRoomBytes(): number {
+    return Math.max(0, this.#options.quotaBytes - this.#events.machine().store.liveBytes);
+  }
+
+  /** The leader does not know the disks and quotas of the others, so they compact too. */
   get #proposes(): boolean {
     if (this.#events.leads()) return true;
     const { store, archive } = this.#events.machine();
     const historyBytes = store.stateBytes - store.liveBytes + archive.bytes;
-    return historyBytes > this.#events.disk.roomBytes / 2;
+    const inMemory = this.#quotaRoomBytes * followerHistoryPart;
+    return historyBytes > Math.min(inMemory, this.#events.disk.roomBytes / 2);
   }
 
   tick(): void {
     const { store, archive } = this.#events.machine();
+    const bytesMax = this.#roomBytes / 2 - Math.min(archive.bytes, this.#roomBytes / 4);
     const due = this.#schedule.tick({
       revision: store.revision,
       compactRevision: store.compactRevision,
       sweptRevision: store.sweptRevision,
       historyBytes: store.stateBytes - store.liveBytes,
-      historyBytesMax: this.#roomBytes / 2 - Math.min(archive.bytes, this.#roomBytes / 4),
+      // Otherwise the schedule would wait for a compaction that nobody has proposed.
+      historyBytesMax: this.#proposes ? bytesMax : Infinity,
     });
     this.#target = this.#proposes ? Math.max(this.#target, due ?? 0) : 0;
     this.#proposeNext(0);
