@@ -41,6 +41,7 @@ describe('a JWT', () => {
   const keys = {
     RS256: generateKeyPairSync('rsa', { modulusLength: 2048 }),
     ES256: generateKeyPairSync('ec', { namedCurve: 'prime256v1' }),
+    other: generateKeyPairSync('ec', { namedCurve: 'prime256v1' }),
     ES384: generateKeyPairSync('ec', { namedCurve: 'secp384r1' }),
     EdDSA: generateKeyPairSync('ed25519'),
   };
@@ -136,6 +137,7 @@ describe('a JWT', () => {
       [`jwt,sign-method=RS256,pub-key=${folder}/EdDSA.pub`, /type ed25519, which RS256 does not/],
       [`jwt,sign-method=ES256,pub-key=${folder}/ES384.pub`, /ec \(secp384r1\), which ES256/],
       [`${spec('RS256', 'RS256')}x`, /ttl must be a duration of at least a second/],
+      [spec('ES256', 'ES256').replace('ES256.pub', 'other.pub'), /does not match priv-key/],
       ['jwt,sing-method=RS256', /jwt takes sign-method=, pub-key=/],
     ] as const) {
       await assert.rejects(open(bad), message, bad);

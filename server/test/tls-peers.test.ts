@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -172,6 +174,24 @@ test('a replaced certificate is used without a restart, also for outgoing links'
   earlier.mock.restore();
   assert.equal(typeof (await a.dial(b)), 'string');
   assert.match(a.refused.join(), /its certificate has expired/);
+});
+
+test('members connect with both a revocation list and allowed names', async (t) => {
+  const authority = new TestAuthority(t);
+  const options = await tlsOf(authority, authority.issue('member'), {
+    crlFile: authority.revoke(authority.issue('lost')),
+    allowedNames: { kind: 'cn', names: ['member'] },
+  });
+  const a = await listening(t, options);
+  assert.deepEqual(await a.dial(options), Uint8Array.of(1, 2, 3));
+});
+
+test('a connection that begins no handshake is closed', { timeout: 30_000 }, async (t) => {
+  const authority = new TestAuthority(t);
+  const options = await tlsOf(authority, authority.issue('a'));
+  const a = await listening(t, { ...options, silenceMsMax: 50 });
+  await once(connect(a.port, '127.0.0.1').resume(), 'close');
+  assert.match(a.refused.join(), /the TLS handshake timed out/);
 });
 
 test('three members form a cluster over TLS, and a client learns their https addresses', async (t) => {

@@ -23,6 +23,10 @@ export function isWildcard(checked: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
+export function isLoopback(host: string): boolean {
+  return /^(::1|localhost|127\..*)$/.test(host);
+}
+
 /** Replaces the host of a wildcard address by that of another address of this process, or by 127.0.0.1. */
 export function reachable(address: string, other = '127.0.0.1:0'): string {
   return isWildcard(address) ? `${hostPart(other)}:${portOf(address)}` : address;

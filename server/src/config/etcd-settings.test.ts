@@ -351,3 +351,12 @@ test('durationMs reads durations in the syntax of Go', () => {
   const ms = [0, 90_000, 5_400_000, 5_400_000, 250, ...Array(4).fill(undefined)];
   assert.deepEqual(texts.map(durationMs), ms);
 });
+
+test('an empty variable for the names of members is refused if clients have the same CA', () => {
+  const empty = { LOCKSTEP_PEER_CERT_ALLOWED_CN: '' };
+  const file = { trustedCaFile: 'ca.pem', peerTrustedCaFile: 'ca.pem' };
+  assert.throws(() => mergeSources({}, empty, file), /LOCKSTEP_PEER_CERT_ALLOWED_CN is empty/);
+  for (const safe of [{ trustedCaFile: 'clients.pem' }, { peerCertAllowedHostname: 'a' }]) {
+    assert.deepEqual(mergeSources({}, empty, { ...file, ...safe }).raw, { ...file, ...safe });
+  }
+});

@@ -143,8 +143,10 @@ export function mergeSources(
     return sayGiven(key.startsWith('peer') ? 'peer-auto-tls' : 'auto-tls');
   };
   const unknown = unknownVariables(environment).map((name) => `${name} is not a known setting`);
+  const merged = mergeRaw(...sources.map(({ raw }) => raw), selfSigned.raw);
+  refuseEmptyMemberNames(merged, environment);
   return {
-    raw: mergeRaw(...sources.map(({ raw }) => raw), selfSigned.raw),
+    raw: merged,
     warnings: [
       ...besideFile.warnings,
       ...[flags, variables, etcdFile].flatMap(({ warnings }) => warnings),
@@ -395,4 +397,16 @@ function selfSignedOf(
     },
     warnings,
   };
+}
+
+/** With one CA for both ports, only the allowed names keep clients from the peer port. */
+function refuseEmptyMemberNames(raw: RawConfig, environment: Environment): void {
+  const keys = ['peerCertAllowedCn', 'peerCertAllowedHostname'] as const;
+  const hasOneCa = raw.trustedCaFile !== undefined && raw.trustedCaFile === raw.peerTrustedCaFile;
+  if (!hasOneCa || keys.some((key) => raw[key] !== undefined)) return;
+  const empty = keys.map(settingVariable).find((name) => environment[name] === '');
+  if (empty === undefined) return;
+  throw new ConfigError([
+    `${empty} is empty, so every client could act as a member: set it to the names of the members`,
+  ]);
 }

@@ -1,3 +1,4 @@
+import { isLoopback } from './advertised.ts';
 import {
   type etcdFlagsWithFixedValue,
   etcdIdleFlags,
@@ -194,7 +195,7 @@ function isOwnAddress(url: string): boolean {
 }
 
 function isNoLoopback(url: string): boolean {
-  return !/^(::1|localhost|127\..*)$/.test(hostOf(url));
+  return !isLoopback(hostOf(url));
 }
 
 function hostOf(url: string): string {

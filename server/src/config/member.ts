@@ -1,10 +1,17 @@
 /** The configuration of a member. */
 import { limits } from '@lockstep/client/protocol';
 import { schemeProblems, secureMetrics } from './address-schemes.ts';
-import { hostPart, isWildcard, portOf, reachable, wildcardProblem } from './advertised.ts';
+import {
+  hostPart,
+  isLoopback,
+  isWildcard,
+  portOf,
+  reachable,
+  wildcardProblem,
+} from './advertised.ts';
 import { ConfigError } from './config-error.ts';
 import { checkCluster, type Found, joinOf } from './initial-cluster.ts';
-import { type ClusterEntry, isSameAddress } from './setting-kinds.ts';
+import { type ClusterEntry, isSameAddress, splitAddress } from './setting-kinds.ts';
 import type { AuthConfig } from './settings.ts';
 import {
   type AutoCompactionMode,
@@ -151,6 +158,13 @@ export function resolveConfig(
     );
   }
   const tls = tlsConfig(given, asked);
+  const isPeerPortOpen = tls.peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
+  if (tls.clientTls !== undefined && isPeerPortOpen) {
+    warnings.push(
+      `the peer port ${peerListen} has no TLS, so everyone who can reach it can act as a member: ` +
+        `use ${nameOf('peerCertFile')}, or set ${nameOf('peerListen')} of a single member to 127.0.0.1:${portOf(peerListen)}`,
+    );
+  }
   problems.push(...schemeProblems(raw, nameOf));
   if (problems.length > 0) throw new ConfigError(problems);
   return {

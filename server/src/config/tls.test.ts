@@ -132,3 +132,11 @@ test('an empty list of allowed names is refused, because it would allow every ce
   const blank = await rawFromYaml('peer-cert-allowed-cn:\n', 'member.yaml');
   assert.throws(() => resolveConfig({ ...both, ...blank }), /--peer-cert-allowed-cn/);
 });
+
+test('a member with TLS for clients warns if other hosts reach its peer port without TLS', () => {
+  const open = { ...pair, listen: '10.0.0.1:2379' };
+  assert.match(resolveConfig(open).warnings.join(), /the peer port 10.0.0.1:2380 has no TLS/);
+  for (const safe of [peer, { peerListen: '127.0.0.1:2380' }]) {
+    assert.deepEqual(resolveConfig({ ...open, ...safe }).warnings, []);
+  }
+});

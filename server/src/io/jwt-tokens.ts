@@ -78,6 +78,9 @@ export class JwtTokens implements Tokens {
       publicKey === undefined
         ? this.#private && createPublicKey(this.#private)
         : keyOf('pub-key', () => createPublicKey(publicKey), signMethod, scheme);
+    if (this.#private !== undefined && !this.#verify('test', this.#sign('test'))) {
+      throw new Error('pub-key does not match priv-key: the member would refuse its own tokens');
+    }
   }
 
   issue({ user, revision, expiresAtMs }: TokenClaims): string | undefined {

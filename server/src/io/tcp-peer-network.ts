@@ -127,6 +127,8 @@ export class TcpPeerNetwork implements PeerNetwork {
     server.on('tlsClientError', (error, socket) => {
       const reason = clientRefusal(error, socket);
       if (reason !== undefined) this.#refused(socket, reason);
+      // Node leaves the connection open after the timeout of its handshake.
+      socket.destroy();
     });
     return server;
   }

@@ -30,8 +30,10 @@ export function commonNameOf(socket: Duplex): string | undefined {
 const commonNames = new WeakMap<TLSSocket, { readonly name: string | undefined }>();
 
 /** Returns why a verified certificate is refused; undefined if the certificate is accepted. */
-export function nameRefusal(socket: TLSSocket, allowed: AllowedNames): string | undefined {
-  const certificate = socket.getPeerX509Certificate();
+export function nameRefusal(
+  certificate: X509Certificate | undefined,
+  allowed: AllowedNames,
+): string | undefined {
   if (certificate === undefined) return 'it sent no certificate';
   const wanted = allowed.names.join(', ');
   if (allowed.kind === 'cn') {

@@ -2,7 +2,7 @@
  * Reads certificate revocation lists (RFC 5280, 5.1) as etcd does: a certificate is revoked if its serial number is in a
  * list. OpenSSL would also refuse all certificates without a list of each CA, or after the time of the next update.
  */
-import type { TLSSocket } from 'node:tls';
+import type { X509Certificate } from 'node:crypto';
 
 export interface RevocationList {
   /** Serial numbers in the format of {@link serialOf}. */
@@ -31,9 +31,12 @@ export function readRevocationLists(bytes: Buffer): readonly RevocationList[] {
 }
 
 /** Returns true if a certificate or one of its issuers has one of the serial numbers. */
-export function isRevoked(socket: TLSSocket, serials: ReadonlySet<string>): boolean {
+export function isRevoked(
+  leaf: X509Certificate | undefined,
+  serials: ReadonlySet<string>,
+): boolean {
   const seen = new Set<string>();
-  let certificate = socket.getPeerX509Certificate();
+  let certificate = leaf;
   // A self-signed certificate is its own issuer.
   while (certificate !== undefined && !seen.has(certificate.fingerprint256)) {
     if (serials.has(serialOf(certificate.serialNumber))) return true;

@@ -110,8 +110,11 @@ export class TlsIdentity {
   refusal(socket: TLSSocket): string | undefined {
     const { allowedNames } = this.#options;
     const { revoked } = this.#loaded;
-    if (revoked.size > 0 && isRevoked(socket, revoked)) return 'its certificate was revoked';
-    return allowedNames === undefined ? undefined : nameRefusal(socket, allowedNames);
+    if (revoked.size === 0 && allowedNames === undefined) return undefined;
+    // On the side that has dialed, Node returns the certificate only once.
+    const certificate = socket.getPeerX509Certificate();
+    if (isRevoked(certificate, revoked)) return 'its certificate was revoked';
+    return allowedNames === undefined ? undefined : nameRefusal(certificate, allowedNames);
   }
 
   /** Reloads the files if they have changed. Resolves after half a second at most, and never rejects. */
