@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { Client, LockstepError } from '@lockstep/client';
-import { lockstep } from '../../support/processes.ts';
+import { Client, LockstepError, Maintenance } from '@lockstep/client';
+import { lockstep, until } from '../../support/processes.ts';
 import {
   MemberProcess,
   planMembers,
@@ -84,5 +84,9 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
     acknowledged.filter((key) => !found.has(key)),
     [],
   );
+  await until('the stored alarm ends', async () => {
+    const { alarms } = await new Maintenance(reader).status();
+    return alarms.length === 0;
+  });
   await reader.put('after', value);
 }
