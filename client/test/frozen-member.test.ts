@@ -52,6 +52,46 @@ test('a client passes over another endpoint that does not answer', async (t) => 
   assert.equal(client.endpoint, others[1].address);
 });
 
+test('a new client passes over a frozen first endpoint within a second', async (t) => {
+  const { cluster, own, others } = await start(t);
+  own.pause();
+  const frozenAt = cluster.now;
+  const client = cluster.client({ endpoints: [own.address, others[0].address] });
+  await cluster.advanceUntil(client.put('a', '1'));
+  assert(cluster.now - frozenAt < 1_000, `${cluster.now - frozenAt} ms`);
+});
+
+test('a client returns to its balancer if it cannot reach the members themselves', async (t) => {
+  const { cluster } = await start(t);
+  const { dial } = cluster.clientOptions();
+  let behind = 0;
+  const dropped = { send() {}, close() {}, ping() {} };
+  const client = cluster.client({
+    endpoints: 'balancer:1',
+    dial: (url, handler) =>
+      url.includes('balancer:1')
+        ? dial(url.replace('balancer:1', cluster.endpoints[behind % 3]), handler)
+        : dropped,
+  });
+  await cluster.advanceUntil(client.put('a', ''));
+  for (const member of cluster.members) {
+    await cluster.advance(3_000);
+    behind++;
+    member.kill();
+    await cluster.advanceUntil(client.put('a', ''));
+    await member.restart();
+  }
+  assert.equal((await cluster.advanceUntil(client.get('a')))?.version, 4);
+});
+
+test('a client that no member greets tries the others beside it only once', async (t) => {
+  const { cluster } = await start(t);
+  const dial = t.mock.fn(() => ({ send() {}, close() {}, ping() {} }));
+  const client = cluster.client({ dial });
+  await assert.rejects(cluster.advanceUntil(client.get('a')));
+  assert.equal(dial.mock.callCount(), 5, 'three attempts and two trials');
+});
+
 test('a client opens no connection while its member answers pings', async (t) => {
   const { cluster, client, own, others, dials } = await start(t, 'follower', {
     connection: { leaderlessBeatsMax: 100 },

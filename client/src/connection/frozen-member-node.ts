@@ -15,6 +15,8 @@ import {
 const stepsPerSilence = 20;
 const stepsToPing = 2;
 const stepsToSearch = 5;
+/** Leaves time to try five other endpoints before the attempt to connect times out. */
+const stepsToGreet = 3;
 /** A ping waits behind the requests, so that each such amount of them adds a step. */
 const bytesPerStep = 128 * 1024;
 /** Each search within this time adds {@link stepsToSearch}, so that clients of a slow cluster stay. */
@@ -47,7 +49,8 @@ const justHeard: Suspicion = { kind: 'silent', steps: 0 };
 /**
  * Pings a member that sends nothing while a call waits. A member that only waits for its disk or
  * its leader answers the ping. Otherwise the client tries the other endpoints, and leaves once one
- * of them greets it: its own network may be at fault, or it may reach no other member.
+ * of them greets it: its own network may be at fault, or it may reach no other member. A
+ * connection that gets no greeting is left in the same way.
  *
  * The silence is counted in steps, because a process that was blocked reads its sockets between two
  * timers.
@@ -57,6 +60,7 @@ class WatchedTransport implements Transport {
   readonly #handler: TransportHandler;
   readonly #tls: ClientTls | undefined;
   readonly #transport: Transport;
+  #isGreeted = false;
   #suspicion = justHeard;
   #cancelStep: (() => void) | undefined;
 
@@ -67,7 +71,9 @@ class WatchedTransport implements Transport {
     const watching: TransportHandler = {
       opened: () => handler.opened(),
       frame: (text, message) => {
-        this.#endSuspicion();
+        if (this.#isGreeted) this.#endSuspicion();
+        else this.#stop();
+        this.#isGreeted = true;
         handler.frame(text, message);
       },
       alive: () => {
@@ -80,17 +86,21 @@ class WatchedTransport implements Transport {
       },
     };
     this.#transport = client.dial(url, watching, tls);
+    this.#watch();
   }
 
   send(frames: readonly string[]): void {
     this.#transport.send(frames);
-    if (this.#cancelStep !== undefined || this.#transport.ping === undefined) return;
-    this.#scheduleStep();
+    this.#watch();
   }
 
   close(isCancelled?: boolean): void {
     this.#stop();
     this.#transport.close(isCancelled);
+  }
+
+  #watch(): void {
+    if (this.#cancelStep === undefined && this.#transport.ping !== undefined) this.#scheduleStep();
   }
 
   #scheduleStep(): void {
@@ -100,11 +110,11 @@ class WatchedTransport implements Transport {
 
   #step(): void {
     const calls = [...this.#client.callsInFlight()];
-    if (calls.length === 0) return this.#stop();
+    if (this.#isGreeted && calls.length === 0) return this.#stop();
     this.#scheduleStep();
     if (this.#suspicion.kind === 'silent') {
       const steps = this.#suspicion.steps + 1;
-      if (steps === stepsToPing) this.#transport.ping?.();
+      if (this.#isGreeted && steps === stepsToPing) this.#transport.ping?.();
       const isDue = steps >= this.#patienceFor(calls) && calls.every(isRepeatable);
       this.#suspicion = isDue ? this.#beginSearch() : { kind: 'silent', steps };
     }
@@ -119,7 +129,8 @@ class WatchedTransport implements Transport {
     const client = this.#client;
     client.searchedAt = client.searchedAt.filter((at) => client.clock.now() - at < recentMs);
     const bytes = calls.reduce((sum, { frame }) => sum + frame.length, 0);
-    return stepsToSearch * (1 + client.searchedAt.length) + Math.floor(bytes / bytesPerStep);
+    const first = this.#isGreeted ? stepsToSearch + Math.floor(bytes / bytesPerStep) : stepsToGreet;
+    return first + stepsToSearch * client.searchedAt.length;
   }
 
   #beginSearch(): Suspicion {
@@ -143,11 +154,16 @@ class WatchedTransport implements Transport {
   }
 
   #leaveFor(endpoint: string): void {
-    const { machine, callsInFlight } = this.#client;
+    const { machine, callsInFlight, searchedAt } = this.#client;
     if (![...callsInFlight()].every(isRepeatable)) return this.#endSuspicion();
     machine.skips = endpointsAfter(machine).indexOf(endpoint);
     this.close();
-    this.#handler.closed(broken('it answers neither a call nor a ping'));
+    // Behind a balancer, the members' own addresses may be out of reach at every reconnect.
+    if (!this.#isGreeted) searchedAt.pop();
+    const reason = this.#isGreeted
+      ? 'it answers neither a call nor a ping'
+      : 'it sends no greeting';
+    this.#handler.closed(broken(reason));
   }
 
   #endSuspicion(): void {
