@@ -51,7 +51,16 @@ interface Write {
   readonly acknowledgedAt: number;
 }
 
-/** Clients that read, write and watch at a limited rate, and record a history of what they saw. */
+/**
+ * Clients that read, write and watch at a limited rate, and record a history of what they saw.
+ *
+ *     const load = await startLoad(t, await startBehindNetwork(t));
+ *     await inject(load, [kill('leader', untilClientsGoOn), pause('follower', 500)]);
+ *     await load.check();
+ *
+ * A test that writes keys itself must use `load.call`, because the checkers reject writes that
+ * they do not know.
+ */
 export class Load<Servers extends Deployment = Deployment> implements Scene<Servers> {
   readonly deployment: Servers;
   readonly random: Random;
