@@ -15,7 +15,7 @@ export interface MemberRecord {
   readonly clientAddress: string;
   /** The id of the member's data directory; '' until the member has registered. */
   readonly directoryId: string;
-  /** Absent for voters, and for learners that are clearPromotion by an operator. */
+  /** Absent for voters, and for learners that are promoted by an operator. */
   readonly promotion?: Promotion | undefined;
 }
 
