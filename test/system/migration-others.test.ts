@@ -333,3 +333,18 @@ test('lockstep migrate cuts over on Ctrl-C and stops on SIGTERM', async (t) => {
   assert.equal(ended.exitCode, 0);
   assert.match(ended.stdout.toString(), /Done: both sides have the same 1 key,/);
 });
+
+test('lockstep migrate asks before keys outside the prefix lose their history', async (t) => {
+  const [source, target] = await sides(t);
+  const { revision } = (await target.client.put('other', 'old')).header;
+  await target.client.put('other', 'new');
+  const words = [
+    ...['migrate', '--from', source.proxy.address, '--prefix', 'app/', '--until-caught-up'],
+    ...['--endpoints', target.proxy.address],
+  ];
+  assert.equal((await lockstep(words, { inputIsTerminal: true, input: 'n\n' })).exitCode, 1);
+  assert.equal((await target.client.get('other', { revision }))?.value, 'old');
+  const inScript = await lockstep(words);
+  assert.equal(inScript.exitCode, 0);
+  assert.match(inScript.stderr, /lose their history too; --lower-revision keeps it/);
+});

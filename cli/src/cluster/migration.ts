@@ -1,3 +1,4 @@
+import { DeniedError } from '@lockstep/client';
 import { bytesFromText, errorTable } from '@lockstep/client/protocol';
 import {
   type EtcdClientOptions,
@@ -5,6 +6,7 @@ import {
   Migration,
   type MigrationEvent,
   type MigrationResult,
+  markerPrefix,
   SideError,
   type SideName,
   SilentError,
@@ -14,6 +16,7 @@ import {
   type Context,
   counted,
   exitCodes,
+  isAffirmed,
   show,
   UsageError,
   warn,
@@ -53,6 +56,11 @@ export async function runMigration(
     callTimeoutMs: context.timeoutMs,
     user: auth,
   };
+  if (isImport && !lowerRevision && (await mayHaveOtherKeys({ ...context, auth }, plan.prefix))) {
+    warn(io, 'the keys outside the prefix lose their history too; --lower-revision keeps it');
+    if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Discard that history for good?')))
+      return exitCodes.refused;
+  }
   const migration = new Migration({
     ...(isImport ? { source: etcd, target: own } : { source: own, target: etcd }),
     prefix,
@@ -86,6 +94,19 @@ export async function runMigration(
     throw next === undefined ? error : new Error(`${error.message}\n  ${next}`, { cause: error });
   } finally {
     release();
+  }
+}
+
+async function mayHaveOtherKeys(context: Context, migrated: string): Promise<boolean> {
+  try {
+    return await withClient(context, async (client) => {
+      const count = async (prefix: string): Promise<number> =>
+        (await client.range({ prefix }, { countOnly: true })).count;
+      return (await count('')) > (await count(migrated)) + (await count(markerPrefix));
+    });
+  } catch (error) {
+    // Such a user may not discard history either, and the migration explains that.
+    return !(error instanceof DeniedError);
   }
 }
 

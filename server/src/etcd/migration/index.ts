@@ -7,5 +7,6 @@ export {
   type MigrationResult,
   type SideName,
 } from './events.ts';
+export { markerPrefix } from './marker.ts';
 export { type LockHandling, Migration, type MigrationOptions } from './migration.ts';
 export { SideError, SilentError } from './side.ts';

@@ -10,11 +10,11 @@ import type { Side } from './side.ts';
 
 export type Operation = MessageInitShape<typeof RequestOpSchema>;
 
-const markers = 'lockstep.migration/';
+export const markerPrefix = 'lockstep.migration/';
 
 /** Markers of migrations are not copied or compared. */
 export function isMarker(key: ByteString): boolean {
-  return key.startsWith(markers);
+  return key.startsWith(markerPrefix);
 }
 
 export interface MarkerState {
@@ -43,7 +43,7 @@ export class Marker {
 
   constructor(side: Side, prefix: ByteString) {
     this.#side = side;
-    this.key = (markers + prefix) as ByteString;
+    this.key = (markerPrefix + prefix) as ByteString;
   }
 
   /** The revision of the last write to the marker; 0 if the key does not exist. */
