@@ -123,7 +123,7 @@ exit 1
     assert.equal(await says('postrm', ['remove']), '');
     assert.match(await says('postrm', ['purge']), /: rm -r \/var\/lib\/lockstep-reboot-agent\n$/);
     // The removal has disabled the agent.
-    assert.match(await says('postinst', ['configure', version]), /lockstep-reboot-agent\n$/);
+    assert.match(await says('postinst', ['configure', version]), /reboot init --notify URL\n$/);
   });
 
   test('systemd accepts the units', { skip: noAnalyze }, async () => {
