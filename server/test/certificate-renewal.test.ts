@@ -92,3 +92,13 @@ test('the check warns once of a file that both ports use', async (t) => {
   const { config } = await opened(t, { hosts: ['b.example'] });
   assert.equal((await checkMember(config)).warnings.length, 1);
 });
+
+test('the check warns of a peer certificate from another CA', async (t) => {
+  const { config } = await opened(t);
+  assert.doesNotMatch((await checkMember(config)).warnings.join(), /no CA/);
+  const peerTls = { ...config.peerTls, caFile: new TestAuthority(t).caFile };
+  assert.match(
+    (await checkMember({ ...config, peerTls })).warnings.join(),
+    /no CA in .* has signed/,
+  );
+});

@@ -9,6 +9,7 @@ import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/co
 import { isSameAddress } from '../config/setting-kinds.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
+import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
 import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { logOver } from './log.ts';
@@ -29,7 +30,7 @@ export async function checkMember(config: MemberConfig): Promise<CheckedMember> 
   refuseEtcdDirectory(config.dataDir);
   const disk = new SystemDisk(config.dataDir, 'read');
   const isNew = !existsSync(disk.location) || isUnused(disk, config);
-  const warnings = await checkCertificates(config);
+  const warnings = [...(await checkCertificates(config)), ...(await checkPeerAuthority(config))];
   await (await openCredentials(config)).close();
   return { isNew, warnings };
 }
@@ -66,6 +67,21 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
     if (flaw !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${flaw.text}`);
   }
   return [...warnings];
+}
+
+/** Returns only a warning, because the other members may trust more CAs than this one. */
+async function checkPeerAuthority({ peerTls }: MemberConfig): Promise<string[]> {
+  if (peerTls?.caFile === undefined) return [];
+  const { certFile, caFile } = peerTls;
+  const chain = certificatesIn(await readTextOf('certificate', certFile), certFile);
+  const trusted = certificatesIn(await readTextOf('trusted authority', caFile), caFile);
+  const isTrusted = chain.some((one) =>
+    trusted.some((ca) => one.raw.equals(ca.raw) || one.verify(ca.publicKey)),
+  );
+  if (isTrusted) return [];
+  return [
+    `no CA in ${caFile} has signed ${certFile}, so members with that file refuse this member`,
+  ];
 }
 
 /** @throws DataDirectoryError if the directory belongs to another member. */
