@@ -159,6 +159,11 @@ describe('the examples of the help texts', () => {
       assert.match(stderr, /^lockstep: no such key existed at that time.*\n$/);
       return assert.equal(exitCode, 0);
     }
+    // Earlier examples have written keys outside the prefix.
+    if (verb === 'migrate' && line.includes('--from')) {
+      assert.match(stderr, /^lockstep: the keys outside the prefix lose their history.*\n$/);
+      return assert.equal(exitCode, 0);
+    }
     // These examples run while authentication is disabled.
     const warning = / (grant|revoke)-/.test(line)
       ? /^lockstep: authentication is not enabled.*\n/
