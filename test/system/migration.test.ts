@@ -186,7 +186,8 @@ describe('a migration', { skip }, () => {
     assert.equal(refused.code, 1);
     assert.match(refused.stderr, /the source refuses: etcdserver: authentication failed/);
     const done = await type('reader:theirs');
-    assert.deepEqual([done.code, done.stderr], [0, '']);
+    assert.equal(done.code, 0);
+    assert.match(done.stderr, /^lockstep: the keys outside the prefix lose their history.*\n$/);
     assert.match(done.stdout, /Done: both sides have the same 1 key,/);
   });
 });
