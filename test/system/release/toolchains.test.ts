@@ -153,7 +153,7 @@ test('the installed packages have no scripts, name their repository, and link on
     const { scripts, workspaces, devDependencies, dependencies, homepage } = JSON.parse(read(file));
     assert.deepEqual([scripts, workspaces, devDependencies], [undefined, undefined, undefined]);
     assert.equal(homepage, repository);
-    for (const name of Object.keys(dependencies)) {
+    for (const name of Object.keys(dependencies ?? {})) {
       assert.ok(existsSync(join(installed, 'node_modules', name)), `${file} needs ${name}`);
     }
   }
