@@ -22,7 +22,8 @@ const finishes = {
     for (const name of await readdir(commonJs, { recursive: true })) {
       if (!name.endsWith('.js')) continue;
       const file = join(commonJs, name);
-      const options = { minifyWhitespace: true, lineLimit: 120 };
+      // Stack traces show the names, and other copies of the package recognise errors by them.
+      const options = { format: 'cjs', minify: true, keepNames: true, lineLimit: 120 };
       await writeFile(file, (await transform(await readFile(file), options)).code);
     }
   },
