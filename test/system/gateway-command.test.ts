@@ -103,3 +103,11 @@ test('users of etcd log in at any gateway, and need permission for the receipts 
   assert.equal(await statusOf('config/a', ''), 401);
   assert.equal(await statusOf('config/a', `Basic ${btoa('ada:hers')}`), 200);
 });
+
+test('lockstep status does not claim that the etcd behind a gateway is empty', {
+  skip,
+}, async (t) => {
+  const { endpoints } = await startGateways(t, { gateways: 1 });
+  const { stdout } = await lockstep(['status', '--endpoints', endpoints.join()]);
+  assert.match(stdout, /, keys not counted$/m);
+});
