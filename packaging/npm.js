@@ -1,127 +1,21 @@
-// Builds the npm packages from the built project: `npm run build:npm`. They have no scripts, and only what runs or is read.
+// Builds the npm packages from the built project: `npm run build:npm`.
 import { execFileSync } from 'node:child_process';
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, posix, relative, sep } from 'node:path';
-import { transform } from 'esbuild';
+import { join } from 'node:path';
 import { buildPackage } from './build-package.js';
-import { keepOneSetOfDeclarations } from './declarations.js';
-import { manifestIn, root, workspaces } from './libraries.js';
-import { licenses } from './licenses.js';
-import { mendLinks, writeManual } from './manual.js';
 import { npmCommand } from './npm-command.js';
-import { dependenciesOf } from './third-parties.js';
-
-/** What else happens to the copy of a workspace. It may change the manifest. */
-const finishes = {
-  // Keeps the package of the client under 1 MB. Editors show the comments of the declarations.
-  '@lockstep/client': async (copy) => {
-    for (const file of await compiledModulesIn(copy)) {
-      await writeFile(file, (await transform(await readFile(file))).code);
-    }
-    const commonJs = join(copy, 'dist/cjs');
-    for (const name of await readdir(commonJs, { recursive: true })) {
-      if (!name.endsWith('.js')) continue;
-      const file = join(commonJs, name);
-      // Stack traces show the names, and other copies of the package recognise errors by them.
-      const options = { format: 'cjs', minify: true, keepNames: true, lineLimit: 120 };
-      await writeFile(file, (await transform(await readFile(file), options)).code);
-    }
-  },
-  '@lockstep/server': async (copy) => {
-    for (const file of await compiledModulesIn(copy)) await rm(file);
-    await writeFile(join(copy, 'LICENSES-OF-OTHERS'), await licenses());
-  },
-  // The bundle contains the other dependencies. It reads files of the server, such as those of the console.
-  '@lockstep/cli': async (copy, manifest) => {
-    manifest.dependencies = { '@lockstep/server': manifest.version };
-    await writeFile(join(copy, 'LICENSES-OF-OTHERS'), await licenses());
-  },
-};
+import { addDependencies, copyParts, copyRoot } from './npm-contents.js';
 
 await buildPackage(
   async (folder, { output, repository }) => {
     const whole = join(folder, 'lockstep');
-    await writeManual(whole, repository);
-    const manifest = await manifestIn(root);
-    await copyFiles(root, whole, manifest);
-    await writeManifest(whole, publishedManifest(manifest, '', repository));
-
-    const parts = [];
-    for (const workspace of await workspaces()) {
-      if (workspace.manifest.private) continue;
-      const copy = join(whole, 'node_modules', workspace.manifest.name);
-      parts.push({
-        ...workspace,
-        copy,
-        manifest: await copyWorkspace(workspace, copy, repository),
-      });
-    }
+    await copyRoot(whole, repository);
+    const parts = await copyParts(whole, repository);
     const files = parts.map(({ copy }) => pack(copy, output));
     await addDependencies(whole, parts);
     return [pack(whole, output), ...files].join('\n');
   },
   { needsExecutable: false },
 );
-
-/** Returns the manifest of the copy. */
-async function copyWorkspace({ folder, manifest }, copy, repository) {
-  const directory = relative(root, folder).replaceAll(sep, '/');
-  await copyFiles(folder, copy, manifest);
-  await cp(join(folder, 'README.md'), join(copy, 'README.md'));
-  await mendLinks(join(copy, 'README.md'), posix.join(directory, 'README.md'), repository);
-  if (manifest.exports !== undefined) await keepOneSetOfDeclarations(copy, manifest);
-  const published = publishedManifest(manifest, directory, repository);
-  await finishes[manifest.name]?.(copy, published);
-  await writeManifest(copy, published);
-  return published;
-}
-
-/** Copies the licence, and the `files` of a manifest that the copy does not have yet. */
-async function copyFiles(folder, copy, { files }) {
-  const omitted = files
-    .filter((name) => name[0] === '!')
-    .map((name) => join(folder, name.slice(1)));
-  const isWanted = (path) => !omitted.includes(path) && !path.endsWith('.tsbuildinfo');
-  for (const name of ['LICENSE', ...files.filter((one) => one[0] !== '!')]) {
-    const options = { recursive: true, force: false, filter: isWanted };
-    await cp(join(folder, name), join(copy, name), options);
-  }
-}
-
-function publishedManifest(manifest, directory, repository) {
-  const { scripts, workspaces, files, devDependencies, allowScripts, ...rest } = manifest;
-  const withoutSources = (key, value) => (key === 'lockstep-source' ? undefined : value);
-  const published = JSON.parse(JSON.stringify(rest, withoutSources));
-  // Packages with a scope are private by default.
-  published.publishConfig = { access: 'public' };
-  if (repository === undefined) return published;
-  return {
-    ...published,
-    repository: { type: 'git', url: `git+${repository}.git`, directory: directory || undefined },
-    homepage: repository,
-    bugs: `${repository}/issues`,
-  };
-}
-
-function writeManifest(copy, manifest) {
-  return writeFile(join(copy, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
-}
-
-/** Returns the modules that the compiler wrote, as opposed to bundles. */
-async function compiledModulesIn(copy) {
-  const names = await readdir(join(copy, 'dist'), { recursive: true });
-  const compiled = names.filter((name) => /^(src|protocol|testing)[/\\].*\.js$/.test(name));
-  return compiled.map((name) => join(copy, 'dist', name));
-}
-
-/** The package `lockstep` contains all that it needs, so it installs without a registry. */
-async function addDependencies(whole, parts) {
-  for (const { folder } of await dependenciesOf(parts)) {
-    const owner = parts.find((part) => folder.startsWith(part.folder + sep));
-    const copy = join(owner?.copy ?? whole, relative(owner?.folder ?? root, folder));
-    await cp(folder, copy, { recursive: true });
-  }
-}
 
 function pack(folder, output) {
   const flags = ['--ignore-scripts', '--loglevel=error', '--pack-destination', output];

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { projectWith, run } from '../../support/installed-package.ts';
+import { projectWith, run, write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 
 const program = `
 import { Client } from 'lockstep/client';
@@ -14,13 +16,32 @@ await client.close();
 await member.stop();
 `;
 
-test('the git URL of the repository installs the command and the libraries', async () => {
-  const repository = fileURLToPath(new URL('../../..', import.meta.url));
-  const project = await projectWith(`git+file://${repository}`, { 'put.mjs': program });
+const repository = resolve(fileURLToPath(import.meta.url), '../../../..');
+const url = `git+file://${repository}`;
+
+async function assertWorks(project: string): Promise<void> {
   const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
     cwd: project,
   });
   assert.match(version, /^\d+\.\d+\.\d+\n$/);
+  write(project, { 'put.mjs': program });
   const { stdout } = await run(process.execPath, ['put.mjs'], { cwd: project });
   assert.equal(stdout, 'b\n');
+}
+
+test('npm installs the command and the libraries from the git URL', async () => {
+  await assertWorks(await projectWith(url));
+});
+
+test('pnpm installs the command and the libraries from the git URL', async () => {
+  const pnpm = join(await projectWith('pnpm@10'), 'node_modules/.bin/pnpm');
+  const { stdout: commit } = await run('git', ['rev-parse', 'HEAD'], { cwd: repository });
+  const source = `${url}#${commit.trim()}`;
+  const project = temporaryDirectory();
+  write(project, {
+    'package.json': '{}',
+    'pnpm-workspace.yaml': `onlyBuiltDependencies: ["lockstep@${source}"]`,
+  });
+  await run(pnpm, ['add', '--store-dir', temporaryDirectory(), source], { cwd: project });
+  await assertWorks(project);
 });
