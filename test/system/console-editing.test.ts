@@ -15,6 +15,7 @@ import {
   editor,
   inFolderMenu,
   keyPanel,
+  replaceText,
   row,
   shows,
   textIn,
@@ -27,14 +28,12 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
 
   async function type(page: Page, text: string): Promise<void> {
     await button(page, 'Edit').click();
-    // The editor draws only the visible lines, so `fill` would not select all.
-    await editor(page).press('Control+A');
-    await page.keyboard.insertText(text);
+    await replaceText(page, text);
   }
 
   async function save(page: Page): Promise<void> {
     await button(page, 'Save').click();
-    await page.locator('#draft').waitFor({ state: 'detached' });
+    await shows(page.locator('form:has(#draft)'), []);
   }
 
   test('keeps the lease, the long numbers and the layout of JSON, and refuses invalid JSON', async (t) => {
@@ -42,16 +41,15 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await suite.client.put('edit/a', '{"n":12345678901234567890}', { lease: id });
     const page = await suite.open(t, 'keys/edit/a');
     await button(page, 'Edit').click();
-    const draft = editor(page);
     assert.equal(await textIn(page), '{\n  "n": 12345678901234567890\n}');
-    await draft.fill('{"n": 1');
+    await replaceText(page, '{"n": 1');
     await button(page, 'Save').click();
     await page
       .locator('#draft-fault')
       .getByText(/This is not JSON/)
       .waitFor();
     assert.equal((await suite.client.get('edit/a'))?.version, 1);
-    await draft.fill('{"n": 12345678901234567891}');
+    await replaceText(page, '{"n": 12345678901234567891}');
     await save(page);
     const kv = await suite.client.get('edit/a');
     assert.deepEqual([kv?.value, kv?.lease], ['{"n":12345678901234567891}', id]);
@@ -158,13 +156,13 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'keys/fresh/');
     await button(page, 'New key').click();
     await page.getByRole('textbox', { name: 'Key' }).fill('fresh/a ');
-    await editor(page, 'new-value').fill('{"a":1,}');
+    await replaceText(page, '{"a":1,}', 'new-value');
     await button(page, 'Create').click();
     await shows(page.locator('#new-key-fault, #new-value-fault'), [
       /ends with a space/,
       /^This is not JSON/,
     ]);
-    await editor(page, 'new-value').fill('db-1 ');
+    await replaceText(page, 'db-1 ', 'new-value');
     await button(page, 'Create').click();
     await shows(page.locator('.canvas :is(.name, .content)'), ['a␣', 'db-1␣']);
     await button(page, 'Undo').click();
@@ -254,13 +252,13 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     }
     await key.fill('new/bytes');
     await page.getByText('Hex', { exact: true }).click();
-    await editor(page, 'new-value').fill('ff 0');
+    await replaceText(page, 'ff 0', 'new-value');
     await button(page, 'Create').click();
     await page
       .locator('#new-value-fault')
       .getByText(/the number of digits here is odd/)
       .waitFor();
-    await editor(page, 'new-value').fill('ff 00');
+    await replaceText(page, 'ff 00', 'new-value');
     await button(page, 'Create').click();
     await page.locator('#value').getByText('ff 00').waitFor();
     await button(keyPanel(page), 'Delete').click();

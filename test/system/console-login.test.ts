@@ -7,9 +7,9 @@ import { noBrowser } from '../support/browser.ts';
 import {
   button,
   ConsoleSuite,
-  editor,
   keyPanel,
   logIn,
+  replaceText,
   row,
   shows,
   textIn,
@@ -91,7 +91,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     await row(page, 'config').click();
     await row(page, 'colour').click();
     await page.getByRole('button', { name: 'Edit' }).click();
-    await editor(page).fill('green');
+    await replaceText(page, 'green');
     await page.getByRole('button', { name: 'Save' }).click();
     await page.locator('#draft').waitFor({ state: 'detached' });
     assert.equal((await root.get('config/colour'))?.value, 'green');
@@ -190,7 +190,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
     const page = await openPage(t, 'keys/config/colour');
     await logIn(page, 'cy', 'the first');
     await button(page, 'Edit').click();
-    await editor(page).fill('mauve');
+    await replaceText(page, 'mauve');
     await auth.changePassword('cy', 'the second');
     await logIn(page, 'cy', 'the second');
     assert.equal(await textIn(page), 'mauve');

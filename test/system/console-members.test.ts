@@ -7,7 +7,7 @@ import { freePortRun } from '../support/ports.ts';
 import { lockstep, temporaryDirectory, until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
 import { Server } from '../support/server.ts';
-import { button, ConsoleSuite, editor, row, shows } from './support/console-page.ts';
+import { button, ConsoleSuite, replaceText, row, shows } from './support/console-page.ts';
 
 describe('the members in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -106,7 +106,7 @@ describe('the members in the console', { skip: noBrowser }, () => {
     await cluster.caughtUp();
     const page = await suite.open(t, 'keys/a', { complaints, addresses: cluster.endpoints });
     await button(page, 'Edit').click();
-    await editor(page).fill('mine');
+    await replaceText(page, 'mine');
     // The page loads its other parts by itself, in case it has to move.
     const files: string[] = await page.evaluate(async () =>
       (await fetch('console-files.json')).json(),

@@ -6,7 +6,7 @@ import { files, read } from '../lint/sources.ts';
 import { noBrowser } from '../support/browser.ts';
 import { freePortRun } from '../support/ports.ts';
 import { smallFiles, startCluster } from '../support/real-cluster.ts';
-import { button, ConsoleSuite, editor, shows } from './support/console-page.ts';
+import { button, ConsoleSuite, replaceText, shows } from './support/console-page.ts';
 import { noProxies, startNginx } from './support/reverse-proxies.ts';
 
 /** Starts nginx with the configuration of the manual. */
@@ -53,7 +53,7 @@ describe('the console behind the nginx of the manual', { skip: noBrowser || noPr
       'rgb(179, 38, 30)',
     );
     await button(page, 'Edit').click();
-    await editor(page).fill('443');
+    await replaceText(page, '443');
     await page.getByText('The value matches the schema.').waitFor();
     await button(page, 'Save').click();
     await page.locator('#value').getByText('443').waitFor();

@@ -6,7 +6,7 @@ import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { openBrowser, record } from '../../support/browser.ts';
 import { freePortRun } from '../../support/ports.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { memoryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
 export interface PageOptions {
@@ -49,7 +49,8 @@ export class ConsoleSuite {
     this.#member = new Server({
       name: 'the member',
       address,
-      args: ['serve', ...addresses, ...flags, '--data-dir', temporaryDirectory()],
+      // The page gives a write only five seconds, which a busy disk can exceed.
+      args: ['serve', ...addresses, ...flags, '--data-dir', memoryDirectory()],
       variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
     });
     [this.#browser] = await Promise.all([openBrowser(), this.serve()]);
@@ -121,6 +122,15 @@ export function row(page: Page, name: string): Locator {
 /** Returns the content of the editor in a field, once it has replaced the text area. */
 export function editor(page: Page, id = 'draft'): Locator {
   return page.locator(`#${id} .cm-content`);
+}
+
+/**
+ * Replaces the text of an editor with the keyboard. `fill` selects only the lines that the editor has drawn, and a
+ * timer of the editor can undo that selection.
+ */
+export async function replaceText(page: Page, text: string, id = 'draft'): Promise<void> {
+  await editor(page, id).press('Control+A');
+  await page.keyboard.insertText(text);
 }
 
 export async function textIn(page: Page, id = 'draft'): Promise<string> {
