@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { connect as connectTcp } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Client } from '@lockstep/client';
+import { startMember } from '@lockstep/server';
 import { type OpenApis, openApis } from '../../test/support/apis.ts';
 import { inDays, type Kept, openIdentity, TestAuthority } from '../../test/support/certificates.ts';
 import { setProxyVariables, startProxy } from '../../test/support/proxy.ts';
@@ -161,6 +166,39 @@ test('a revoked client certificate is refused in the next handshake', async (t) 
   await failure(ask(lost));
   assert.match(refused.join(), /its certificate was revoked/);
   assert.equal((await ask(kept)).status, 200);
+});
+
+test('a member closes the open connections of a revoked client, and no others', {
+  timeout: 30_000,
+}, async (t) => {
+  const authority = new TestAuthority(t);
+  const { certFile, keyFile } = authority.issue('server', { usages: ['server'] });
+  const [kept, lost] = ['kept', 'lost'].map((name) => authority.issue(name));
+  const dataDir = mkdtempSync(join(tmpdir(), 'lockstep-tls-'));
+  t.after(() => rmSync(dataDir, { recursive: true, force: true }));
+  await using member = await startMember({
+    dataDir,
+    walSegmentBytes: 1024 * 1024,
+    listen: '127.0.0.1:0',
+    peerListen: '127.0.0.1:0',
+    certFile,
+    keyFile,
+    trustedCaFile: authority.caFile,
+    clientCrlFile: authority.revoke(),
+  });
+  const watchAs = async ({ cert, key }: Kept) => {
+    const url = `https://${member.clientAddress}/v1/watch?key=a`;
+    const [response] = await once(get(url, { ca: authority.ca, cert, key }), 'response');
+    t.after(() => response.destroy());
+    return response.resume().on('error', () => {});
+  };
+  const [ofKept, ofLost] = [await watchAs(kept), await watchAs(lost)];
+  authority.revoke(lost);
+  await assert.rejects(finished(ofLost), { code: 'ECONNRESET' });
+  const tls = { ca: authority.ca, cert: kept.cert, key: kept.key };
+  await using client = new Client({ endpoints: member.clientAddress, tls, callTimeoutMs: 20_000 });
+  await client.put('a', '1');
+  assert.equal(ofKept.destroyed, false);
 });
 
 test('as in etcd, a revocation list needs no list of other CAs and may be outdated', async (t) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -185,6 +185,31 @@ test('members connect with both a revocation list and allowed names', async (t) 
   const a = await listening(t, options);
   assert.deepEqual(await a.dial(options), Uint8Array.of(1, 2, 3));
 });
+
+for (const side of ['dialed', 'accepted']) {
+  test(`a member closes a link that it has ${side} when the other's certificate is revoked`, async (t) => {
+    const authority = new TestAuthority(t);
+    const lost = authority.issue('lost');
+    const kept = await tlsOf(authority, authority.issue('kept'), { crlFile: authority.revoke() });
+    const other = await tlsOf(authority, lost);
+    const { port } = await listening(t, side === 'accepted' ? kept : other);
+    const network = new TcpPeerNetwork(side === 'accepted' ? other : kept);
+    t.after(() => network.close());
+    const seen = new EventEmitter();
+    const link = network.dial(`127.0.0.1:${port}`, {
+      ...quiet,
+      opened: () => link.send(Uint8Array.of(1)),
+      frame: () => seen.emit('next', 'frame'),
+      closed: () => seen.emit('next', 'closed'),
+    });
+    assert.deepEqual(await once(seen, 'next'), ['frame']);
+    authority.revoke(lost);
+    const next = once(seen, 'next');
+    await kept.tls?.refresh();
+    link.send(Uint8Array.of(2));
+    assert.deepEqual(await next, ['closed']);
+  });
+}
 
 test('a connection that begins no handshake is closed', { timeout: 30_000 }, async (t) => {
   const authority = new TestAuthority(t);

@@ -104,7 +104,7 @@ export class TcpPeerNetwork implements PeerNetwork {
         rejectUnauthorized: identity.requiresCertificate,
       },
       (socket) => {
-        const reason = identity.refusal(socket);
+        const reason = identity.admit(socket);
         if (reason === undefined) return this.#take(socket);
         this.#refused(socket, reason);
         socket.destroy();
@@ -174,7 +174,7 @@ function dialTls(target: { host: string; port: number }, identity: TlsIdentity):
   });
   // Runs before other listeners, so that nothing is sent to a member whose certificate is not allowed.
   socket.prependListener('secureConnect', () => {
-    const reason = identity.refusal(socket);
+    const reason = identity.admit(socket);
     if (reason !== undefined) socket.destroy(new Error(reason));
   });
   return socket;

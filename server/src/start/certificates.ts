@@ -23,6 +23,8 @@ export type TlsPorts = Pick<MemberConfig, 'clientTls' | 'advertise'> &
   Partial<Pick<MemberConfig, 'peerTls' | 'peerAdvertise'>>;
 
 const checkMs = 60 * 60 * 1_000;
+/** A revocation also ends open connections, so the list is read without waiting for a new one. */
+const revocationCheckMs = 2_000;
 
 /** Opens the certificates, and checks them every hour. @throws Error that names the file if one cannot be used. */
 export async function openTls(config: TlsPorts, log: Log): Promise<MemberTls> {
@@ -34,7 +36,11 @@ export async function openTls(config: TlsPorts, log: Log): Promise<MemberTls> {
   const check = async (): Promise<void> => {
     await Promise.all([ports.client?.check(), ports.peer?.check()]);
   };
-  const timer = setInterval(check, checkMs).unref();
+  const timers = [setInterval(check, checkMs).unref()];
+  for (const port of ['client', 'peer'] as const) {
+    if (config[`${port}Tls`]?.crlFile === undefined) continue;
+    timers.push(setInterval(() => ports[port]?.refresh(), revocationCheckMs).unref());
+  }
   return {
     ...ports,
     check,
@@ -43,7 +49,7 @@ export async function openTls(config: TlsPorts, log: Log): Promise<MemberTls> {
         void ports[port]?.refresh();
         return readingsOf(port, ports[port]?.firstToExpire ?? {});
       }),
-    close: () => clearInterval(timer),
+    close: () => timers.forEach(clearInterval),
   };
 }
 

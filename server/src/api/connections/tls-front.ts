@@ -14,7 +14,7 @@ export interface TlsSource {
   /** Whether the handshake fails for clients without a certificate from a trusted authority. */
   readonly requiresCertificate: boolean;
   /** Returns the reason to refuse a client whose certificate is valid, or undefined to accept the client. */
-  refusal(socket: TLSSocket): string | undefined;
+  admit(socket: TLSSocket): string | undefined;
   /** Reloads the files if they changed. Called for each connection; never rejects. */
   refresh(): Promise<void>;
 }
@@ -144,7 +144,7 @@ export class TlsFront {
     const begunAt = this.#handshakes.get(key ?? '')?.begunAt;
     if (begunAt !== undefined) this.#begunAt.set(socket, begunAt);
     if (key !== undefined) this.#forget(key);
-    const reason = this.#options.source.refusal(socket);
+    const reason = this.#options.source.admit(socket);
     if (reason === undefined) return;
     this.#refused(socket.remoteAddress, reason);
     socket.destroy();

@@ -53,6 +53,8 @@ export class TlsIdentity {
   readonly #options: TlsIdentityOptions;
   readonly #events: TlsIdentityEvents;
   readonly #checkMs: number;
+  /** The open connections that a later revocation list can end, with the certificates of their peers. */
+  readonly #revocable = new Map<TLSSocket, X509Certificate | undefined>();
   #loaded: Loaded;
   #generation = 0;
   #checkedAt = performance.now();
@@ -106,14 +108,20 @@ export class TlsIdentity {
     return flawsOf(this.#loaded.leaf, this.#options.purpose);
   }
 
-  /** Returns why the peer's certificate is refused although a trusted CA signed it, or undefined if it is accepted. */
-  refusal(socket: TLSSocket): string | undefined {
-    const { allowedNames } = this.#options;
-    const { revoked } = this.#loaded;
-    if (revoked.size === 0 && allowedNames === undefined) return undefined;
+  /**
+   * Returns why the peer's certificate is refused although a trusted CA signed it, or undefined if it is accepted.
+   * Destroys the socket if the certificate is revoked later.
+   */
+  admit(socket: TLSSocket): string | undefined {
+    const { allowedNames, crlFile } = this.#options;
+    if (crlFile === undefined && allowedNames === undefined) return undefined;
     // On the side that has dialed, Node returns the certificate only once.
     const certificate = socket.getPeerX509Certificate();
-    if (isRevoked(certificate, revoked)) return 'its certificate was revoked';
+    if (isRevoked(certificate, this.#loaded.revoked)) return 'its certificate was revoked';
+    if (crlFile !== undefined) {
+      this.#revocable.set(socket, certificate);
+      socket.once('close', () => this.#revocable.delete(socket));
+    }
     return allowedNames === undefined ? undefined : nameRefusal(certificate, allowedNames);
   }
 
@@ -143,9 +151,8 @@ export class TlsIdentity {
       const loaded = await load(this.#options);
       const flaw = this.#reasonToKeep(loaded.leaf);
       if (flaw !== undefined) return await this.#keepCertificate(loaded.stamp, flaw);
-      this.#loaded = loaded;
+      this.#use(loaded);
       this.#refusedStamp = '';
-      this.#generation++;
       this.#events.reloaded(
         `new connections use the new certificate in ${this.#options.certFile}, valid until ${this.#loaded.firstToExpire.own.validTo}`,
       );
@@ -174,8 +181,18 @@ export class TlsIdentity {
     this.#events.warned(
       `the old certificate stays in use, because the new one in ${this.#options.certFile} ${flaw.text}`,
     );
-    this.#loaded = { ...(await load(this.#options, this.#loaded.pair)), stamp: '' };
+    this.#use({ ...(await load(this.#options, this.#loaded.pair)), stamp: '' });
+  }
+
+  #use(loaded: Loaded): void {
+    this.#loaded = loaded;
     this.#generation++;
+    const revoked = [...this.#revocable].filter(([, peer]) => isRevoked(peer, loaded.revoked));
+    if (revoked.length === 0) return;
+    for (const [socket] of revoked) socket.destroy();
+    this.#events.reloaded(
+      `closed the connections whose certificates ${this.#options.crlFile} revokes: ${revoked.length}`,
+    );
   }
 
   #warnOfExpiry(): void {
