@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished } from '../backup/old-files.ts';
-import { portOf } from '../config/advertised.ts';
+import { isWildcard, portOf } from '../config/advertised.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
 import { isSameAddress } from '../config/setting-kinds.ts';
 import { SystemCredentials } from '../io/credentials.ts';
@@ -49,11 +49,16 @@ export async function checkGateway(config: GatewayConfig): Promise<readonly stri
 
 function refuseTakenPort(metricsListen: readonly string[], taken: readonly string[]): void {
   for (const address of metricsListen) {
-    if (portOf(address) === 0 || !taken.some((other) => isSameAddress(address, other))) continue;
+    if (portOf(address) === 0 || !taken.some((other) => collide(address, other))) continue;
     throw new ConfigError([
       `--metrics-listen needs its own port: ${address} is for clients or members`,
     ]);
   }
+}
+
+function collide(one: string, other: string): boolean {
+  const isAnyHost = isWildcard(one) || isWildcard(other);
+  return isAnyHost ? portOf(one) === portOf(other) : isSameAddress(one, other);
 }
 
 /** Returns warnings. A wrong name is only a warning, because clients may use another address. */
