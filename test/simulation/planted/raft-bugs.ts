@@ -207,7 +207,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'forwarded-batch-taken-twice',
-    edits: [{ file: `${raft}/leader.ts`, find: 'if (known.has(name)) return;', replace: '' }],
+    edits: [{ file: `${raft}/raft.ts`, find: 'if (known.has(name)) return false;', replace: '' }],
     effect: 'A forwarded proposal is appended twice if the network duplicates it.',
     seeds: 20,
   },

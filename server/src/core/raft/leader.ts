@@ -29,9 +29,6 @@ import {
   noMember,
 } from './types.ts';
 
-/** The number of forwarded batches that are remembered to detect duplicates. */
-const forwardedBatchesMax = 4_096;
-
 /** Replicates and commits entries, and confirms reads (paper 5.3, 5.4; thesis 3.10, 6.2, 6.4). */
 export class Leader implements Role {
   readonly name = 'leader';
@@ -56,8 +53,6 @@ export class Leader implements Role {
   /** Index of the last membership change. The next change must wait until this one is applied. */
   #membershipIndex: number;
   #uncommittedBytes = 0;
-  /** The latest forwarded batches of this term, as `sender batch`. */
-  readonly #forwardedBatches = new Set<string>();
 
   constructor(state: RaftState, transitions: Transitions) {
     this.#state = state;
@@ -206,15 +201,8 @@ export class Leader implements Role {
     return this.#state.options.uncommittedBytesMax;
   }
 
-  /** Ignores duplicates: the first delivery was already appended or dropped. */
   #forwarded(message: ForwardedProposal): void {
-    const { from, batch, payloads } = message;
-    const known = this.#forwardedBatches;
-    const name = `${from} ${batch}`;
-    if (known.has(name)) return;
-    known.add(name);
-    if (known.size > forwardedBatchesMax) known.delete(known.values().next().value ?? '');
-    const reason = this.propose(payloads);
+    const reason = this.propose(message.payloads);
     if (reason !== undefined) this.#state.dropForwarded(message, reason);
   }
 

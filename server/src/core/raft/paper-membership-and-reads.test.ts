@@ -388,6 +388,25 @@ test('a duplicate of a forwarded batch is ignored, even if the first delivery wa
   assert.equal(rig.raft.lastIndex, 4);
 });
 
+test('a former leader does not report a batch as dropped that it has appended', () => {
+  const rig = leader();
+  const { term } = rig.raft;
+  const forwarded = { type: 'forwardedProposal', batch: 5, payloads: x } as const;
+  rig.gets('2', forwarded);
+  const dropped = () => rig.sent('proposalDropped').map(({ batch }) => batch);
+
+  rig.ticks(20);
+  assert.notEqual(rig.raft.role, 'leader');
+  rig.gets('2', forwarded, term);
+  rig.gets('2', { ...forwarded, batch: 6 }, term);
+  assert.deepEqual(dropped(), [6], 'in the same term');
+
+  rig.gets('3', append([0, 0], []), term + 1);
+  rig.gets('2', forwarded, term);
+  rig.gets('2', { ...forwarded, batch: 7 }, term);
+  assert.deepEqual(dropped(), [7], 'in a later term');
+});
+
 test('Raft produces the same outputs for the same inputs', () => {
   const run = () => {
     const rig = Rig.leader({ log: [1, 1], learners: ['4'] });

@@ -4,7 +4,7 @@ import { EarlyElection } from './early-election.ts';
 import { Follower } from './follower.ts';
 import { Leader } from './leader.ts';
 import { changeMembership, decodeChange, type MembershipChange } from './membership.ts';
-import type { DropReason, Message, VoteRequest } from './message.ts';
+import type { DropReason, ForwardedProposal, Message, VoteRequest } from './message.ts';
 import type { Ready, WriteBatch } from './ready.ts';
 import {
   type Conflict,
@@ -21,6 +21,9 @@ import {
   noMember,
   type SnapshotMeta,
 } from './types.ts';
+
+/** The number of forwarded batches that are remembered to detect duplicates. */
+const forwardedBatchesMax = 4_096;
 
 interface PendingWrite {
   readonly batch: number;
@@ -41,6 +44,8 @@ export class Raft {
   readonly #transitions: Transitions;
   #role: Follower | Candidate | Leader;
   readonly #pending: PendingWrite[] = [];
+  /** The latest batches that were forwarded to this member, as `sender batch`. */
+  readonly #forwardedBatches = new Set<string>();
   #lastBatch = 0;
   #written: HardState;
   #early: EarlyElection | undefined;
@@ -185,6 +190,7 @@ export class Raft {
   step(message: Message): void {
     if (this.#state.conflict !== undefined) return;
     if (message.type === 'voteRequest') return this.#voteRequest(message);
+    if (message.type === 'forwardedProposal' && !this.#isFirstDelivery(message)) return;
     if (message.term > this.#state.term) this.#higherTerm(message);
     if (message.term < this.#state.term) return this.#lowerTerm(message);
     const role = this.#role;
@@ -194,6 +200,19 @@ export class Raft {
     if (this.#role !== role && this.#role.name === 'follower' && isFromLeader(message)) {
       this.#role.step(message);
     }
+  }
+
+  /**
+   * Every role must ignore a duplicate. A former leader would otherwise report a batch as dropped that it has appended,
+   * and the sender would propose the batch again.
+   */
+  #isFirstDelivery({ from, batch }: ForwardedProposal): boolean {
+    const known = this.#forwardedBatches;
+    const name = `${from} ${batch}`;
+    if (known.has(name)) return false;
+    known.add(name);
+    if (known.size > forwardedBatchesMax) known.delete(known.values().next().value ?? '');
+    return true;
   }
 
   /** Adopts a higher term, except from a granted pre-vote: no member is in that term yet. */
