@@ -1,3 +1,4 @@
+import { pause } from '@lockstep/client';
 import type { Need } from '@lockstep/reboot-coordinator';
 import type { Machine } from './fleet.ts';
 import type { StormEvents, StormScene } from './storm-scene.ts';
@@ -47,7 +48,11 @@ export function machineEvents(scene: StormScene): StormEvents {
       scene.machine.habits.drains = () => new Promise(() => {});
     },
     'a failed drain': () => {
-      scene.machine.habits.drains = () => ({ isDone: false, why: 'a migration' });
+      // A coordinator of 1.0 lets an ordered host try again at once, so each try must take time.
+      scene.machine.habits.drains = async () => {
+        await pause(cluster.clock, 5_000);
+        return { isDone: false, why: 'a migration' };
+      };
     },
     'a refused reboot': () => {
       scene.machine.habits.reboots = { refused: 'an inhibitor', times: 1 + chance.below(3) };
