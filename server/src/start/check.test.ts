@@ -5,7 +5,7 @@ import { checkGateway, checkMember } from './check.ts';
 
 test('the check fails if the metrics port is the client port or the peer port', async () => {
   const dataDir = 'no-such-directory';
-  for (const metricsListen of ['127.0.0.1:2379', '127.0.0.1:2380', '0.0.0.0:2379'])
+  for (const metricsListen of ['127.0.0.1:2379', '127.0.0.1:2380', 'localhost:2379'])
     await assert.rejects(checkMember(resolveConfig({ dataDir, metricsListen })), /its own port/);
   const gateway = resolveGatewayConfig({
     upstream: '127.0.0.1:1',

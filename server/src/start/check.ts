@@ -4,15 +4,14 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished } from '../backup/old-files.ts';
-import { isWildcard, portOf } from '../config/advertised.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
-import { isSameAddress } from '../config/setting-kinds.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
 import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { logOver } from './log.ts';
+import { refusePortClashes } from './port-clashes.ts';
 
 export interface CheckedMember {
   /** True if the data directory contains no member yet. */
@@ -26,7 +25,7 @@ export interface CheckedMember {
  * @throws Error that `runMember` would also throw, or for a certificate that is not valid now.
  */
 export async function checkMember(config: MemberConfig): Promise<CheckedMember> {
-  refuseTakenPort(config.metricsListen, [config.listen, ...config.alsoListen, config.peerListen]);
+  await refusePortClashes(config);
   refuseEtcdDirectory(config.dataDir);
   const disk = new SystemDisk(config.dataDir, 'read');
   const isNew = !existsSync(disk.location) || isUnused(disk, config);
@@ -41,24 +40,10 @@ export async function checkMember(config: MemberConfig): Promise<CheckedMember> 
  * @throws Error (rejects) that names the file.
  */
 export async function checkGateway(config: GatewayConfig): Promise<readonly string[]> {
-  refuseTakenPort(config.metricsListen, [config.listen, ...config.alsoListen]);
+  await refusePortClashes(config);
   const warnings = await checkCertificates(config);
   if (config.upstreamTls !== undefined) await readUpstreamTls(config.upstreamTls);
   return warnings;
-}
-
-function refuseTakenPort(metricsListen: readonly string[], taken: readonly string[]): void {
-  for (const address of metricsListen) {
-    if (portOf(address) === 0 || !taken.some((other) => collide(address, other))) continue;
-    throw new ConfigError([
-      `--metrics-listen needs its own port: ${address} is for clients or members`,
-    ]);
-  }
-}
-
-function collide(one: string, other: string): boolean {
-  const isAnyHost = isWildcard(one) || isWildcard(other);
-  return isAnyHost ? portOf(one) === portOf(other) : isSameAddress(one, other);
 }
 
 /** Returns warnings. A wrong name is only a warning, because clients may use another address. */
