@@ -2,36 +2,130 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { Client, Maintenance } from '@lockstep/client';
+import { type TestContext, test } from 'node:test';
+import { Client, Maintenance, Members, NoSpaceError } from '@lockstep/client';
 import { type StartOptions, startMember } from '@lockstep/server';
 import { freePorts } from '../../test/support/ports.ts';
 
-test('history stays within the quota of the smallest member', { timeout: 60_000 }, async (t) => {
-  const quotaBytes = 1024 * 1024;
+const quotaBytes = 1024 * 1024;
+const value = 'x'.repeat(50_000);
+const limit = { timeout: 60_000 };
+const follower = { electionMs: 600_000 };
+const small = { ...follower, quotaBytes };
+
+/** Returns functions for a cluster with so many founders, and with a port for one more member. */
+async function scene(t: TestContext, founders: number) {
   const root = mkdtempSync(join(tmpdir(), 'lockstep-quotas-'));
   t.after(() => rmSync(root, { recursive: true, force: true }));
-  const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const start = (at: number, options: StartOptions) =>
+  const addresses = (await freePorts(founders + 1)).map((port) => `127.0.0.1:${port}`);
+  const initialCluster = addresses.slice(0, -1).map((address, at) => `m${at}=${address}`);
+  const start = (at: number, options: StartOptions = {}) =>
     startMember({
       name: `m${at}`,
-      initialCluster: addresses.map((address, index) => `m${index}=${address}`),
+      ...(at < founders ? { initialCluster } : { join: addresses[0] }),
       dataDir: join(root, `m${at}`),
       walSegmentBytes: 1024 * 1024,
       listen: '127.0.0.1:0',
       peerListen: addresses[at],
       ...options,
     });
-  await using large = await start(0, {});
-  await using small = await start(1, { quotaBytes, electionMs: 600_000 });
-  const options = { learnEndpoints: false, callTimeoutMs: 30_000 };
-  await using writer = new Client({ ...options, endpoints: large.clientAddress });
-  await using client = new Client({ ...options, endpoints: small.clientAddress });
+  const until = async (isSo: () => Promise<boolean>) => {
+    while (!(await isSo())) t.signal.throwIfAborted();
+  };
+  return { start, until, addresses };
+}
 
-  for (let count = 0; count < 40; count++) await writer.put('one', 'x'.repeat(50_000));
-  await client.get('one');
-  const status = () => new Maintenance(client).status();
-  while ((await status()).stateBytes >= quotaBytes) t.signal.throwIfAborted();
-  await client.put('two', 'fits');
-  assert.equal((await writer.get('two'))?.value, 'fits');
+function clientOf({ clientAddress: endpoints }: { clientAddress: string }) {
+  return new Client({ endpoints, learnEndpoints: false, callTimeoutMs: 30_000 });
+}
+
+const statusOf = (client: Client) => new Maintenance(client).status();
+
+async function untilJoined(member: { clientAddress: string }) {
+  await using client = clientOf(member);
+  await client.put('joined', '');
+}
+
+async function putTwoQuotas(client: Client) {
+  for (let count = 0; count < 42; count++) await client.put(`key/${count}`, value);
+}
+
+test('a large leader accepts no more keys than the smallest voter can hold', limit, async (t) => {
+  const { start, until } = await scene(t, 3);
+  await using leader = await start(0);
+  await using other = await start(1, follower);
+  await using smallest = await start(2, small);
+  await untilJoined(other);
+  await using client = clientOf(leader);
+  await until(async () => (await statusOf(client)).quotaBytes === quotaBytes);
+
+  await assert.rejects(putTwoQuotas(client), NoSpaceError);
+  await until(async () => (await statusOf(client)).alarms.length > 0);
+  const { stateBytes, errors } = await statusOf(client);
+  assert(stateBytes < quotaBytes + 2 * value.length);
+  assert.match(errors.join('\n'), /alarm nospace of member m2\n.* quota of member m2, 1\.0 MiB/);
+
+  await smallest[Symbol.asyncDispose]();
+  await until(async () => /no link to m2/.test((await statusOf(client)).errors.join()));
+  await assert.rejects(client.put('one', value), NoSpaceError, 'the member may come back');
+
+  await using _larger = await start(2, follower);
+  await until(async () => (await statusOf(client)).alarms.length === 0);
+  await putTwoQuotas(client);
+});
+
+test(
+  'a new member that cannot hold the keys stops no writes and gets no vote',
+  limit,
+  async (t) => {
+    const { start, until, addresses } = await scene(t, 1);
+    await using leader = await start(0);
+    await using client = clientOf(leader);
+    const members = new Members(client);
+    await putTwoQuotas(client);
+    const { member } = await members.add({ peerAddress: addresses[1] });
+    {
+      await using learner = await start(1, small);
+      await using reader = clientOf(learner);
+      await until(async () => (await statusOf(reader)).keys === 42);
+      await assert.rejects(members.promote(member.memberId), { code: 'learner_not_ready' });
+      assert.match((await statusOf(client)).errors.join(), /m1 stays a learner.* 1\.0 MiB/);
+      await client.put('one', value);
+    }
+    await using larger = await start(1, follower);
+    await using reader = clientOf(larger);
+    await until(async () => !(await statusOf(reader)).isLearner);
+  },
+);
+
+test('history stays within the quota of a small learner', limit, async (t) => {
+  const { start, until, addresses } = await scene(t, 1);
+  await using leader = await start(0);
+  await using writer = clientOf(leader);
+  await new Members(writer).add({ peerAddress: addresses[1], learner: true });
+  await using learner = await start(1, small);
+  await using reader = clientOf(learner);
+
+  for (let count = 0; count < 40; count++) await writer.put('one', value);
+  const { revision } = (await statusOf(writer)).header;
+  await until(async () => (await statusOf(reader)).header.revision >= revision);
+  await until(async () => (await statusOf(reader)).stateBytes < quotaBytes);
+  assert.equal((await writer.get('one'))?.value, value);
+});
+
+test('history stays within the quota of a small voter that is down', limit, async (t) => {
+  const { start, until } = await scene(t, 3);
+  await using leader = await start(0);
+  await using other = await start(1, follower);
+  await using client = clientOf(leader);
+  {
+    await using _smallest = await start(2, small);
+    await untilJoined(other);
+    await until(async () => (await statusOf(client)).quotaBytes === quotaBytes);
+  }
+  for (let count = 0; count < 40; count++) {
+    await client.put('one', value);
+    await until(async () => (await statusOf(client)).stateBytes < 0.8 * quotaBytes);
+  }
+  assert.deepEqual((await statusOf(client)).alarms, []);
 });

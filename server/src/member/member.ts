@@ -17,6 +17,7 @@ import { ApplyLoop } from './apply-loop.ts';
 import { type BackgroundEvents, BackgroundTasks } from './background/background-tasks.ts';
 import { DiskSpace } from './background/disk-space.ts';
 import { retainFrom } from './background/log-retention.ts';
+import { Quota } from './background/quota.ts';
 import { BlockingWrites } from './blocking-writes.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
 import { ClusterTime, termAt, termStepMax } from './cluster-time.ts';
@@ -81,6 +82,7 @@ export class Member {
   readonly time: ClusterTime;
   readonly erasure: DiskErasure;
   readonly disk: DiskSpace;
+  readonly quota: Quota;
   readonly #turns: TurnScheduler;
   readonly #paused: PausedWork;
   readonly #clock: Clock;
@@ -153,6 +155,7 @@ export class Member {
     // Long enough for a round trip between distant sites, short enough to repeat a lost request soon.
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
+    this.quota = new Quota(this);
     this.strangers = new Strangers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
     const { voters } = this.raft.membership;
@@ -527,6 +530,7 @@ export class Member {
 
   #linksEvents(): LinksEvents {
     return {
+      quotaBytes: this.options.quotaBytes,
       monotonicMs: () => this.#clock.monotonicMs(),
       wallMs: () => this.#clock.wallMs(),
       timeTold: (peer, wallMs) => this.time.told(peer.id, wallMs),
@@ -650,6 +654,7 @@ export class Member {
     return {
       reports: this.#reports,
       disk: this.disk,
+      quota: this.quota,
       machine: () => this.machine,
       leads: () => this.raft.role === 'leader',
       propose: (command, done) => this.propose(command, done),

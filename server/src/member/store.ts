@@ -132,8 +132,8 @@ export class MemberStore implements Store {
       return { stamp };
     },
     'lease.grant': async (request, options) => {
-      const { background, machine } = this.#member;
-      const refused = background.quota.leaseRefusal(machine.leases, options.authInfo?.user);
+      const { quota, machine } = this.#member;
+      const refused = quota.leaseRefusal(machine.leases, options.authInfo?.user);
       if (refused !== undefined) throw new TableError('no_space', refused);
       const ttl = Math.max(request.ttl, this.#leaseTtlMin);
       const command = { type: 'leaseGrant', id: request.id, ttl } as const;
@@ -297,9 +297,9 @@ export class MemberStore implements Store {
     command: Command,
     options: RunOptions,
   ): Promise<Stamped<TypedReply<Type>>> {
-    const { background, machine, isCorrupt } = this.#member;
+    const { background, quota, machine, isCorrupt } = this.#member;
     if (isCorrupt) return Promise.reject(new TableError('corrupt'));
-    if (background.quota.refuses(needsRoom(command), machine.stateBytes)) {
+    if (quota.refuses(needsRoom(command), machine.stateBytes)) {
       return Promise.reject(new TableError('no_space'));
     }
     return background.admit(needsRoom(command), () => this.#propose(type, command, options));
@@ -399,7 +399,7 @@ export class MemberStore implements Store {
       leases: machine.leases.size,
       stateBytes: machine.stateBytes,
       liveBytes: store.liveBytes + machine.leases.bytes,
-      quotaBytes: options.quotaBytes,
+      quotaBytes: this.#member.quota.bytes,
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),
       otherStores: this.#member.strangers.ofOtherStores().map(({ address }) => address),

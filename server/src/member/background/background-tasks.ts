@@ -10,7 +10,6 @@ import { type CompactionEvents, Compactions } from './compactions.ts';
 import { HashChecks, type HashTaken } from './hash-checks.ts';
 import { HeldWrites } from './held-writes.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
-import { Quota } from './quota.ts';
 
 /** Revisions swept per turn of the event loop: takes well below a millisecond. */
 const sweptPerTurn = 100;
@@ -37,7 +36,6 @@ export interface BackgroundEvents extends CompactionEvents {
  */
 export class BackgroundTasks {
   readonly leases: LeaseKeeper;
-  readonly quota: Quota;
   readonly compactions: Compactions;
   /** Waits for the memory below a compacted revision to be freed. */
   readonly sweeps = new RevisionWaits();
@@ -76,7 +74,6 @@ export class BackgroundTasks {
       events.machine().leases,
       ticksPerSecond,
     );
-    this.quota = new Quota({ quotaBytes: options.quotaBytes });
     this.compactions = new Compactions(options, events);
     this.#hashes = new HashChecks(
       { memberId: options.memberId, everyTicks: options.hashCheckTicks },
@@ -93,6 +90,7 @@ export class BackgroundTasks {
     this.sweeps.expire(++this.#tick);
     this.#held.expire(this.#tick);
     this.#events.disk.tick();
+    this.#events.quota.tick();
     this.compactions.tick();
     if (leads) this.#checkQuota(stateBytes, alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
@@ -108,10 +106,11 @@ export class BackgroundTasks {
   #checkQuota(stateBytes: number, alarms: readonly Alarm[]): void {
     const raised = alarms.filter(({ alarm }) => alarm === 'nospace');
     const alarmed = raised.length > 0;
-    const action = this.#events.disk.isFull
+    const { disk, quota } = this.#events;
+    const action = disk.isFull
       ? this.#decideForFullDisk(alarmed)
-      : this.quota.decide({ stateBytes, alarmed });
-    const { memberId } = this.#options;
+      : quota.decide({ stateBytes, alarmed });
+    const { memberId } = disk.isFull ? this.#options : quota;
     if (action === 'raise') this.#once({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
     if (action !== 'clear') return;
     const own = raised.find(({ byHand }) => !byHand);
@@ -283,9 +282,8 @@ export class BackgroundTasks {
       problems.push(
         `--archive-retention-ms has no effect before cluster version ${erasureSince}: upgrade all members`,
       );
-    const warning = this.quota.warning(stateBytes);
-    if (warning !== undefined) problems.push(warning);
-    return [...problems, ...this.#events.disk.problems()];
+    const { disk, quota } = this.#events;
+    return [...problems, ...quota.problems(stateBytes, nameOf), ...disk.problems()];
   }
 
   close(): void {

@@ -14,6 +14,7 @@ test('a follower whose history grows slowly compacts at two thirds of its quota'
   const proposedAt: number[] = [];
   const events: unknown = {
     disk: { roomBytes: Infinity },
+    quota: { bytes: 100 },
     machine: () => ({ store, archive: { bytes: 0, exceeds: () => false } }),
     leads: () => false,
     propose: () => proposedAt.push(store.stateBytes),
@@ -21,7 +22,6 @@ test('a follower whose history grows slowly compacts at two thirds of its quota'
   const compactions = new Compactions(
     {
       autoCompaction: { mode: 'periodic', retentionTicks: 36_000, revisions: 0, everyTicks: 3_600 },
-      quotaBytes: 100,
       archiveBytes: 0,
       archiveRetentionMs: 0,
     },

@@ -6,14 +6,16 @@ import type { MemberOptions } from '../options.ts';
 import type { Outcome } from '../proposals.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import type { DiskSpace } from './disk-space.ts';
+import type { Quota } from './quota.ts';
 
 type CompactionOptions = Pick<
   MemberOptions,
-  'autoCompaction' | 'quotaBytes' | 'archiveBytes' | 'archiveRetentionMs'
+  'autoCompaction' | 'archiveBytes' | 'archiveRetentionMs'
 >;
 
 export interface CompactionEvents {
   readonly disk: DiskSpace;
+  readonly quota: Quota;
   machine(): Machine;
   leads(): boolean;
   /** The time of the cluster. */
@@ -48,10 +50,10 @@ export class Compactions {
   }
 
   get #quotaRoomBytes(): number {
-    return Math.max(0, this.#options.quotaBytes - this.#events.machine().store.liveBytes);
+    return Math.max(0, this.#events.quota.bytes - this.#events.machine().store.liveBytes);
   }
 
-  /** The leader does not know the disks and quotas of the others, so they compact too. */
+  /** Other members compact too: the leader ignores their disks, and the quotas of learners. */
   get #proposes(): boolean {
     if (this.#events.leads()) return true;
     const { store, archive } = this.#events.machine();

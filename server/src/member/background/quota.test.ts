@@ -1,9 +1,38 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { membershipOf } from '../../core/raft/membership.ts';
 import { Quota } from './quota.ts';
 
 const mebibyte = 1024 * 1024;
-const quota = new Quota({ quotaBytes: 100 * mebibyte });
+
+/** Returns the quota of member a, which has 100 MiB. The others have reported these mebibytes. */
+function quotaWith(voters: Record<string, number>, learners: Record<string, number> = {}) {
+  const all = { ...voters, ...learners };
+  const made = new Quota({
+    options: { memberId: 'a', quotaBytes: 100 * mebibyte },
+    raft: { membership: membershipOf(['a', ...Object.keys(voters)], Object.keys(learners)) },
+    links: { peer: (id) => (id in all ? { quotaBytes: all[id] * mebibyte } : undefined) },
+  });
+  made.tick();
+  return made;
+}
+
+const quota = quotaWith({});
+const warning = (stateBytes: number) => quota.problems(stateBytes, String)[0];
+
+test('the smallest quota of a voter applies', () => {
+  const applied = ({ memberId, bytes }: Quota) => `${memberId} ${bytes / mebibyte}`;
+  assert.equal(applied(quotaWith({ b: 100, c: 200 })), 'a 100');
+  assert.equal(applied(quotaWith({ b: 20, c: 50 })), 'b 20');
+  assert.equal(applied(quotaWith({ b: 50 }, { c: 20 })), 'b 50');
+});
+
+test('a learner is too small only if its own quota would stop the writes', () => {
+  const uneven = quotaWith({}, { b: 20, c: 100 });
+  assert.equal(uneven.isTooSmall('b', 19 * mebibyte), false);
+  assert.equal(uneven.isTooSmall('b', 20 * mebibyte), true);
+  assert.equal(uneven.isTooSmall('c', 101 * mebibyte), false, 'a full cluster can be repaired');
+});
 
 test('the alarm is raised at the quota and cleared at nine tenths of it', () => {
   const decisions = [89, 90, 91, 99, 100, 101].map((part) => {
@@ -22,10 +51,10 @@ test('the alarm is raised at the quota and cleared at nine tenths of it', () => 
 });
 
 test('the warning starts at four fifths of the quota and says which writes are refused', () => {
-  assert.equal(quota.warning(80 * mebibyte - 1), undefined);
-  assert.match(quota.warning(80 * mebibyte) ?? '', /takes 80\.0 MiB, 80 % .* 100\.0 MiB: at 100 %/);
-  assert.match(quota.warning(100 * mebibyte - 1) ?? '', / 99 % .*: at 100 %/);
-  assert.match(quota.warning(100 * mebibyte) ?? '', / 100 % .*: writes that need room are refused/);
+  assert.equal(warning(80 * mebibyte - 1), undefined);
+  assert.match(warning(80 * mebibyte) ?? '', /takes 80\.0 MiB, 80 % .* 100\.0 MiB: at 100 %/);
+  assert.match(warning(100 * mebibyte - 1) ?? '', / 99 % .*: at 100 %/);
+  assert.match(warning(100 * mebibyte) ?? '', / 100 % .*: writes that need room are refused/);
 });
 
 test('only writes that need room are refused at the quota', () => {

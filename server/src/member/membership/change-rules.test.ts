@@ -44,6 +44,7 @@ function viewOf(given: Given): ClusterView {
     lastIndex: 100,
     isUp: (id) => !away.includes(id) && !unstarted.includes(id),
     match: (id) => (behind.includes(id) || unstarted.includes(id) ? 89 : 90),
+    isTooSmall: () => false,
   };
 }
 

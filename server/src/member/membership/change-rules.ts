@@ -22,6 +22,8 @@ export interface ClusterView {
   isUp(member: MemberId): boolean;
   /** Returns the highest log index that the member is known to have stored (Raft's matchIndex). */
   match(member: MemberId): number;
+  /** Returns true if the quota of a learner would stop all writes. */
+  isTooSmall(learner: MemberId): boolean;
 }
 
 export interface Addition {
@@ -106,7 +108,8 @@ export function promotionOf(view: ClusterView, memberId: MemberId): Decision {
   const record = recordOf(view, memberId);
   if (record === undefined) return { refused: 'member_not_found' };
   if (!learners.includes(memberId)) return { refused: 'not_a_learner' };
-  if (view.match(memberId) < inSyncShare * view.lastIndex) return { refused: 'learner_not_ready' };
+  const isBehind = view.match(memberId) < inSyncShare * view.lastIndex;
+  if (isBehind || view.isTooSmall(memberId)) return { refused: 'learner_not_ready' };
   const replaces = record.promotion?.replaces ?? '';
   const after = [...voters.filter((id) => id !== replaces), memberId];
   const started = after.filter((id) => id === memberId || isStarted(view, id)).length;

@@ -1,6 +1,7 @@
 import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
+import type { Quota } from '../background/quota.ts';
 import type { Leadership } from '../leadership.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
@@ -11,6 +12,7 @@ export interface ChangesHost {
   readonly raft: Raft;
   readonly machine: Machine;
   readonly links: Links;
+  readonly quota: Quota;
   readonly leadership: Leadership;
   readonly appliedIndex: number;
   readonly joined: boolean;

@@ -20,6 +20,8 @@ test('hello and welcome frames carry the supported cluster versions', () => {
   for (const frame of [
     { type: 'hello', to: '2', self },
     { type: 'welcome', self },
+    { type: 'welcome', self, wallMs: 7 },
+    { type: 'welcome', self, wallMs: 7, quotaBytes: 2 ** 33 },
   ] as const) {
     assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
   }

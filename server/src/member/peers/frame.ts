@@ -69,7 +69,13 @@ export type PeerFrame =
   /** Sent by the dialer: its identity, and the member id that it expects at the address. */
   | { readonly type: 'hello'; readonly to: string; readonly self: Introduction }
   /** Sent by the accepting member: its identity, or a refusal, after which the link is closed. */
-  | { readonly type: 'welcome'; readonly self: Introduction; readonly wallMs?: number }
+  | {
+      readonly type: 'welcome';
+      readonly self: Introduction;
+      readonly wallMs?: number;
+      /** Sent only after `wallMs`. Members before version 1.2 neither send nor read it. */
+      readonly quotaBytes?: number;
+    }
   | {
       readonly type: 'refusal';
       readonly kind: RefusalKind;
@@ -162,6 +168,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
     case 'welcome':
       writeIntroduction(writer, frame.self);
       writeTime(writer, frame);
+      if (frame.quotaBytes !== undefined) writer.number(frame.quotaBytes);
       break;
     case 'pong':
       writeTime(writer, frame);
@@ -220,7 +227,12 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.hello:
       return { type: 'hello', to: reader.text(), self: readIntroduction(reader) };
     case tags.welcome:
-      return { type: 'welcome', self: readIntroduction(reader), ...readTime(reader) };
+      return {
+        type: 'welcome',
+        self: readIntroduction(reader),
+        ...readTime(reader),
+        ...(reader.atEnd ? {} : { quotaBytes: reader.number() }),
+      };
     case tags.refusal: {
       const kind = refusalKinds[reader.u8()];
       if (kind === undefined) throw new DecodeError('unknown kind of refusal');

@@ -16,6 +16,7 @@ export interface Refusal {
 }
 
 export interface IncomingLinkEvents {
+  readonly quotaBytes: number;
   wallMs(): number;
   introduce(): Introduction;
   presence(): Presence;
@@ -111,7 +112,12 @@ export class IncomingLink {
     }
     this.#other = frame.self;
     this.#traffic = this.#events.traffic(frame.self.memberId);
-    this.answer({ type: 'welcome', self: this.#events.introduce(), wallMs: this.#events.wallMs() });
+    this.answer({
+      type: 'welcome',
+      self: this.#events.introduce(),
+      wallMs: this.#events.wallMs(),
+      quotaBytes: this.#events.quotaBytes,
+    });
   }
 
   answer(frame: PeerFrame): void {

@@ -11,6 +11,8 @@ import { Peer } from './peer.ts';
 const incomingLinksMax = 64;
 
 export interface LinksEvents {
+  /** The configured quota of this member. */
+  readonly quotaBytes: number;
   monotonicMs(): number;
   wallMs(): number;
   timeTold(peer: Peer, wallMs: number): void;
@@ -71,6 +73,7 @@ export class Links {
   open(): void {
     this.#network.accept((link) => {
       const incoming = new IncomingLink(link, {
+        quotaBytes: this.#events.quotaBytes,
         wallMs: () => this.#events.wallMs(),
         introduce: () => this.#events.introduce(),
         presence: () => this.#events.presence(),
@@ -289,13 +292,13 @@ export class Links {
     }
   }
 
-  /** Returns the peers that were dialed and have no link. */
   /** Returns true if a member has closed its link to this one, and takes no new one: its process has probably ended. */
   isGone(memberId: string): boolean {
     if (this.peer(memberId)?.hasFailedDial !== true) return false;
     return ![...this.#incoming].some((incoming) => incoming.memberId === memberId);
   }
 
+  /** Returns the peers that were dialed and have no link. */
   down(): Peer[] {
     return [...this.#peers.values()].filter(({ isUp, address }) => !isUp && address !== '');
   }

@@ -60,6 +60,8 @@ export class Peer {
   problem = '';
   /** True if the latest dial has failed. */
   hasFailedDial = false;
+  /** The quota that the member last reported. Outlasts the link, because the member may return. */
+  quotaBytes: number = Number.POSITIVE_INFINITY;
 
   constructor(id: string, network: PeerNetwork, events: PeerEvents) {
     this.id = id;
@@ -178,6 +180,7 @@ export class Peer {
     this.hasFailedDial = false;
     this.#redialPause = 1;
     this.problem = '';
+    this.quotaBytes = frame.quotaBytes ?? Number.POSITIVE_INFINITY;
     this.#timeTold(frame.wallMs, this.#greetedAtMs);
     this.#events.up(this);
   }
