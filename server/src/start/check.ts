@@ -10,8 +10,8 @@ import { SystemDisk } from '../io/system-disk.ts';
 import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
 import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
+import { checkListenAddresses } from './listen-check.ts';
 import { logOver } from './log.ts';
-import { refusePortClashes } from './port-clashes.ts';
 
 export interface CheckedMember {
   /** True if the data directory contains no member yet. */
@@ -25,11 +25,11 @@ export interface CheckedMember {
  * @throws Error that `runMember` would also throw, or for a certificate that is not valid now.
  */
 export async function checkMember(config: MemberConfig): Promise<CheckedMember> {
-  await refusePortClashes(config);
+  const warnings = await checkListenAddresses(config);
   refuseEtcdDirectory(config.dataDir);
   const disk = new SystemDisk(config.dataDir, 'read');
   const isNew = !existsSync(disk.location) || isUnused(disk, config);
-  const warnings = [...(await checkCertificates(config)), ...(await checkPeerAuthority(config))];
+  warnings.push(...(await checkCertificates(config)), ...(await checkPeerAuthority(config)));
   await (await openCredentials(config)).close();
   return { isNew, warnings };
 }
@@ -40,8 +40,8 @@ export async function checkMember(config: MemberConfig): Promise<CheckedMember> 
  * @throws Error (rejects) that names the file.
  */
 export async function checkGateway(config: GatewayConfig): Promise<readonly string[]> {
-  await refusePortClashes(config);
-  const warnings = await checkCertificates(config);
+  const warnings = await checkListenAddresses(config);
+  warnings.push(...(await checkCertificates(config)));
   if (config.upstreamTls !== undefined) await readUpstreamTls(config.upstreamTls);
   return warnings;
 }

@@ -1,19 +1,45 @@
-/** Finds addresses on which one process cannot listen together, without opening a port. */
+/** Checks the listen addresses without opening their ports, which a running member may have. */
 
 import { lookup } from 'node:dns/promises';
-import { isIPv4 } from 'node:net';
+import { createServer, isIPv4 } from 'node:net';
+import { listenFailure } from '../api/connections/listeners.ts';
 import { ConfigError, type MemberConfig, splitAddress } from '../config/config.ts';
 import { asFlag } from '../config/settings.ts';
+import { listenOnAll } from '../io/listen-on-all.ts';
 
 const settings = ['listen', 'alsoListen', 'peerListen', 'metricsListen'] as const;
 
-/** @throws ConfigError (rejects) that names both settings of each clash. */
-export async function refusePortClashes(
+interface Listener {
+  readonly flag: string;
+  readonly address: string;
+}
+
+/**
+ * Returns a warning for each address that this host lacks. The settings may be for another host.
+ * @throws ConfigError (rejects) if two addresses overlap.
+ */
+export async function checkListenAddresses(
   config: Partial<Pick<MemberConfig, (typeof settings)[number]>>,
-): Promise<void> {
+): Promise<string[]> {
   const listeners = settings.flatMap((key) =>
     [config[key] ?? []].flat().map((address) => ({ flag: asFlag(key), address })),
   );
+  await refuseClashes(listeners);
+  return (await Promise.all(listeners.map(checkHost))).flat();
+}
+
+async function checkHost({ flag, address }: Listener): Promise<string[]> {
+  const server = createServer();
+  try {
+    const { others } = await listenOnAll(server, splitAddress(address).host, 0);
+    for (const opened of [server, ...others]) opened.close();
+    return [];
+  } catch (error) {
+    return [listenFailure(error as NodeJS.ErrnoException, address, flag)];
+  }
+}
+
+async function refuseClashes(listeners: readonly Listener[]): Promise<void> {
   const problems: string[] = [];
   for (const [at, { flag, address }] of listeners.entries()) {
     for (const earlier of listeners.slice(0, at)) {
@@ -33,7 +59,7 @@ async function clash(one: string, other: string): Promise<boolean> {
   return leftIps.some((a) => rightIps.some((b) => occupies(a, b) || occupies(b, a)));
 }
 
-/** Returns the name itself if it is unknown here, because the settings may be for another host. */
+/** Returns the name itself if it does not resolve. */
 async function ipsOf(host: string): Promise<string[]> {
   const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
   return found.map(({ address }) => address);

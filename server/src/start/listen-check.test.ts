@@ -5,7 +5,7 @@ import { onLinux } from '../../../test/support/on-linux.ts';
 import { freePorts } from '../../../test/support/ports.ts';
 import { splitAddress } from '../config/config.ts';
 import { listenOnAll } from '../io/listen-on-all.ts';
-import { refusePortClashes } from './port-clashes.ts';
+import { checkListenAddresses } from './listen-check.ts';
 
 /** Listens as a member does, and returns 'free' or the code of the system's error. */
 async function listenOn(addresses: string[]) {
@@ -30,7 +30,7 @@ test('the check refuses the same addresses as the system', onLinux('127.0.0.2'),
   const addresses = hosts.map((host) => `${host}:${port}`);
   for (const listen of addresses) {
     for (const peerListen of addresses) {
-      const predicted = await refusePortClashes({ listen, peerListen }).then(
+      const predicted = await checkListenAddresses({ listen, peerListen }).then(
         () => 'free',
         () => 'EADDRINUSE',
       );
@@ -41,11 +41,21 @@ test('the check refuses the same addresses as the system', onLinux('127.0.0.2'),
 
 test('a clash names both settings, also within one list', async () => {
   await assert.rejects(
-    refusePortClashes({ alsoListen: ['localhost:2380'], peerListen: '127.0.0.1:2380' }),
+    checkListenAddresses({ alsoListen: ['localhost:2380'], peerListen: '127.0.0.1:2380' }),
     /--peer-listen needs its own port: 127.0.0.1:2380 overlaps with --also-listen localhost:2380/,
   );
   await assert.rejects(
-    refusePortClashes({ metricsListen: ['127.0.0.1:2381', '127.0.0.1:2381'] }),
+    checkListenAddresses({ metricsListen: ['127.0.0.1:2381', '127.0.0.1:2381'] }),
     /--metrics-listen .* --metrics-listen/,
   );
+});
+
+test('the check warns of an address of another host, but not of a port in use', async (t) => {
+  const running = createServer();
+  const { bound } = await listenOnAll(running, '127.0.0.1', 0);
+  t.after(() => running.close());
+  const config = { listen: `127.0.0.1:${bound.port}`, peerListen: '203.0.113.7:2380' };
+  assert.deepEqual(await checkListenAddresses(config), [
+    '203.0.113.7:2380 is not an address of this machine; choose another address with --peer-listen',
+  ]);
 });
