@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
+import { Agent, get } from 'node:https';
 import { connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -199,6 +199,42 @@ test('a member closes the open connections of a revoked client, and no others', 
   await using client = new Client({ endpoints: member.clientAddress, tls, callTimeoutMs: 20_000 });
   await client.put('a', '1');
   assert.equal(ofKept.destroyed, false);
+});
+
+for (const broken of ['certFile', 'keyFile', 'caFile']) {
+  test(`a revocation applies while the ${broken} is invalid`, async (t) => {
+    const authority = new TestAuthority(t);
+    const [server, kept, lost] = ['server', 'kept', 'lost'].map((name) => authority.issue(name));
+    const { ca, caFile } = authority;
+    const { identity } = await openIdentity(server, { caFile, crlFile: authority.revoke() });
+    const { apis } = await openApis(t, { tls: { source: identity, refused: () => {} } });
+    const ask = ({ cert, key }: Kept) => https(apis.port, '/version', { ca, cert, key });
+    authority.revoke(lost);
+    writeFileSync({ ...server, caFile }[broken], 'half a file');
+    await failure(ask(lost));
+    assert.equal((await ask(kept)).status, 200);
+  });
+}
+
+test('revoking an intermediate CA closes a connection that offered an earlier session', {
+  timeout: 30_000,
+}, async (t) => {
+  const root = new TestAuthority(t);
+  const issuing = new TestAuthority(t, root);
+  const { cert, key } = issuing.issue('lost');
+  const files = { caFile: root.caFile, crlFile: root.revoke() };
+  const { identity, reloaded } = await openIdentity(root.issue('server'), files);
+  const { apis } = await openApis(t, { tls: { source: identity, refused: () => {} } });
+  const agent = new Agent({ ca: root.ca, cert: cert + issuing.ca, key });
+  t.after(() => agent.destroy());
+  for (let count = 0; count < 2; count++) {
+    const url = `https://127.0.0.1:${apis.port}/v1/watch?key=a`;
+    const [response] = await once(get(url, { agent }), 'response');
+    response.resume().on('error', () => {});
+  }
+  root.revoke(issuing.authority);
+  await identity.check();
+  assert.match(reloaded.join(), /closed the connections .*: 2/);
 });
 
 test('as in etcd, a revocation list needs no list of other CAs and may be outdated', async (t) => {

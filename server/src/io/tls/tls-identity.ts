@@ -1,4 +1,4 @@
-import type { X509Certificate } from 'node:crypto';
+import { constants, type X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { messageOf } from '@lockstep/client/internal/base';
@@ -164,7 +164,16 @@ export class TlsIdentity {
       this.#events.warned(
         `the old certificate stays in use, because the new files are invalid: ${reason}`,
       );
+      await this.#applyRevocations();
     }
+  }
+
+  /** A revocation must not wait until another file is repaired. An invalid list changes nothing. */
+  async #applyRevocations(): Promise<void> {
+    const { crlFile } = this.#options;
+    if (crlFile === undefined) return;
+    const lists = await readLists(crlFile).catch(() => undefined);
+    if (lists !== undefined) this.#use({ ...this.#loaded, lists, revoked: serialsIn(lists) });
   }
 
   /** Returns a flaw that only the new certificate has, unless the old one is not valid now. */
@@ -258,6 +267,8 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     minVersion,
     maxVersion,
     ciphers,
+    // A resumed session does not show the intermediate CAs, which a list may revoke.
+    secureOptions: crlFile === undefined ? undefined : constants.SSL_OP_NO_TICKET,
     ca: ca === undefined ? undefined : trusted.map(trustAnchor).join(''),
   };
   try {
@@ -267,7 +278,6 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     throw new Error(`${certFile} cannot be used: ${reason}`, { cause: error });
   }
   const [own = leaf, firstCa] = [chain, trusted].map(firstToExpireOf);
-  const revoked = new Set(lists.flatMap(({ serials }) => serials));
   return {
     context,
     pair: { cert, key },
@@ -275,8 +285,12 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     stamp,
     firstToExpire: { own, ca: firstCa },
     lists,
-    revoked,
+    revoked: serialsIn(lists),
   };
+}
+
+function serialsIn(lists: readonly RevocationList[]): ReadonlySet<string> {
+  return new Set(lists.flatMap(({ serials }) => serials));
 }
 
 /** The trust settings of OpenSSL for a certificate (X509_CERT_AUX): trusted for any extended key usage. */
