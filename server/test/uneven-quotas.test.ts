@@ -43,7 +43,7 @@ const statusOf = (client: Client) => new Maintenance(client).status();
 
 async function untilJoined(member: { clientAddress: string }) {
   await using client = clientOf(member);
-  await client.put('joined', '');
+  await client.delete('no-such-key');
 }
 
 async function putTwoQuotas(client: Client) {
@@ -74,43 +74,24 @@ test('a large leader accepts no more keys than the smallest voter can hold', lim
   await putTwoQuotas(client);
 });
 
-test(
-  'a new member that cannot hold the keys stops no writes and gets no vote',
-  limit,
-  async (t) => {
-    const { start, until, addresses } = await scene(t, 1);
-    await using leader = await start(0);
-    await using client = clientOf(leader);
-    const members = new Members(client);
-    await putTwoQuotas(client);
-    const { member } = await members.add({ peerAddress: addresses[1] });
-    {
-      await using learner = await start(1, small);
-      await using reader = clientOf(learner);
-      await until(async () => (await statusOf(reader)).keys === 42);
-      await assert.rejects(members.promote(member.memberId), { code: 'learner_not_ready' });
-      assert.match((await statusOf(client)).errors.join(), /m1 stays a learner.* 1\.0 MiB/);
-      await client.put('one', value);
-    }
-    await using larger = await start(1, follower);
-    await using reader = clientOf(larger);
-    await until(async () => !(await statusOf(reader)).isLearner);
-  },
-);
-
-test('history stays within the quota of a small learner', limit, async (t) => {
+test('a new member with too small a quota costs neither writes nor history', limit, async (t) => {
   const { start, until, addresses } = await scene(t, 1);
   await using leader = await start(0);
-  await using writer = clientOf(leader);
-  await new Members(writer).add({ peerAddress: addresses[1], learner: true });
-  await using learner = await start(1, small);
-  await using reader = clientOf(learner);
-
-  for (let count = 0; count < 40; count++) await writer.put('one', value);
-  const { revision } = (await statusOf(writer)).header;
-  await until(async () => (await statusOf(reader)).header.revision >= revision);
-  await until(async () => (await statusOf(reader)).stateBytes < quotaBytes);
-  assert.equal((await writer.get('one'))?.value, value);
+  await using client = clientOf(leader);
+  const members = new Members(client);
+  await putTwoQuotas(client);
+  const { member } = await members.add({ peerAddress: addresses[1] });
+  {
+    await using learner = await start(1, small);
+    await untilJoined(learner);
+    await client.put('key/0', value);
+    await assert.rejects(members.promote(member.memberId), { code: 'learner_not_ready' });
+    assert.match((await statusOf(client)).errors.join(), /m1 stays a learner.* 1\.0 MiB/);
+  }
+  await using larger = await start(1, follower);
+  await using reader = clientOf(larger);
+  await until(async () => !(await statusOf(reader)).isLearner);
+  assert.equal((await statusOf(client)).compactRevision, 0);
 });
 
 test('history stays within the quota of a small voter that is down', limit, async (t) => {

@@ -168,7 +168,7 @@ const nextSteps: Readonly<Record<string, string>> = {
   member_not_found: '"lockstep member list" prints the members',
   not_a_learner: '"lockstep member list" prints which members are learners',
   learner_not_ready:
-    'start the learner, and wait until it has caught up; check with "lockstep status --cluster"',
+    'start the learner with a quota that fits the data, and wait until it has caught up; check with "lockstep status --cluster"',
   too_many_learners:
     'promote or remove the existing learner first, or wait until it becomes a voter',
   bad_leader_transferee: '"lockstep member list" prints the members; only a voter can lead',

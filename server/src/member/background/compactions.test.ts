@@ -2,22 +2,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type CompactionEvents, Compactions } from './compactions.ts';
 
-test('a follower whose history grows slowly compacts at two thirds of its quota', () => {
+/** Lets history grow under a quota of 100 bytes, and returns its size at the first compaction. */
+function compactsAt({ leads = true, liveBytes = 0, leaseBytes = 0, diskBytes = Infinity }) {
   const store = {
     revision: 0,
     compactRevision: 0,
     sweptRevision: 0,
     stateBytes: 0,
-    liveBytes: 0,
+    liveBytes,
     events: [],
   };
   const proposedAt: number[] = [];
   const events: unknown = {
-    disk: { roomBytes: Infinity },
+    disk: { roomBytes: diskBytes },
     quota: { bytes: 100 },
-    machine: () => ({ store, archive: { bytes: 0, exceeds: () => false } }),
-    leads: () => false,
-    propose: () => proposedAt.push(store.stateBytes),
+    machine: () => ({
+      store,
+      leases: { bytes: leaseBytes },
+      archive: { bytes: 0, exceeds: () => false },
+    }),
+    leads: () => leads,
+    propose: () => proposedAt.push(store.stateBytes - liveBytes),
   };
   const compactions = new Compactions(
     {
@@ -27,9 +32,24 @@ test('a follower whose history grows slowly compacts at two thirds of its quota'
     },
     events as CompactionEvents,
   );
-  while (store.stateBytes < 100) {
-    store.stateBytes = ++store.revision;
+  while (store.revision < 100) {
+    store.stateBytes = liveBytes + ++store.revision;
     compactions.tick();
   }
-  assert.deepEqual(proposedAt, [67]);
+  return proposedAt[0];
+}
+
+test('history may take half of what keys and leases leave of the quota', () => {
+  assert.equal(compactsAt({}), 51);
+  assert.equal(compactsAt({ liveBytes: 20 }), 41);
+  assert.equal(compactsAt({ liveBytes: 20, leaseBytes: 60 }), 11);
+});
+
+test('history is not given up for a quota that is full without it', () => {
+  assert.equal(compactsAt({ liveBytes: 100 }), undefined);
+});
+
+test('a follower compacts only for its disk', () => {
+  assert.equal(compactsAt({ leads: false }), undefined);
+  assert.equal(compactsAt({ leads: false, diskBytes: 140 }), 71);
 });

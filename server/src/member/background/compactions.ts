@@ -25,8 +25,6 @@ export interface CompactionEvents {
 
 /** Archiving this many events delays writes by a few milliseconds. */
 const stepsMin = 2_000;
-/** More than half, so that a leader with the same quota compacts before its followers do. */
-const followerHistoryPart = 2 / 3;
 
 /** Proposes the commands of automatic compactions one after the other, and keeps the archive within its limit. */
 export class Compactions {
@@ -49,17 +47,19 @@ export class Compactions {
     return Math.min(this.#quotaRoomBytes, this.#events.disk.roomBytes);
   }
 
+  /** Infinity if keys and leases fill the quota, because giving up history would allow no write. */
   get #quotaRoomBytes(): number {
-    return Math.max(0, this.#events.quota.bytes - this.#events.machine().store.liveBytes);
+    const { store, leases } = this.#events.machine();
+    const bytes = this.#events.quota.bytes - store.liveBytes - leases.bytes;
+    return bytes > 0 ? bytes : Infinity;
   }
 
-  /** Other members compact too: the leader ignores their disks, and the quotas of learners. */
+  /** The leader does not know the disks of the others, so they compact too. */
   get #proposes(): boolean {
     if (this.#events.leads()) return true;
     const { store, archive } = this.#events.machine();
     const historyBytes = store.stateBytes - store.liveBytes + archive.bytes;
-    const inMemory = this.#quotaRoomBytes * followerHistoryPart;
-    return historyBytes > Math.min(inMemory, this.#events.disk.roomBytes / 2);
+    return historyBytes > this.#events.disk.roomBytes / 2;
   }
 
   tick(): void {

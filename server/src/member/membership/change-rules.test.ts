@@ -16,6 +16,7 @@ interface Given {
   readonly unstarted?: string;
   readonly away?: string;
   readonly behind?: string;
+  readonly small?: string;
   /** Learners that are promoted automatically, each with the member that it replaces ('' for none). */
   readonly coming?: Readonly<Record<string, string>>;
   readonly clusterVersion?: number;
@@ -44,7 +45,7 @@ function viewOf(given: Given): ClusterView {
     lastIndex: 100,
     isUp: (id) => !away.includes(id) && !unstarted.includes(id),
     match: (id) => (behind.includes(id) || unstarted.includes(id) ? 89 : 90),
-    isTooSmall: () => false,
+    isTooSmall: (id) => id === given.small,
   };
 }
 
@@ -148,6 +149,7 @@ describe('the rules of membership changes', () => {
     check([
       [{ learners: 'd' }, promote('d'), 'addVoter d'],
       [{ learners: 'd', behind: 'd' }, promote('d'), 'learner_not_ready'],
+      [{ learners: 'd', small: 'd' }, promote('d'), 'learner_not_ready'],
       [{ learners: 'd', unstarted: 'd' }, promote('d'), 'learner_not_ready'],
       [{ voters: 'a', learners: 'd', away: 'd' }, promote('d'), 'unhealthy_cluster'],
       [{ learners: 'd', away: 'cd' }, promote('d'), 'unhealthy_cluster'],
