@@ -1,5 +1,6 @@
 /** Members, services and reboot agents are upgraded from 1.0 and from each later release, while all of them work. */
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -14,7 +15,7 @@ import { startCluster } from '../../support/real-cluster.ts';
 import { present } from '../../support/versions.ts';
 
 /** What the services have done, recorded outside the store. */
-class Work {
+class Work extends EventEmitter {
   holders = 0;
   holdersMax = 0;
   readonly tokens: number[] = [];
@@ -35,7 +36,10 @@ function startService(
   const job = new libraries.election.PeriodicJob(client, 'each-second', {
     cron: '* * * * * *',
     missed: 'each',
-    task: (_, { scheduledAt }) => void work.runs.push(scheduledAt.getTime()),
+    task: (_, { scheduledAt }) => {
+      work.runs.push(scheduledAt.getTime());
+      work.emit('run');
+    },
   });
   const count = () =>
     mutex.run(async ({ token }) => {
@@ -167,6 +171,8 @@ async function upgrade(
   const upgradeClients = async () => {
     for (const [at, host] of hosts.entries()) {
       host.upgrade();
+      // Version 1.0 drops a run if it is stopped while it records the start of that run.
+      if (released.name === 'a5d7deb') await once(work, 'run');
       await stops[at]?.();
       stops[at] = startService(present, endpoints, work);
       await allWorkGoesOn();
