@@ -362,6 +362,7 @@ export const modules: readonly ModuleRule[] = [
       'gateway',
       'storage',
       'io',
+      'listen',
       'system clock',
       'process output',
       'schema thread',
