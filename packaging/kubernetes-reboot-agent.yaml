@@ -1,4 +1,4 @@
-# The reboot agent on each node, with the image of packaging/reboot-agent.dockerfile: see docs/reboots/kubernetes.md. All
+# The reboot agent on each node, with the image of packaging/reboot-agent.dockerfile: see docs/extras/kubernetes.md. All
 # objects are in the namespace of the store, so that the names of its members can be resolved.
 apiVersion: v1
 kind: ConfigMap

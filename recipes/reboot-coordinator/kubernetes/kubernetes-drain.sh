@@ -1,5 +1,5 @@
 #!/bin/sh
-# Cordons and drains this Kubernetes node: the --drain command of the reboot agent, see docs/reboots/kubernetes.md of
+# Cordons and drains this Kubernetes node: the --drain command of the reboot agent, see docs/extras/kubernetes.md of
 # Lockstep. Passes its options to "kubectl drain".
 set -u
 

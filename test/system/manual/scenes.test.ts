@@ -241,7 +241,7 @@ describe('the manual', { concurrency: 2 }, () => {
       'docs/operate/gateway.md: Gateway to an etcd cluster',
       `${fromEtcd}: Restore a snapshot of an etcd`,
       `${fromEtcd}: The settings of etcd`,
-      'docs/reboots/fleetlock.md: Replace airlock or locksmith',
+      'docs/extras/fleetlock.md: Replace airlock or locksmith',
     ],
     async (shell, gateway, snapshot, settings, airlock) => {
       const urls = ['listen-client', 'advertise-client'].map(
@@ -275,7 +275,7 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
-  const fleetLock = 'docs/reboots/fleetlock.md';
+  const fleetLock = 'docs/extras/fleetlock.md';
   scene(
     'grants a slot by FleetLock',
     [`${fleetLock}: Reboot Fedora CoreOS hosts with FleetLock`, `${fleetLock}: Try it`],
@@ -298,7 +298,8 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
   [/^docs\/operate\/(production\.md|backup\.md: Restore)/, 'production.test.ts types them'],
-  [/^docs\/reboots\/(agent|kubernetes|updates)\.md/, 'needs systemd or Kubernetes'],
+  [/^docs\/reboots\/(agent|updates)\.md/, 'needs systemd'],
+  [/^docs\/extras\/kubernetes\.md/, 'needs Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
   [/from-etcd\.md: Move (the keys|back)/, 'migration.test.ts types them'],
   [/config-files\.md|history\.md|schemas\.md/, 'shows output with times and authors'],
