@@ -5,7 +5,7 @@ import { Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Group } from '@lockstep/rendezvous';
 import { createTestCluster } from '@lockstep/server/testing';
 import { Election } from '../src/election.ts';
-import { PeriodicJob } from '../src/periodic-job.ts';
+import { PeriodicJob } from '../src/jobs/periodic-job.ts';
 
 const name = 'billing';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
-import { CronSchedule } from '../src/cron-schedule.ts';
+import { CronSchedule } from '../src/jobs/cron-schedule.ts';
 
 /** With changes at 2:00, at midnight, in the south, of half an hour, and none. */
 const zones = [

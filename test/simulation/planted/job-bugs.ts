@@ -1,6 +1,7 @@
 import type { PlantedBug } from './planted-bug.ts';
 
 const election = 'recipes/election/src';
+const jobs = `${election}/jobs`;
 
 /** Bugs of scheduled jobs. */
 export const jobBugs: readonly PlantedBug[] = [
@@ -8,7 +9,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-runs-in-a-burst',
     edits: [
       {
-        file: `${election}/cron-plan.ts`,
+        file: `${jobs}/cron-plan.ts`,
         find: "if (missed === 'each') return tooLate;",
         replace: 'if (missed !== undefined) return tooLate;',
       },
@@ -21,7 +22,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-run-repeated',
     edits: [
       {
-        file: `${election}/job-step.ts`,
+        file: `${jobs}/job-step.ts`,
         find: "if (phase.token === token && call.kind === 'none')",
         replace: "if (call.kind === 'none')",
       },
@@ -34,7 +35,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-missed-runs-not-reported',
     edits: [
       {
-        file: `${election}/job-runs.ts`,
+        file: `${jobs}/job-runs.ts`,
         find: 'this.#reportMissed(keys.record);',
         replace: '',
       },
@@ -47,7 +48,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-end-not-recorded-after-stop',
     edits: [
       {
-        file: `${election}/job-runs.ts`,
+        file: `${jobs}/job-runs.ts`,
         find: "if (called.state !== 'interrupted' || this.#term.remainingMs() > 0)",
         replace: 'if (!this.#stop.aborted)',
       },
@@ -60,7 +61,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-period-restarted-by-a-new-leader',
     edits: [
       {
-        file: `${election}/job-runs.ts`,
+        file: `${jobs}/job-runs.ts`,
         find: 'Math.max(skipped * everyMs, wallMs - startedAt)',
         replace: '(skipped + 1) * everyMs',
       },
@@ -73,7 +74,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-retries-unused-after-a-crash',
     edits: [
       {
-        file: `${election}/job-step.ts`,
+        file: `${jobs}/job-step.ts`,
         find: 'if (run.attempt > rules.retries) return giveUp',
         replace: 'if (run.attempt > 0) return giveUp',
       },
@@ -86,7 +87,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-restore-unnoticed',
     edits: [
       {
-        file: `${election}/job-step.ts`,
+        file: `${jobs}/job-step.ts`,
         find: ' || (record.clusterId ?? clusterId) !== clusterId',
         replace: '',
       },
@@ -99,7 +100,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-failure-hidden-by-the-next-run',
     edits: [
       {
-        file: `${election}/job-status.ts`,
+        file: `${jobs}/job-status.ts`,
         find: '...(setback && {',
         replace: "...(setback && phase.kind !== 'running' && {",
       },

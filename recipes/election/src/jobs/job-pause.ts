@@ -1,10 +1,10 @@
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
 import { invalid, processName } from '@lockstep/client/internal';
 import { objectIn } from '@lockstep/locks/internal';
-import type { ElectionCandidate } from './candidate.ts';
-import { type CandidateQueue, electionStateOf, readCandidates } from './candidate-queue.ts';
+import type { ElectionCandidate } from '../candidate.ts';
+import { type CandidateQueue, electionStateOf, readCandidates } from '../candidate-queue.ts';
+import { ElectionKeys } from '../keys.ts';
 import { numberIn, recordSuffix, resumedRecord } from './job-record-format.ts';
-import { ElectionKeys } from './keys.ts';
 
 export interface JobPause {
   /** Who has paused the job: by default the host and the id of the process. */

@@ -1,7 +1,9 @@
 import { type Client, compare, op, pause } from '@lockstep/client';
 import { Refusals } from '@lockstep/locks/internal';
+import { MissedRunError, OverdueRunError } from '../errors.ts';
+import { isStopReason } from '../running.ts';
+import type { Term } from '../term.ts';
 import { watchForBlock } from './blocked-loop.ts';
-import { MissedRunError, OverdueRunError } from './errors.ts';
 import { type CallEnd, callTask } from './job-call.ts';
 import { JobFeed, type JobKeys } from './job-feed.ts';
 import { pauseSuffix } from './job-pause.ts';
@@ -22,8 +24,6 @@ import {
   type Step,
 } from './job-step.ts';
 import { answerTo } from './run-requests.ts';
-import { isStopReason } from './running.ts';
-import type { Term } from './term.ts';
 
 export interface Job {
   readonly client: Client;

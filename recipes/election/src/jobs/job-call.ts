@@ -1,9 +1,9 @@
 import { DeadlineError } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { Run, withLimit } from '@lockstep/locks/internal';
+import { isStopReason } from '../running.ts';
+import type { Term } from '../term.ts';
 import type { ScheduledRun, ScheduledTask } from './job-run.ts';
-import { isStopReason } from './running.ts';
-import type { Term } from './term.ts';
 
 /**
  * `interrupted`: the task has thrown the reason for which the job or the term has ended.

@@ -1,6 +1,7 @@
 import { type CallOptions, type Client, DeniedError } from '@lockstep/client';
-import type { ElectionCandidate } from './candidate.ts';
-import { electionStateOf, readCandidates } from './candidate-queue.ts';
+import type { ElectionCandidate } from '../candidate.ts';
+import { electionStateOf, readCandidates } from '../candidate-queue.ts';
+import { ElectionKeys } from '../keys.ts';
 import { readCommand } from './command-runs.ts';
 import { CronSchedule, partsOfSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
@@ -14,7 +15,6 @@ import {
 } from './job-record.ts';
 import { numberIn, recordSuffix, wholeJobRecord } from './job-record-format.ts';
 import { isRun, type JobResult, type Result, withDates } from './job-results.ts';
-import { ElectionKeys } from './keys.ts';
 import { nextOfPeriod } from './period-plan.ts';
 
 /** `command`: cron or another program starts it with `lockstep lock --once-within`. */

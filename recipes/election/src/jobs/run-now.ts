@@ -6,8 +6,8 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { WaitDeadline } from '@lockstep/locks/internal';
+import { ElectionKeys } from '../keys.ts';
 import { inspectJob } from './job-status.ts';
-import { ElectionKeys } from './keys.ts';
 import { answerIn, requestsPrefixOf, type StartedRun } from './run-requests.ts';
 
 export interface RunNowOptions {

@@ -1,12 +1,12 @@
 import { type CallOptions, type Client, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { noNewKeys } from '@lockstep/locks/internal';
-import { readCandidates } from './candidate-queue.ts';
+import { readCandidates } from '../candidate-queue.ts';
+import { ElectionKeys } from '../keys.ts';
 import { commandSuffix } from './command-runs.ts';
 import { pauseSuffix } from './job-pause.ts';
 import { recordSuffix } from './job-record-format.ts';
 import { jobExists, statusOf } from './job-status.ts';
-import { ElectionKeys } from './keys.ts';
 
 /**
  * Deletes the record of a job that no program runs any more, with its history and its pause.

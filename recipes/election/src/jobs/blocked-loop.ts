@@ -1,4 +1,4 @@
-import type { Term } from './term.ts';
+import type { Term } from '../term.ts';
 
 /**
  * Calls `onLost` if the term is lost while no timer can run, with about the time of that block.

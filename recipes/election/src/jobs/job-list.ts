@@ -1,8 +1,8 @@
 import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
 import { jobOfKey } from '@lockstep/client/internal';
 import { queueOfEntry } from '@lockstep/locks/internal';
+import { ElectionKeys } from '../keys.ts';
 import { type JobStatus, jobExists, statusOf } from './job-status.ts';
-import { ElectionKeys } from './keys.ts';
 
 /** The number of jobs that are read at the same time. */
 const atOnce = 50;

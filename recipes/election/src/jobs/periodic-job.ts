@@ -11,21 +11,21 @@ import {
   warn,
 } from '@lockstep/client/internal';
 import { Run } from '@lockstep/locks/internal';
+import { candidateRules, Election, type ElectionOptions, runRules } from '../election.ts';
+import { ElectionKeys } from '../keys.ts';
+import type { RunOptions } from '../running.ts';
+import type { Term } from '../term.ts';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
-import { candidateRules, Election, type ElectionOptions, runRules } from './election.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import type { MissedRuns } from './job-plan.ts';
 import { JobReports } from './job-reports.ts';
 import type { ScheduledTask } from './job-run.ts';
 import { type Job, type JobMemory, JobRuns } from './job-runs.ts';
 import { type JobStatus, periodicStatusOf } from './job-status.ts';
-import { ElectionKeys } from './keys.ts';
 import { PeriodPlan } from './period-plan.ts';
 import { type RunNowOptions, runJobNow } from './run-now.ts';
 import type { StartedRun } from './run-requests.ts';
-import type { RunOptions } from './running.ts';
-import type { Term } from './term.ts';
 
 interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
   readonly task: ScheduledTask;

@@ -1,4 +1,4 @@
-import type { Term } from './term.ts';
+import type { Term } from '../term.ts';
 
 export interface JobRun {
   /** Counts the runs of all members, from 1. */
