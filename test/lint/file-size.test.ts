@@ -6,7 +6,7 @@ import { files, root } from './sources.ts';
 
 const bytesMax = 300_000;
 /** This list grows with each release. */
-const surface = { file: 'test/released/surface/surface.txt', bytesMax: 800_000 };
+const surface = { file: 'test/released/surface/surface.txt', bytesMax: 500_000 };
 
 test('no file is large, because each clone keeps it for ever; a test builds what it needs', () => {
   assert.ok(files.includes(surface.file));

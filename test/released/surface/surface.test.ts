@@ -8,7 +8,7 @@ const released = releasedSurface();
 const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));
 
 for (const { name, kinds, list } of subjects) {
-  test(`${name}: this version has everything that version 1.1 has`, async () => {
+  test(`${name}: this version has everything that version 1.2 has`, async () => {
     const present = new Set(await list());
     const missing = released.filter((fact) => kinds.includes(kindOf(fact)) && !present.has(fact));
     assert.ok(missing.length === 0, report(missing));
@@ -21,12 +21,12 @@ test('every line of the released surface is checked', () => {
     released.filter((fact) => !known.has(kindOf(fact))),
     [],
   );
-  assert.ok(released.length > 9_900, `${released.length} lines`);
+  assert.ok(released.length > 10_700, `${released.length} lines`);
 });
 
 function report(missing: readonly string[]): string {
   return [
-    'Programs written for version 1.1 use these. Restore them, and keep old names as aliases.',
+    'Programs written for version 1.2 use these. Restore them, and keep old names as aliases.',
     ...withoutParts(missing).map((fact) => `missing: ${fact}`),
   ].join('\n');
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { commandFacts } from './command.ts';
 import { eventFacts } from './events.ts';
 import { exportFacts } from './exports.ts';
@@ -43,8 +43,20 @@ export const subjects: readonly Subject[] = [
   },
 ];
 
-export const surfaceFile = new URL('surface.txt', import.meta.url);
+/** The members of types are a third of all lines. They have a file of their own, so that no file is large. */
+const files = [
+  { url: new URL('members.txt', import.meta.url), has: isMember },
+  { url: new URL('surface.txt', import.meta.url), has: (fact: string) => !isMember(fact) },
+];
+
+function isMember(fact: string): boolean {
+  return fact.startsWith('member ');
+}
 
 export function releasedSurface(): string[] {
-  return readFileSync(surfaceFile, 'utf8').trimEnd().split('\n');
+  return files.flatMap(({ url }) => readFileSync(url, 'utf8').trimEnd().split('\n'));
+}
+
+export function writeReleasedSurface(facts: readonly string[]): void {
+  for (const { url, has } of files) writeFileSync(url, `${facts.filter(has).join('\n')}\n`);
 }
