@@ -1,4 +1,4 @@
-// Migrate a program from Redlock to Lockstep by changing the two marked lines.
+// The deprecated class Redlock, which imitates node-redlock. Use a Mutex instead: see docs/extras/redlock.md.
 import { Client } from 'lockstep/client';
 import { ExecutionError, Redlock } from 'lockstep/redis'; // was: from 'redlock'
 

@@ -14,7 +14,7 @@ import { lockstep, memoryDirectory, Program, until } from '../support/processes.
 import { startCluster } from '../support/real-cluster.ts';
 import { EtcdWorkload } from './support/etcd-workload.ts';
 
-const page = readFileSync(new URL('../../docs/operate/from-etcd.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/extras/migrate.md', import.meta.url), 'utf8');
 const commands = [...page.matchAll(/^ *(lockstep migrate .*)$/gm)].map(([, line = '']) => line);
 const [cutOver = '', wayBack = ''] = commands;
 

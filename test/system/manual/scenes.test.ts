@@ -171,6 +171,39 @@ describe('the manual', { concurrency: 2 }, () => {
     assert.match(await shell.run(`'${process.execPath}' job.mjs`), /fencing token \d+\n$/);
   });
 
+  scene('takes the same lock before and after the move from Redlock', [], async (shell) => {
+    await shell.serve();
+    await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
+    const programs = codeOf('docs/extras/redlock.md: From `using` to `mutex.run`', 'ts');
+    const start = (code: string, at: number): Running => {
+      writeFileSync(`${shell.folder}/${at}.mjs`, code);
+      return shell.start(`'${process.execPath}' ${at}.mjs`);
+    };
+    const ended = async (program: Running): Promise<string> => {
+      const exit = await program.exit;
+      return `${exit} ${/^(shipped$|\w+Error\b)/m.exec(program.output())?.[0]}`;
+    };
+    const runBoth = () => Promise.all(programs.map(start).map(ended));
+    assert.deepEqual(await runBoth(), ['0 shipped', '0 shipped']);
+    await shell.start('lockstep lock orders:42').said(/\//);
+    assert.deepEqual(await runBoth(), ['1 ExecutionError', '1 DeadlineError']);
+  });
+
+  scene(
+    'lets the user of a subfolder read the types of the document',
+    ['docs/extras/documents.md: Rights on a part of a document'],
+    async (shell, rights) => {
+      await shell.serve();
+      await shell.run(`echo '{"db": {"pin": "1234"}}' | lockstep import - app/ --format json --yes
+        lockstep role add db; lockstep role grant-permission db readwrite app/db/ --prefix
+        lockstep user add ada:secret; lockstep user grant-role ada db
+        ${commandsOf(rights)[0].replace('ROLE', 'db')}
+        lockstep user add root:secret; lockstep auth enable`);
+      const exported = await shell.run('lockstep export app/db/ --user ada:secret');
+      assert.deepEqual(JSON.parse(exported), { pin: '1234' });
+    },
+  );
+
   const security = 'docs/operate/security.md';
   scene(
     'starts a member from a file, frees its quota, and sets a new password of root',
@@ -301,8 +334,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [/^docs\/reboots\/(agent|updates)\.md/, 'needs systemd'],
   [/^docs\/extras\/kubernetes\.md/, 'needs Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
-  [/from-etcd\.md: Move (the keys|back)/, 'migration.test.ts types them'],
-  [/config-files\.md|history\.md|schemas\.md/, 'shows output with times and authors'],
+  [/migrate\.md: Move (the keys|back)/, 'migration.test.ts types them'],
 ];
 
 test('every other block with a command has a scene', () => {
