@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { guardianArgument } from '@lockstep/client/internal/base';
 import { type Command, CommanderError } from 'commander';
+import { validCommands } from './help/verb-lists.ts';
 import { buildProgram } from './program.ts';
 import { withTwoDashes } from './serve/go-flags.ts';
 import {
@@ -122,7 +123,7 @@ function hintFor(text: string, command: Command): string | undefined {
     return 'To choose the address: lockstep serve --listen HOST:PORT';
   const unknown = /unknown command '(.*?)'/.exec(text)?.[1];
   if (unknown !== undefined) {
-    const valid = `valid commands are ${command.commands.map((one) => one.name()).join(', ')}`;
+    const valid = validCommands(command);
     if (command.parent !== null) return valid;
     return equivalents[unknown] ?? (text.includes('Did you mean') ? undefined : valid);
   }

@@ -1,15 +1,18 @@
 /** Defines the global options, and lists the verbs. */
 
-import { type Argument, Command, Option } from 'commander';
+import { Command, Option } from 'commander';
 import { auth } from './auth/auth.ts';
 import { role } from './auth/role.ts';
 import { user } from './auth/user.ts';
 import { certs } from './certificates/certs.ts';
-import { clusterVerbs } from './cluster/cluster.ts';
+import { checkVerbs, clusterVerbs } from './cluster/cluster.ts';
 import { migrate } from './cluster/migrate.ts';
 import { configurationVerbs } from './configuration/configuration.ts';
+import { elect } from './elections/elect.ts';
 import { files } from './files/files.ts';
 import { helpVerbs } from './help/help.ts';
+import { helpLayout } from './help/layout.ts';
+import { jobs } from './jobs/jobs.ts';
 import { keyVerbs } from './keys/keys.ts';
 import { lease } from './leases/lease.ts';
 import { lockVerbs } from './locks/locks.ts';
@@ -35,13 +38,14 @@ export const version = '1.2.0';
 const defaultEndpoint = '127.0.0.1:2379';
 
 const verbs = {
-  'Run members:': serveVerbs,
-  'Read, write and watch keys:': [...keyVerbs, ...configurationVerbs, files],
-  'Manage leases:': [lease],
-  'Locks and elections:': lockVerbs,
   'Reboot a fleet:': [reboot],
-  'Manage the cluster:': [...clusterVerbs, snapshot, migrate, certs],
-  'Manage users and roles:': [role, user, auth],
+  'Locks:': lockVerbs,
+  'Elections and jobs:': [elect, jobs],
+  'Settings and watches:': [...keyVerbs, ...configurationVerbs, files],
+  'Leases:': [lease],
+  'Run the store:': [...serveVerbs, ...checkVerbs],
+  'Maintain the store:': [...clusterVerbs, snapshot, migrate, certs],
+  'Users and roles:': [role, user, auth],
   'Help and completion:': helpVerbs,
 };
 
@@ -70,14 +74,7 @@ export function buildProgram(io: Io, args?: readonly string[]): Program {
   program
     .description('Coordination for fleets and Node services: a replicated store with watches.')
     .usage('<command> [options]')
-    .configureHelp({
-      showGlobalOptions: true,
-      subcommandTerm: (one) =>
-        [one.name(), ...one.registeredArguments.map(placeholderOf)].join(' '),
-      optionDescription: descriptionOf,
-      visibleGlobalOptions: (of) =>
-        globalOptions(program).filter(({ long }) => !of.options.some((own) => own.long === long)),
-    })
+    .configureHelp(helpLayout)
     .version(version, '-V, --version', 'print the version')
     .helpOption('-h, --help', 'print this help')
     .helpCommand(false)
@@ -114,37 +111,11 @@ const firstSteps = `
 # start a member; run the other commands in another shell
 lockstep serve
 lockstep put hello world
-lockstep get hello
-# watch all keys with a prefix
-lockstep watch config/ --prefix
-# a local cluster of three members
-lockstep dev`;
+lockstep get hello`;
 
 const furtherHelp = `
-LOCKSTEP_ENDPOINTS sets the endpoints; "lockstep help environment" lists all variables.
-Exit codes: 0 success, 1 invalid or rejected request, 2 no response, 3 unknown
-outcome; see "lockstep help exit-codes".
-Put "--" before a key or value that begins with "-": lockstep put -- -key -value`;
-
-function globalOptions(program: Command): Option[] {
-  return program.options.filter(({ long, hidden }) => long !== '--version' && !hidden);
-}
-
-function placeholderOf(argument: Argument): string {
-  const name = argument.name() + (argument.variadic ? '...' : '');
-  return argument.required ? `<${name}>` : `[${name}]`;
-}
-
-/** Returns the description of an option with its choices and its default; boolean defaults are omitted. */
-function descriptionOf(option: Option): string {
-  const { argChoices = [] } = option;
-  const isNamed = (choice: string): boolean =>
-    new RegExp(`\\b${choice}\\b`).test(option.description);
-  const extra = argChoices.every(isNamed) ? [] : [argChoices.join(', ')];
-  const { defaultValue } = option;
-  if (typeof defaultValue === 'string') extra.push(`default ${defaultValue}`);
-  return extra.length === 0 ? option.description : `${option.description} (${extra.join('; ')})`;
-}
+"lockstep help commands" lists all commands. Each has its own help, such as "lockstep put --help".
+For scripts, see "lockstep help environment" and "lockstep help exit-codes".`;
 
 interface GivenEndpoints {
   readonly given: string;

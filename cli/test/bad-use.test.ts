@@ -440,8 +440,11 @@ const invalidArguments: Readonly<Record<string, readonly BadUse[]>> = {
     ['bash zsh', 'completion takes at most 1 argument; got 2'],
   ],
   help: [
-    ['foo', /no help for "foo"; valid topics are serve, .*exit-codes, environment/],
-    ['lease foo', /no help for "lease foo"; valid topics are grant, keep-alive/],
+    [
+      'foo',
+      /no help for "foo"; valid topics are commands, exit-codes, environment, and each command/,
+    ],
+    ['lease foo', /no help for "lease foo"; valid commands are grant, keep-alive/],
     ['put x', 'no help for "put x"; put has no subcommands'],
   ],
 };
@@ -451,7 +454,13 @@ const unknownCommands: readonly BadUse[] = [
   ['serve --port 3000', /lockstep serve --listen HOST:PORT/],
   ['pt a', /unknown command 'pt'\n\(Did you mean put\?\)/],
   ['ls', /unknown command 'ls'\n {2}To list all keys: lockstep get '' --prefix --keys-only/],
-  ['mutex x', /unknown command 'mutex'\n {2}valid commands are serve, dev, put, get/],
+  // The first help does not show these two.
+  ['snapshto', /unknown command 'snapshto'\n\(Did you mean snapshot\?\)/],
+  ['migrat', /unknown command 'migrat'\n\(Did you mean migrate\?\)/],
+  [
+    'mutex x',
+    /unknown command 'mutex'\n {2}common commands are reboot, lock, .*, status\n {2}"lockstep help commands" lists all/,
+  ],
   ['--endpoint x', /unknown option '--endpoint'\n\(Did you mean --endpoints\?\)/],
   ['get --timeout', "option '--timeout <duration>' argument missing"],
 ];

@@ -76,6 +76,7 @@ test('the bash script completes commands, options, option values, files and prog
       ['bash', 'zsh', 'fish'],
     ],
     [['lockstep', 'help', 'exit'], ['exit-codes']],
+    [['lockstep', 'help', 'comm'], ['commands']],
     [['lockstep', 'serve', '--config', '/etc/passw'], ['/etc/passwd']],
     [['lockstep', 'put', '--', '--'], []],
   ];
@@ -86,6 +87,22 @@ test('the bash script completes commands, options, option values, files and prog
   }
   const [commands = []] = await completed([['lockstep', 'watch', 'a', '--', 'ech']]);
   assert.ok(commands.includes('echo'));
+});
+
+test('the bash script offers every verb and flag at its place, also those that the first help omits', async () => {
+  const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
+  const commands = all(buildProgram(processIo).command);
+  const after = (word: string): Promise<string[][]> =>
+    completed(commands.map((command) => ['lockstep', ...pathOf(command), word]));
+  const [words, flags] = [await after(''), await after('--')];
+  const missing = commands.flatMap((command, at) => {
+    const offered = [...(words[at] ?? []), ...(flags[at] ?? [])];
+    const options = command.options.filter(({ hidden }) => !hidden).map(({ long = '' }) => long);
+    return [...command.commands.map((verb) => verb.name()), ...options, '--endpoints']
+      .filter((word) => !offered.includes(word))
+      .map((word) => [...pathOf(command), word].join(' '));
+  });
+  assert.deepEqual(missing, []);
 });
 
 test('the completion scripts contain all commands and options', async () => {

@@ -29,22 +29,110 @@ test('help COMMAND prints the same as COMMAND --help', async () => {
   }
 });
 
-test('help groups commands by task, and the help of each command lists the global options', async () => {
-  const whole = await help();
+const below = (command: Command): Command[] =>
+  command.commands.flatMap((one) => [one, ...below(one)]);
+const program = buildProgram(processIo).command;
+const nameOf = (command: Command): string => pathOf(command).join(' ');
+const extrasHeading = 'Extras, which keep working but get no new features:';
+
+/** Returns each heading of a help, with the verbs or flags in its rows. */
+function sectionsOf(text: string): [heading: string, names: string[]][] {
+  const name = /^ {2}(?:-\w, )?([a-z-]+(?: [a-z-]+)*)(?: [<[]| {2})/gm;
+  return [...text.matchAll(/^(\S.*:)\n((?: {2}.*\n)+)/gm)]
+    .filter(([, heading]) => heading !== 'Examples:')
+    .map(([, heading = '', rows = '']) => [
+      heading,
+      [...rows.matchAll(name)].map(([, one = '']) => one),
+    ]);
+}
+
+test('the first help has the four uses and the global options, in 45 lines', async () => {
+  const text = await help();
+  assert.ok(text.trimEnd().split('\n').length <= 45, text);
+  assert.deepEqual(sectionsOf(text), [
+    ['Reboot a fleet:', ['reboot']],
+    ['Locks:', ['lock']],
+    ['Elections and jobs:', ['elect', 'jobs']],
+    ['Settings and watches:', ['put', 'get', 'del', 'watch']],
+    ['Run the store:', ['serve', 'dev', 'status']],
+    [
+      'Global options:',
+      '--version --endpoints --cacert --cert --key --timeout --user --token --output'.split(' '),
+    ],
+  ]);
   for (const part of [
-    /^Read, write and watch keys:\n {2}put <key> \[value\] +write a key$/m,
-    /^Manage the cluster:\n {2}endpoint /m,
+    /^ {2}put <key> \[value\] +write a key$/m,
+    /^ {2}--timeout <duration> .* \(default 5s\)$/m,
     /^Examples:\n {2}# start a member; .*\n {2}lockstep serve\n {2}lockstep put hello world$/m,
-    /LOCKSTEP_ENDPOINTS sets the endpoints/,
+    /LOCKSTEP_ENDPOINTS/,
+    /"lockstep help commands"/,
+    /"lockstep help environment"/,
     /"lockstep help exit-codes"/,
   ]) {
-    assert.match(whole, part);
+    assert.match(text, part);
   }
-  const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
-  for (const command of all(buildProgram(processIo).command).slice(1)) {
-    const text = await help(...pathOf(command));
-    assert.match(text, /^ {2}--timeout <duration> .* \(default 5s\)$/m, command.name());
-    assert.ok(Math.max(...text.split('\n').map((line) => line.length)) <= 100, command.name());
+});
+
+test('help commands lists every verb once, and the extras last', async () => {
+  const sections = sectionsOf(await help('commands'));
+  const verbs = below(program).filter(({ commands }) => commands.length === 0);
+  assert.deepEqual(sections.flatMap(([, names]) => names).sort(), verbs.map(nameOf).sort());
+  assert.deepEqual(sections.at(-1), [
+    extrasHeading,
+    [
+      ...['reboot agent-role', 'reboot fleetlock lock', 'reboot fleetlock unlock', 'reboot import'],
+      ...['copy', 'rename', 'files', 'migrate'],
+    ],
+  ]);
+});
+
+test('the help of reboot begins with the verbs of the first week, and ends with the extras', async () => {
+  const sections = sectionsOf(await help('reboot'));
+  assert.deepEqual(
+    [sections[0], sections.at(-1)],
+    [
+      ['Start with these:', ['init', 'join', 'status', 'pause', 'resume', 'now']],
+      [extrasHeading, ['agent-role', 'fleetlock', 'import']],
+    ],
+  );
+});
+
+test('the help of serve begins with eight flags, and has the others in small groups', async () => {
+  const [first, ...others] = sectionsOf(await help('serve'));
+  assert.deepEqual(first?.[1], [
+    ...['--name', '--data-dir', '--listen', '--peer-listen', '--initial-cluster', '--join'],
+    ...['--config', '--check', '--help'],
+  ]);
+  for (const [heading, flags] of others) assert.ok(flags.length <= 10, heading);
+});
+
+test('the help of each command has a row for each of its own verbs and flags, and for no other', async () => {
+  for (const command of below(program)) {
+    const own = [
+      ...command.commands.map((verb) => verb.name()),
+      ...command.options.filter(({ hidden }) => !hidden).map(({ long }) => long),
+    ];
+    const rows = sectionsOf(await help(...pathOf(command)))
+      .filter(([heading]) => heading !== 'Arguments:' && /^[^.]{1,60}$/.test(heading))
+      .flatMap(([, names]) => names)
+      .filter((name) => name !== '--help' && name !== 'help');
+    assert.deepEqual(rows.sort(), own.sort(), nameOf(command));
+  }
+});
+
+test('the help of each command that connects names the global options in one line', async () => {
+  const line = /^Global options, such as --endpoints, .* see "lockstep --help"\.$/m;
+  const without: string[] = [];
+  for (const command of below(program)) {
+    if (!line.test(await help(...pathOf(command)))) without.push(nameOf(command));
+  }
+  assert.deepEqual(without, ['serve', 'dev', 'completion', 'help']);
+});
+
+test('no help is wider than 100 columns', async () => {
+  for (const words of [[], ['commands'], ...below(program).map(pathOf)]) {
+    const lines = (await help(...words)).split('\n');
+    assert.ok(Math.max(...lines.map((line) => line.length)) <= 100, words.join(' '));
   }
 });
 

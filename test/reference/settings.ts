@@ -46,8 +46,8 @@ export function settingsPage(): string {
 
 function rowOf(key: SettingKey): string[] {
   const name = settingName(key);
-  const [, description = ''] =
-    serveFlags.find(([flag]) => flag.split(' ')[0] === `--${name}`) ?? [];
+  const [, row] = Object.entries(serveFlags).find(([flag]) => flag.startsWith(`--${name} `)) ?? [];
+  const description = row?.help ?? '';
   const [, meaning = description, usual = ''] = /^(.*) \(([^()]*)\)$/.exec(description) ?? [];
   return [
     code(`--${name}`),

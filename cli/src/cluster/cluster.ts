@@ -4,15 +4,18 @@ import { healthVerb } from './health.ts';
 import { findMember, member, memberTitle } from './member.ts';
 import { statusVerb } from './status.ts';
 
-export const clusterVerbs = [
+export const checkVerbs = [
+  statusVerb('status', 'first'),
+  healthVerb('health'),
   group({
     name: 'endpoint',
     summary: 'check the endpoints: status, health',
     description: 'Checks each endpoint in --endpoints.',
     verbs: [statusVerb('endpoint status'), healthVerb('endpoint health')],
   }),
-  statusVerb('status'),
-  healthVerb('health'),
+];
+
+export const clusterVerbs = [
   member,
   verb({
     usage: 'move-leader <member>',

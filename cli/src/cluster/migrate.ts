@@ -31,6 +31,7 @@ type MigrateOptions = OptionsOf<typeof migrateOptions>;
 export const migrate = verb({
   usage: 'migrate',
   summary: 'copy keys from or to a running etcd cluster',
+  place: 'extras',
   description:
     'Copies all keys with a prefix, and their leases, from a running etcd cluster to this ' +
     'cluster (see --endpoints) or back, and then copies changes. When no client writes to ' +

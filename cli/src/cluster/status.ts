@@ -4,6 +4,7 @@ import {
   type Context,
   counted,
   describeFailure,
+  type Place,
   type Verb,
   verb,
   warn,
@@ -16,10 +17,11 @@ interface Row {
 }
 
 /** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
-export function statusVerb(path: string): Verb {
+export function statusVerb(path: string, place: Place = 'heading'): Verb {
   return verb({
     usage: 'status',
     summary: 'print the status of each endpoint',
+    place,
     description:
       'Prints the status of the member at each endpoint: role, revision, number of keys ...',
     options: { '--cluster': 'check every member of the cluster' },

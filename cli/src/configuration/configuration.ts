@@ -22,6 +22,7 @@ export const configurationVerbs = [
   verb({
     usage: 'copy <from> <to>',
     summary: 'copy keys to another prefix',
+    place: 'extras',
     description:
       'Shows how the keys with the prefix TO differ from those with the prefix FROM, and ' +
       'writes the differences after a confirmation.',
@@ -42,6 +43,7 @@ lockstep copy staging/ production/ --yes`,
   verb({
     usage: 'rename <from> <to>',
     summary: 'rename a key, or the prefix of keys',
+    place: 'extras',
     description:
       'Shows the keys with the prefix FROM and their new names with the prefix TO, and renames ' +
       'them after a confirmation.',

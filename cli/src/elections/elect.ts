@@ -6,6 +6,7 @@ export const elect = verb({
   usage: 'elect <name> [value] [command...]',
   shownUsage: '[options] <name> <value> [-- command...]',
   summary: 'run a command while elected as leader, or print the leader',
+  place: 'first',
   description:
     'Campaigns in an election, and runs a command when elected. Other clients can read ' +
     'VALUE, for example an address. Without a command, prints the key of the term and leads ' +

@@ -6,6 +6,7 @@ export const files = verb({
   usage: 'files <prefix> <path> [command...]',
   shownUsage: '[options] <prefix> <path> [-- command...]',
   summary: 'keep files equal to the keys with a prefix',
+  place: 'extras',
   description:
     'Writes the value of each key with a prefix to a file in the directory PATH, and follows ' +
     'changes until Ctrl-C. With --format, writes all keys to the single file PATH. With a ' +

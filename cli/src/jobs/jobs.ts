@@ -15,6 +15,7 @@ export const jobs = verb({
   usage: 'jobs [prefix] [name]',
   shownUsage: '[options] [prefix | run NAME | pause NAME | resume NAME | remove NAME]',
   summary: 'print, check, run, pause and remove scheduled jobs',
+  place: 'first',
   description:
     'Prints the jobs of Node services (PeriodicJob) and of cron (lock --once-within): the next ' +
     'run, the last run with its result, and the leader, which runs the job. With PREFIX, only ' +

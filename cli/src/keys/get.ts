@@ -20,6 +20,7 @@ import { printEvents } from './watch.ts';
 export const get = verb({
   usage: 'get <key> [range_end]',
   summary: 'read keys',
+  place: 'first',
   description:
     'Reads a key, or the range [key, range_end). Prints each key and its value on two lines.',
   options: {

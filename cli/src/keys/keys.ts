@@ -10,6 +10,7 @@ export const keyVerbs = [
   verb({
     usage: 'put <key> [value]',
     summary: 'write a key',
+    place: 'first',
     description: 'Writes a key. Without VALUE, reads the value from standard input.',
     options: putOptions,
     examples: `
@@ -36,6 +37,7 @@ lockstep put workers/a busy --lease 1`,
   verb({
     usage: 'del <key> [range_end]',
     summary: 'delete keys',
+    place: 'first',
     description:
       'Deletes a key, or the range [key, range_end), and prints the number of deleted keys.',
     options: delOptions,

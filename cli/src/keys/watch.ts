@@ -36,6 +36,7 @@ export const watch = verb({
   usage: 'watch <key> [range_end] [command...]',
   shownUsage: '[options] <key> [range_end] [-- command...]',
   summary: 'print changes of keys, or run a command for each change',
+  place: 'first',
   description:
     'Prints changes of a key, or of the range [key, range_end), until Ctrl-C. With a ' +
     'command, runs it for each event, one at a time.',

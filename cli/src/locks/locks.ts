@@ -1,5 +1,3 @@
-import { elect } from '../elections/elect.ts';
-import { jobs } from '../jobs/jobs.ts';
 import { durationMs, operandsOf, typedLine, UsageError, verb, warn } from '../shell/index.ts';
 import {
   type AcquireRequest,
@@ -17,6 +15,7 @@ const lock = verb({
   usage: 'lock <name> [command...]',
   shownUsage: '[options] <name> [-- command...]',
   summary: 'run a command under a lock, or hold a lock until Ctrl-C',
+  place: 'first',
   description:
     'Acquires a lock and runs a command under it. The queue is the same for all hosts: first ' +
     'come, first served. Without a command, prints the key of the lock and holds it until ' +
@@ -91,7 +90,7 @@ lockstep lock nightly`,
   },
 });
 
-export const lockVerbs = [lock, unlock, semaphore, elect, inspect, jobs];
+export const lockVerbs = [lock, unlock, semaphore, inspect];
 
 /** Parses `--once-within`. @throws UsageError if it is invalid or there is no command. */
 function startLimit(

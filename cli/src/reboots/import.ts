@@ -3,6 +3,7 @@ import { repeated, verb } from '../shell/index.ts';
 export const importVerb = verb({
   usage: 'import <from> <file>',
   summary: 'import the groups and slots of locksmith or airlock',
+  place: 'extras',
   description:
     'Prints the groups and slot holders that another coordinator has stored in etcd. With ' +
     '--apply, declares the groups, and lets holders keep their slots until they report ' +

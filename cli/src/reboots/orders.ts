@@ -38,6 +38,7 @@ export const orderVerbs = [
   verb({
     usage: 'pause',
     summary: 'stop reboots of a host, a group, a version or the fleet',
+    place: 'first',
     description:
       'Stops grants of slots to a host, a group, all hosts that would reboot into an OS ' +
       'version, or the whole fleet, until "resume". Hosts that hold a slot and have not gone ' +
@@ -71,6 +72,7 @@ lockstep reboot pause --all`,
   verb({
     usage: 'resume',
     summary: 'end a pause, a stop or the quarantine of a host',
+    place: 'first',
     description:
       'For a group or the fleet, ends the pause if there is one, and otherwise closes the breakers ' +
       'and resets their failure counts. For an OS version, ends its pause and its stop; nothing else ' +
@@ -98,6 +100,7 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
   verb({
     usage: 'now [host]',
     summary: 'reboot a host before all others, or each host of a group once',
+    place: 'first',
     description:
       'Reboots a host before all others of its group, even if no reboot is needed. Limits, ' +
       'windows, pauses and checks still apply. Only a host whose checks are red when you give ' +

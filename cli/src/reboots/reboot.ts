@@ -13,6 +13,7 @@ import { statusVerbs } from './status/status.ts';
 export const reboot = group({
   name: 'reboot',
   summary: 'reboot the hosts of a fleet, a few at a time',
+  place: 'first',
   description:
     'Reboots the hosts of a fleet for OS updates, within limits and time windows, and only ' +
     'while rebooted hosts become healthy again. An agent on each host requests a slot, and ' +

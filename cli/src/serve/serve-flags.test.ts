@@ -4,6 +4,6 @@ import { settingKeys, settingName } from '@lockstep/server/config';
 import { serveFlags } from './serve-flags.ts';
 
 test('serve has exactly one flag for each setting of a member', () => {
-  const flags = serveFlags.map(([flag]) => flag.replace(/^--| .*$/g, ''));
+  const flags = Object.keys(serveFlags).map((flag) => flag.replace(/^--| .*$/g, ''));
   assert.deepEqual(flags.sort(), settingKeys.map(settingName).sort());
 });

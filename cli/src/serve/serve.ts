@@ -10,10 +10,12 @@ export const serveVerbs = [
   verb({
     usage: 'serve',
     summary: 'run a member or a gateway',
+    connects: false,
+    place: 'first',
     description:
       'Runs a member until Ctrl-C, or with --upstream a gateway to an existing etcd cluster.',
     options: {
-      ...Object.fromEntries(serveFlags),
+      ...serveFlags,
       ...Object.fromEntries(etcdFlagWords().map((flag) => [flag, etcdOption])),
       '--config <file>': 'YAML file with settings, named like these flags',
       '--check': 'check the settings, files and certificates, and exit',
@@ -41,6 +43,8 @@ lockstep serve --check --upstream http://etcd-1:2379,http://etcd-2:2379`,
   verb({
     usage: 'dev',
     summary: 'run a local cluster for development',
+    connects: false,
+    place: 'first',
     description:
       'Runs each member of a local cluster in its own process until Ctrl-C. Restarts members ' +
       'that you kill.',

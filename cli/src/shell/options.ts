@@ -11,8 +11,20 @@ export interface OptionRow {
   readonly default?: string | readonly string[];
   readonly required?: true;
   readonly hidden?: true;
+  /** The heading in the help, if it is not "Options:". */
+  readonly heading?: string;
   /** Joins a value with those before it, as `repeated` does. Without it, the last value counts. */
   collect?(value: string, before: unknown): unknown;
+}
+
+/** Returns the rows of options that the help lists under a heading. */
+export function underHeading(
+  heading: string,
+  options: Readonly<Record<string, string>>,
+): Record<string, OptionRow> {
+  return Object.fromEntries(
+    Object.entries(options).map(([flags, help]) => [flags, { help, heading }]),
+  );
 }
 
 export function addOptions(command: Command, table: OptionTable): Command {
@@ -23,6 +35,7 @@ export function addOptions(command: Command, table: OptionTable): Command {
     if (row.collect !== undefined) option.argParser(row.collect);
     if (row.required) option.makeOptionMandatory();
     if (row.hidden) option.hideHelp();
+    if (row.heading !== undefined) option.helpGroup(row.heading);
     command.addOption(option);
   }
   return command;

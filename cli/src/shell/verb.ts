@@ -16,6 +16,12 @@ import {
   type TextOf,
 } from './options.ts';
 
+/**
+ * Where the help lists a verb: among the few that a newcomer sees first, under its heading only, or among the frozen
+ * extras.
+ */
+export type Place = 'first' | 'heading' | 'extras';
+
 interface Declaration<Usage extends string, OperandRows, Options, Request> {
   /** The name and the operands, such as `get <key> [range_end]`. */
   readonly usage: Usage;
@@ -23,6 +29,9 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   readonly shownUsage?: string;
   readonly alias?: string;
   readonly summary: string;
+  readonly place?: Place;
+  /** False if the global options have no use for the verb. Its help then does not name them. */
+  readonly connects?: false;
   readonly description: string;
   readonly operands?: OperandRows;
   readonly options?: Options;
@@ -75,6 +84,15 @@ export interface Shell {
 /** Adds a verb, or a group of verbs, to a command. */
 export type Verb = (parent: Command, shell: Shell) => void;
 
+const places = new WeakMap<Command, Place | undefined>();
+
+export function placeOf(command: Command): Place {
+  return places.get(command) ?? 'heading';
+}
+
+export const globalOptionsHelp = `
+Global options, such as --endpoints, --cacert, --user and --output: see "lockstep --help".`;
+
 export function verb<
   const Usage extends string,
   const OperandRows extends OperandTable = Record<never, never>,
@@ -85,11 +103,13 @@ export function verb<
     declaration;
   return (parent, shell) => {
     const command = parent.command(usage).summary(summary).description(description);
+    places.set(command, declaration.place);
     if (shownUsage !== undefined) command.usage(shownUsage);
     if (alias !== undefined) command.alias(alias);
     if (!shell.needs(command)) return;
     describeOperands(command, declaration.operands ?? {});
     addOptions(command, declaration.options ?? {});
+    if (declaration.connects !== false) command.addHelpText('after', globalOptionsHelp);
     if (help !== undefined) command.addHelpText('after', help);
     withExamples(command, examples).action(async () => {
       const context = shell.context();
@@ -142,6 +162,7 @@ export function withExamples(command: Command, examples: string): Command {
 interface Group {
   readonly name: string;
   readonly summary: string;
+  readonly place?: Place;
   readonly description: string;
   /** Whether commander adds its verb `help` to the group. */
   readonly hasHelpVerb?: true;
@@ -151,9 +172,11 @@ interface Group {
 /** A list, or a list for each heading in the help. */
 type Verbs = Verb[] | Readonly<Record<string, readonly Verb[]>>;
 
-export function group({ name, summary, description, hasHelpVerb, verbs }: Group): Verb {
+export function group({ name, summary, place, description, hasHelpVerb, verbs }: Group): Verb {
   return (parent, shell) => {
     const command = parent.command(name).summary(summary).description(description);
+    places.set(command, place);
+    command.addHelpText('after', globalOptionsHelp);
     if (!hasHelpVerb) command.helpCommand(false);
     if (shell.needs(command)) addVerbs(command, verbs, shell);
   };

@@ -5,7 +5,10 @@ export type BadUse = readonly [line: string, says: string | RegExp];
 export const rebootBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   reboot: [
     ['', /^Usage: lockstep reboot [\s\S]*decommission <host> +remove a host/],
-    ['web-1', /unknown command 'web-1'\n {2}valid commands are init, join, groups, fleet/],
+    [
+      'web-1',
+      /unknown command 'web-1'\n {2}common commands are init, join, status, pause, resume, now\n {2}"lockstep help commands" lists all/,
+    ],
   ],
   'reboot status': [
     ['a b', 'status takes at most 1 argument; got 2'],

@@ -1,5 +1,6 @@
 import type { Argument, Command, Option } from 'commander';
 import { pathOf } from '../../shell/index.ts';
+import { topics } from '../topics.ts';
 
 export type Values =
   | { readonly kind: 'choices'; readonly choices: readonly string[] }
@@ -65,7 +66,7 @@ function helpOf(command: Command): Option[] {
 
 function topicsOf(help: Command): string[] {
   const commands = help.parent?.commands.map((one) => one.name()) ?? [];
-  return [...commands, 'exit-codes', 'environment'];
+  return [...commands, ...Object.keys(topics)];
 }
 
 function operandOf(command: Command): Values {

@@ -4,6 +4,7 @@ import { printableText, shellWord, verb, withClient } from '../../shell/index.ts
 export const agentRole = verb({
   usage: 'agent-role <host>',
   summary: 'create the role for the agent of one host',
+  place: 'extras',
   description:
     'Creates a role that suffices for the agent of one host, and cannot write the records of ' +
     'other hosts, or repairs it. Such an agent needs --no-coordinate: "lockstep reboot ' +

@@ -18,6 +18,7 @@ const holderOptions = {
 export const fleetlock = group({
   name: 'fleetlock',
   summary: 'hold a slot during a job',
+  place: 'extras',
   description: 'Holds a slot of any FleetLock server during a job, as a host does during a reboot.',
   verbs: [
     verb({

@@ -5,6 +5,7 @@ export const setUpVerbs = [
   verb({
     usage: 'init',
     summary: 'set up a fleet, and print the command that adds a host',
+    place: 'first',
     description:
       'Runs a member of the store on this host, with TLS and users. Declares a group whose hosts ' +
       'reboot one at a time, and whose first host tries each update for an hour. With --endpoints, ' +
@@ -32,6 +33,7 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
     usage: 'join <token> [options...]',
     shownUsage: '<token> [options] [-- OPTIONS OF THE AGENT]',
     summary: 'add this host to the fleet',
+    place: 'first',
     description:
       "Writes the agent's settings, enables its service, and waits until the host is up. If " +
       'the host does not come up, restores the earlier settings. Can be repeated, and needs root. ' +

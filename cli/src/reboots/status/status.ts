@@ -5,6 +5,7 @@ export const statusVerbs = [
   verb({
     usage: 'status [host]',
     summary: 'print the hosts of each group, and what blocks them',
+    place: 'first',
     description:
       'Prints the slots and the windows of each group, what blocks the group, and its hosts: ' +
       'those that hold a slot, wait, are down, or need no reboot. Names the command that helps ' +

@@ -1,0 +1,59 @@
+/** Changes commander's layout of the help. */
+
+import { type Argument, type Command, Help, type HelpConfiguration, type Option } from 'commander';
+import { firstSections, groupSections } from './verb-lists.ts';
+
+export const helpLayout: HelpConfiguration = {
+  optionDescription: descriptionOf,
+  formatHelp: (command, help) =>
+    command.commands.length === 0
+      ? Help.prototype.formatHelp.call(help, command, help)
+      : listOfVerbs(command, help),
+};
+
+type Row = readonly [term: string, description: string];
+
+/** Returns the help of `lockstep` or of a group of verbs. It begins with the verbs, not with the options. */
+function listOfVerbs(command: Command, help: Help): string {
+  const sections =
+    command.parent === null ? firstSections(command) : groupSections(help.visibleCommands(command));
+  const verbRow = (verb: Command): Row => [termOf(verb), help.subcommandDescription(verb)];
+  const verbWidth = widthOf([...sections.values()].flat().map(verbRow));
+  const options = command.options
+    .filter(({ hidden }) => !hidden)
+    .map((option): Row => [option.flags, descriptionOf(option)]);
+  const list = (heading: string, rows: readonly Row[], width: number): string[] => {
+    const items = rows.map(([term, text]) => help.formatItem(term, width, text, help));
+    return help.formatItemList(heading, items, help);
+  };
+  return [
+    `Usage: ${help.commandUsage(command)}\n`,
+    `${help.boxWrap(command.description(), help.helpWidth ?? 80)}\n`,
+    ...[...sections].flatMap(([heading, verbs]) => list(heading, verbs.map(verbRow), verbWidth)),
+    ...list('Global options:', options, widthOf(options)),
+  ].join('\n');
+}
+
+function widthOf(rows: readonly Row[]): number {
+  return Math.max(...rows.map(([term]) => term.length));
+}
+
+function termOf(verb: Command): string {
+  return [verb.name(), ...verb.registeredArguments.map(placeholderOf)].join(' ');
+}
+
+function placeholderOf(argument: Argument): string {
+  const name = argument.name() + (argument.variadic ? '...' : '');
+  return argument.required ? `<${name}>` : `[${name}]`;
+}
+
+/** Returns the description of an option with its choices and its default; boolean defaults are omitted. */
+function descriptionOf(option: Option): string {
+  const { argChoices = [] } = option;
+  const isNamed = (choice: string): boolean =>
+    new RegExp(`\\b${choice}\\b`).test(option.description);
+  const extra = argChoices.every(isNamed) ? [] : [argChoices.join(', ')];
+  const { defaultValue } = option;
+  if (typeof defaultValue === 'string') extra.push(`default ${defaultValue}`);
+  return extra.length === 0 ? option.description : `${option.description} (${extra.join('; ')})`;
+}
