@@ -48,11 +48,8 @@ export {
   type MemberConfig,
   type Settings,
 } from './config/config.ts';
-
-export { type CheckedMember, checkGateway, checkMember } from './start/check.ts';
-export { type RunningGateway, runGateway } from './start/gateway.ts';
+export * from './start/inner-names.ts';
 export type { Logger } from './start/log.ts';
-export { heapBytesMax } from './start/memory.ts';
 
 /** The settings of `lockstep serve` in camelCase, and the log. */
 export interface StartOptions extends Settings {
@@ -104,7 +101,10 @@ export async function startMember(options: StartOptions = {}): Promise<RunningMe
   return runMember(config, target);
 }
 
-/** Like {@link startMember}, but with a resolved configuration. Logs to standard output by default. */
+/**
+ * Like {@link startMember}, but with a resolved configuration. Logs to standard output by default.
+ * @deprecated Not meant for applications.
+ */
 export async function runMember(
   config: MemberConfig,
   log: Log = openLog(config),

@@ -30,3 +30,13 @@ test('the reference of the libraries has comments and members, but no old or inn
   assert.match(text, /readonly maxMs\?/, 'an option of a type that is not exported');
   assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|claimsOf|#private|@deprecated/);
 });
+
+test('the reference lists inner names apart, by name only', () => {
+  const inner = pages.get('libraries/inner-names.md') ?? '';
+  const reboots = pages.get('libraries/reboot-coordinator.md') ?? '';
+  for (const name of ['checkedClient', 'checkedName', 'voterFault', 'hostLines', 'runMember'])
+    assert.ok(inner.includes(`\`${name}\``), name);
+  assert.doesNotMatch(inner, /```|`(Mutex|Operator|LinuxHost|Redlock)`/);
+  assert.match(reboots, /^### Operator$/m);
+  assert.doesNotMatch(reboots, /voterFault|summerTimeWarning/);
+});

@@ -2,10 +2,15 @@
 import { type Node, SyntaxKind } from 'typescript/unstable/ast';
 import { type Checker, SymbolFlags } from 'typescript/unstable/sync';
 import {
+  commentOf,
   type DeclaredExport,
+  type EntryPoints,
+  isInnerName,
+  nodesOf,
   originalOf,
   readDeclarations,
 } from '../released/surface/declarations.ts';
+import { publicEntries } from '../released/surface/packages.ts';
 import { code, page, table } from './markdown.ts';
 
 /** The entry points for applications, and what they are for. */
@@ -16,14 +21,16 @@ const libraries = {
   rendezvous: 'groups and barriers',
   redis: 'a replacement for Redlock, fencing, and a mirror of keys',
   'reboot-coordinator': 'the coordinator and the agent of reboots',
+  'reboot-coordinator/node': 'the Linux host of an agent, and webhooks',
   server: 'a member within your process',
   'server/backup': 'restoring a snapshot, and recovering a member',
   'server/testing': 'a cluster in virtual time, for your tests',
 };
 
 const hiddenTag = /@(deprecated|internal)\b/;
+const innerNamesFile = 'libraries/inner-names.md';
 
-/** Returns an index, and a page for each library, by file name. */
+/** Returns an index, a page for each library, and a page with the inner names, by file name. */
 export function libraryPages(): [string, string][] {
   const names = Object.keys(libraries);
   const fileOf = (name: string): string => `libraries/${name.replace('/', '-')}.md`;
@@ -33,23 +40,40 @@ export function libraryPages(): [string, string][] {
   ]);
   const index = page(
     '# Libraries',
-    'These pages are generated from the types and comments that your editor shows. They leave out old names, which keep working.',
+    `These pages are generated from the types and comments that your editor shows. They leave out old names and [inner names](${innerNamesFile}), which keep working.`,
     table(['import from', 'for'], rows),
+    `${code('lockstep/client/protocol')} has the types of the [protocol](protocol.md), for authors of other clients.`,
   );
-  return readDeclarations(
-    names.map((name) => `@lockstep/${name}`),
-    (found, checker) => [
+  return readDeclarations(publicEntries(), (found, checker) => {
+    const exportsOf = (name: string): readonly DeclaredExport[] => {
+      const exports = found.get(`@lockstep/${name}`);
+      if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
+      return exports;
+    };
+    const all = names.flatMap(exportsOf);
+    return [
       ['libraries.md', index],
       ...names.map((name): [string, string] => {
-        const exports = found.get(`@lockstep/${name}`);
-        if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
-        const all = [...found.values()].flat();
-        return [
-          fileOf(name),
-          libraryPage(name, withUsedTypes(exports.filter(isForApplications), all, checker)),
-        ];
+        const own = exportsOf(name).filter((one) => !isInnerName(one));
+        return [fileOf(name), libraryPage(name, withUsedTypes(own, all, checker))];
       }),
-    ],
+      [innerNamesFile, innerNamesPage(found)],
+    ];
+  });
+}
+
+function innerNamesPage(entries: EntryPoints): string {
+  const sections = [...entries.keys()].toSorted().flatMap((entry) => {
+    const exports = entries.get(entry) ?? [];
+    const names = exports.filter(isInnerName).map(({ name }) => name);
+    if (names.length === 0) return [];
+    return [`## ${code(entry.slice(1))}`, names.toSorted().map(code).join(', ')];
+  });
+  return page(
+    '# Inner names',
+    'These exports were written for the command and the console. They keep working, but an application does not need them. Your editor shows them as deprecated.',
+    `Entry points with ${code('internal')} in their path are not promised, and may change with any version.`,
+    ...sections,
   );
 }
 
@@ -93,10 +117,6 @@ function withUsedTypes(
   return shown;
 }
 
-function isForApplications({ symbol, exported }: DeclaredExport): boolean {
-  return ![...nodesOf(symbol), ...nodesOf(exported)].some(hasHiddenTag);
-}
-
 function sectionOf({ name, symbol }: DeclaredExport): string {
   const text = nodesOf(symbol)
     .map(publicText)
@@ -106,13 +126,6 @@ function sectionOf({ name, symbol }: DeclaredExport): string {
     .replace(/\bimport\(["'][^)]+\)\./g, '')
     .replace(/^( {4})+/gm, (indent) => indent.slice(indent.length / 2));
   return `### ${name}\n\n\`\`\`typescript\n${text}\n\`\`\``;
-}
-
-/** The comment of a constant belongs to its statement. */
-function nodesOf({ declarations }: DeclaredExport['symbol']): Node[] {
-  return declarations
-    .flatMap((declaration) => declaration.resolve() ?? [])
-    .map((node) => (node.kind === SyntaxKind.VariableDeclaration ? node.parent.parent : node));
 }
 
 /** Returns a declaration with its own comment, and without the members that applications do not use. */
@@ -130,9 +143,4 @@ function isInner(member: Node): boolean {
 
 function hasHiddenTag(node: Node): boolean {
   return hiddenTag.test(commentOf(node));
-}
-
-function commentOf(node: Node): string {
-  const before = node.getFullText().slice(0, -node.getText().length);
-  return before.match(/\/\*\*[\s\S]*?\*\//g)?.at(-1) ?? '';
 }

@@ -24,7 +24,7 @@ lockstep member recover --data-dir ./rest --yes`,
   async run({ io }, { dataDir, yes: confirmed = false, bumpRevision }) {
     const revisionBump = bumpOf(bumpRevision);
     const { recoverMember } = await import('@lockstep/server/backup');
-    const { rawFromEnvironment, resolveConfig } = await import('@lockstep/server/config');
+    const { rawFromEnvironment, resolveConfig } = await import('@lockstep/server/internal/config');
     const { walSegmentBytes } = rawFromEnvironment(io.env);
     const segmentBytes = resolveConfig({ walSegmentBytes }).walSegmentBytes;
     const recovery = await recoverMember({ dataDir, confirmed, revisionBump, segmentBytes });

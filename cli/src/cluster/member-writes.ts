@@ -20,7 +20,7 @@ lockstep member writes --data-dir ./last`,
     const { io } = context;
     const from = wholeNumber(options.from, '--from');
     const { WatchEvent } = await import('@lockstep/client');
-    const { readLogWrites } = await import('@lockstep/server/backup');
+    const { readLogWrites } = await import('@lockstep/server/internal/backup');
     const { writes, firstEntry } = await readLogWrites(options.dataDir, from);
     if (options.from !== undefined && firstEntry > from) {
       warn(io, `the log begins with entry ${firstEntry}: earlier entries are part of a snapshot`);

@@ -1,4 +1,4 @@
-import type { EtcdClientOptions, EtcdUser } from '@lockstep/server/migration';
+import type { EtcdClientOptions, EtcdUser } from '@lockstep/server/internal/migration';
 import {
   type Context,
   type Io,

@@ -10,7 +10,7 @@ import {
   SideError,
   type SideName,
   SilentError,
-} from '@lockstep/server/migration';
+} from '@lockstep/server/internal/migration';
 import {
   type Answer,
   type Context,

@@ -13,7 +13,7 @@ lockstep inspect election billing
 lockstep inspect election billing --output table`,
   table: true,
   async run(context, { name }) {
-    const { checkedName } = await import('@lockstep/locks');
+    const { checkedName } = await import('@lockstep/locks/internal/name');
     const { inspectElection } = await import('@lockstep/election');
     checkedName(name);
     const state = await withClient(context, (client) => inspectElection(client, name));

@@ -61,7 +61,7 @@ export async function checkedOperands(
   if (extra !== undefined) {
     throw new UsageError(`unexpected argument "${extra}"; put "--" before a command`);
   }
-  const { checkedName } = await import('@lockstep/locks');
+  const { checkedName } = await import('@lockstep/locks/internal/name');
   checkedName(words.operands[0] ?? '');
   if (words.command !== undefined && context.output !== 'simple') {
     throw new UsageError(

@@ -25,7 +25,8 @@ lockstep inspect lock nightly
 lockstep inspect lock nightly --output table`,
       table: true,
       async run(context, { name }) {
-        const { checkedName, inspectMutex } = await import('@lockstep/locks');
+        const { checkedName } = await import('@lockstep/locks/internal/name');
+        const { inspectMutex } = await import('@lockstep/locks');
         checkedName(name);
         return withClient(context, async (client) => {
           const queue = await inspectMutex(client, name);
@@ -53,7 +54,8 @@ lockstep inspect lock nightly --output table`,
       examples: 'lockstep inspect rwlock catalog',
       table: true,
       async run(context, { name }) {
-        const { checkedName, inspectRwLock } = await import('@lockstep/locks');
+        const { checkedName } = await import('@lockstep/locks/internal/name');
+        const { inspectRwLock } = await import('@lockstep/locks');
         checkedName(name);
         const queue = await withClient(context, (client) => inspectRwLock(client, name));
         const isFree = queue.holders.length === 0;
@@ -79,7 +81,8 @@ lockstep inspect semaphore gpu
 lockstep inspect semaphore gpu --output table`,
       table: true,
       async run(context, { name }) {
-        const { checkedName, inspectSemaphore } = await import('@lockstep/locks');
+        const { checkedName } = await import('@lockstep/locks/internal/name');
+        const { inspectSemaphore } = await import('@lockstep/locks');
         checkedName(name);
         const state = await withClient(context, (client) => inspectSemaphore(client, name));
         return {

@@ -88,7 +88,8 @@ Afterwards, "semaphore acquire" accepts both the old and the new limit as --limi
 lockstep semaphore resize gpu 0
 lockstep semaphore resize gpu 5`,
       async run(context, { name, limit: given }) {
-        const { checkedName, resizeSemaphore } = await import('@lockstep/locks');
+        const { checkedName } = await import('@lockstep/locks/internal/name');
+        const { resizeSemaphore } = await import('@lockstep/locks');
         checkedName(name);
         const limit = wholeNumber(given, 'the limit');
         await withClient(context, (client) => resizeSemaphore(client, name, limit));

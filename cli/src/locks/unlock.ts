@@ -30,7 +30,8 @@ lockstep unlock nightly
 # in a script, with the token from "lockstep inspect lock nightly"
 lockstep unlock nightly --holder 42 --yes`,
   async run(context, { name, ...options }) {
-    const { checkedName, freeLock } = await import('@lockstep/locks');
+    const { checkedName } = await import('@lockstep/locks/internal/name');
+    const { freeLock } = await import('@lockstep/locks');
     checkedName(name);
     const token =
       options.holder === undefined ? undefined : wholeNumber(options.holder, '--holder', 1);

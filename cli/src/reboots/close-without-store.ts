@@ -1,5 +1,5 @@
 import { type Client, DeniedError } from '@lockstep/client';
-import { FleetKeys } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 
 const lastAnswerMs = 2_000;
 

@@ -1,5 +1,9 @@
 import type { HistoryEntry } from '@lockstep/reboot-coordinator';
-import { entryReason, historyLine, utcTime } from '@lockstep/reboot-coordinator/description';
+import {
+  entryReason,
+  historyLine,
+  utcTime,
+} from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Answer,
   exitCodes,

@@ -1,10 +1,10 @@
 import type { ImportOutcome } from '@lockstep/reboot-coordinator';
-import type { ImportedHolder } from '@lockstep/reboot-coordinator/node';
+import type { ImportedHolder } from '@lockstep/reboot-coordinator/internal/node';
 import {
   type GroupElsewhere,
   type OtherCoordinator,
   readSlotsElsewhere,
-} from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Answer,
   type Context,
@@ -35,7 +35,7 @@ export async function importSlots(
   const names = namesOf(groupMap);
   const given = group === undefined ? { names } : { names, group };
   const groups = orUsageError(() => readSlotsElsewhere(from, text, given));
-  const { importedHolder } = await import('@lockstep/reboot-coordinator/node');
+  const { importedHolder } = await import('@lockstep/reboot-coordinator/internal/node');
   const results = await withOperator(context, async (operator) => {
     const results: { readonly plan: Plan; readonly outcome: ImportOutcome }[] = [];
     for (const group of groups) {

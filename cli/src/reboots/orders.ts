@@ -1,5 +1,5 @@
 import type { HostStatus, Operator, Order, Scope } from '@lockstep/reboot-coordinator';
-import { durationOption, orderText } from '@lockstep/reboot-coordinator/description';
+import { durationOption, orderText } from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Answer,
   type Context,
@@ -235,7 +235,7 @@ async function toTarget(
 ): Promise<Answer> {
   const { all = false, group, host, osVersion: version, label, reason = '' } = options;
   const { hostsWith, labelsOf } = await import('./labels.ts');
-  const { showLabels } = await import('@lockstep/reboot-coordinator/policy');
+  const { showLabels } = await import('@lockstep/reboot-coordinator/internal/policy');
   const labels = labelsOf(label);
   const targets = [all ? true : undefined, group, host, version, labels];
   const given = targets.filter((one) => one !== undefined);
@@ -312,7 +312,7 @@ async function hostNow(
   { reason, length, ignoresWindows }: NowOrder,
   time: ReturnType<typeof lengthOf>,
 ): Promise<Answer> {
-  const { policyDefaults } = await import('@lockstep/reboot-coordinator/policy');
+  const { policyDefaults } = await import('@lockstep/reboot-coordinator/internal/policy');
   const rules = ignoresWindows ? 'limits, pauses' : 'limits, windows, pauses';
   const end = ignoresWindows
     ? (length ?? durationOption(policyDefaults.ignoresWindowsForMs))

@@ -1,6 +1,6 @@
 /** Tells what a resume has ended or left that the operator may not have had in mind. */
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
-import { orderText } from '@lockstep/reboot-coordinator/description';
+import { orderText } from '@lockstep/reboot-coordinator/internal/description';
 import { type Io, printableText, warn } from '../shell/index.ts';
 
 type Wide = 'fleet' | { readonly group: string };

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import type { GatewayConfig, MemberConfig } from '@lockstep/server/config';
-import type { MergedSettings } from '@lockstep/server/etcd-settings';
+import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
+import type { MergedSettings } from '@lockstep/server/internal/etcd-settings';
 import { type Io, warn } from '../shell/index.ts';
 
 /** `serve --check`: checks the files of a member and returns what the member would do. @throws Error */
@@ -9,7 +9,7 @@ export async function checkedStart(
   config: MemberConfig,
   selfSigned: MergedSettings['selfSigned'],
 ): Promise<string> {
-  const { checkMember } = await import('@lockstep/server');
+  const { checkMember } = await import('@lockstep/server/internal/start');
   // The member creates these certificates when it starts.
   const created = selfSigned.map(({ port }) => ({ [`${port}Tls`]: undefined }));
   const { isNew, warnings } = await checkMember(Object.assign({}, config, ...created));
@@ -23,7 +23,7 @@ ${config.rootPassword === undefined ? '' : '  enable authentication\n'}`;
 
 /** `serve --check --upstream`: checks the files of a gateway and returns what it would do. @throws Error */
 export async function checkedGateway(io: Io, config: GatewayConfig): Promise<string> {
-  const { checkGateway } = await import('@lockstep/server');
+  const { checkGateway } = await import('@lockstep/server/internal/start');
   for (const warning of await checkGateway(config)) warn(io, warning);
   const { clientTls, advertise, listen, alsoListen, upstream } = config;
   return `The settings are valid. The gateway would

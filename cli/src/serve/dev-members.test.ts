@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resolveConfig } from '@lockstep/server/config';
+import { resolveConfig } from '@lockstep/server/internal/config';
 import { planMembers } from './dev-members.ts';
 
 test('planMembers assigns two ports to each member, and lists all members in --initial-cluster', () => {

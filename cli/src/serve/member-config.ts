@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '@lockstep/client/internal/base';
-import type { FileSettings, GatewayConfig, MemberConfig } from '@lockstep/server/config';
-import type { MergedSettings } from '@lockstep/server/etcd-settings';
+import type { FileSettings, GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
+import type { MergedSettings } from '@lockstep/server/internal/etcd-settings';
 import { type Io, UsageError } from '../shell/index.ts';
 
 /** One option for each setting of a member, `config` for the YAML file, and `check`. */
@@ -27,8 +27,8 @@ export async function readConfig(
   io: Io,
   options: MemberOptions,
 ): Promise<GivenMember | GivenGateway> {
-  const { resolveConfig } = await import('@lockstep/server/config');
-  const { mergeSources } = await import('@lockstep/server/etcd-settings');
+  const { resolveConfig } = await import('@lockstep/server/internal/config');
+  const { mergeSources } = await import('@lockstep/server/internal/etcd-settings');
   const { config: _, configFile: __, ...flags } = options;
   const [name = '', path] = fileOf(options, io.env);
   const { raw: written, etcd: given } =
@@ -48,7 +48,7 @@ export async function readConfig(
       ]
     : merged.warnings;
   if (raw.upstream !== undefined) return gatewayOf(merged, io.env);
-  const { heapBytesMax } = await import('@lockstep/server');
+  const { heapBytesMax } = await import('@lockstep/server/internal/start');
   const config = resolveConfig(raw, heapBytesMax(), nameOf);
   const rootPassword = await rootPasswordOf(io.env);
   return {
@@ -65,7 +65,7 @@ export async function readConfig(
 }
 
 async function gatewayOf(merged: MergedSettings, env: Io['env']): Promise<GivenGateway> {
-  const { ConfigError, resolveGatewayConfig } = await import('@lockstep/server/config');
+  const { ConfigError, resolveGatewayConfig } = await import('@lockstep/server/internal/config');
   const { raw, selfSigned } = merged;
   if (selfSigned.some(({ port }) => port === 'client')) {
     const problem =
@@ -108,7 +108,7 @@ async function rootPasswordOf({
 
 /** Refuses an empty file, because the member would have all defaults: perhaps a new cluster, and no TLS. */
 async function readSettings(name: string, path: string): Promise<FileSettings> {
-  const { ConfigError, readYaml } = await import('@lockstep/server/config');
+  const { ConfigError, readYaml } = await import('@lockstep/server/internal/config');
   const bytes = await readGiven('the configuration', path);
   if (bytes.toString().trim() === '') {
     throw new ConfigError(

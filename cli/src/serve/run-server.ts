@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { GatewayConfig, MemberConfig } from '@lockstep/server/config';
+import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
 import { answerAlive } from '../shell/alive.ts';
 import { type Answer, type Context, exitCodes, type Io, warn } from '../shell/index.ts';
 import { onReload } from '../shell/on-reload.ts';
@@ -26,7 +26,7 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   if ('gateway' in given) {
     const { gateway } = given;
     if (isCheck) return { text: await checkedGateway(io, gateway) };
-    const { runGateway } = await import('@lockstep/server');
+    const { runGateway } = await import('@lockstep/server/internal/start');
     return runUntilStopped(io, {
       kind: 'gateway',
       start: () => runGateway(gateway),
@@ -36,7 +36,7 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   const { config, selfSigned } = given;
   if (isCheck) return { text: await checkedStart(io, config, selfSigned) };
   await createSelfSigned(selfSigned, config);
-  const { runMember } = await import('@lockstep/server');
+  const { runMember } = await import('@lockstep/server/internal/start');
   return runUntilStopped(io, {
     kind: 'member',
     start: () => runMember(config),

@@ -6,8 +6,8 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
-import { type MemberConfig, splitAddress } from '@lockstep/server/config';
-import type { MergedSettings } from '@lockstep/server/etcd-settings';
+import { type MemberConfig, splitAddress } from '@lockstep/server/internal/config';
+import type { MergedSettings } from '@lockstep/server/internal/etcd-settings';
 import { createAuthority, isHostName, issue } from '../certificates/certificate.ts';
 
 type SelfSigned = MergedSettings['selfSigned'][number];

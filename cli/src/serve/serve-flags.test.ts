@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { settingKeys, settingName } from '@lockstep/server/config';
+import { settingKeys, settingName } from '@lockstep/server/internal/config';
 import { serveFlags } from './serve-flags.ts';
 
 test('serve has exactly one flag for each setting of a member', () => {

@@ -1,4 +1,4 @@
-import { etcdFlagWords } from '@lockstep/server/etcd-flags';
+import { etcdFlagWords } from '@lockstep/server/internal/etcd-flags';
 import { type OptionRow, programOf, verb, wholeNumber } from '../shell/index.ts';
 import { planMembers } from './dev-members.ts';
 import type { MemberOptions } from './member-config.ts';

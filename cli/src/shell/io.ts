@@ -2,7 +2,11 @@ import { once } from 'node:events';
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { type Readable, Writable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { type ProcessOutput, standardError, standardOutput } from '@lockstep/server/process-output';
+import {
+  type ProcessOutput,
+  standardError,
+  standardOutput,
+} from '@lockstep/server/internal/process-output';
 
 export type StopSignal =
   | 'SIGINT'

@@ -1,5 +1,5 @@
 import type { RevisionBump } from '@lockstep/server/backup';
-import type { MemberConfig } from '@lockstep/server/config';
+import type { MemberConfig } from '@lockstep/server/internal/config';
 import { counted, type Io, UsageError, verb } from '../shell/index.ts';
 
 export const bumpOption = {
@@ -88,8 +88,8 @@ async function soleConfigOf(io: Io, options: object): Promise<MemberConfig> {
 
 /** Uses the same checks, variables and defaults as `serve`. @throws ConfigError */
 async function configOf(io: Io, options: object): Promise<MemberConfig> {
-  const { resolveConfig } = await import('@lockstep/server/config');
-  const { mergeSources } = await import('@lockstep/server/etcd-settings');
+  const { resolveConfig } = await import('@lockstep/server/internal/config');
+  const { mergeSources } = await import('@lockstep/server/internal/etcd-settings');
   const { raw } = mergeSources({ ...options }, io.env);
   const initialCluster = withoutSchemes(raw.initialCluster);
   // The default is the address of this member in the list.

@@ -80,7 +80,7 @@ async function saveOnce(
   if (file === '-' || present?.isFile() === false || dirname(resolve(file)) === '/dev')
     throw new Error(`${file} is not a regular file: name a file, and copy that afterwards`);
   if (!force && present !== undefined) throw alreadyExists(file);
-  const { BackupDecoder } = await import('@lockstep/server/backup');
+  const { BackupDecoder } = await import('@lockstep/server/internal/backup');
   const temporary = `${file}.${randomBytes(8).toString('hex')}.part`;
   const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
   const handle = await open(temporary, flags, 0o600).catch((error: unknown) => {

@@ -167,7 +167,7 @@ async function saveVerified(
 
 /** @throws BackupError if the file is damaged. */
 async function hashOf(file: string): Promise<number> {
-  const { BackupDecoder } = await import('@lockstep/server/backup');
+  const { BackupDecoder } = await import('@lockstep/server/internal/backup');
   const decoder = new BackupDecoder(file);
   for await (const piece of createReadStream(file)) decoder.push(piece);
   decoder.finish();

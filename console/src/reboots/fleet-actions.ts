@@ -1,12 +1,8 @@
 /** The orders of `lockstep reboot` that the console can give. */
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { hostName, orderText } from '@lockstep/reboot-coordinator/description';
-import {
-  FleetKeys,
-  type FleetStatus,
-  type GroupStatus,
-  type HostStatus,
-} from '@lockstep/reboot-coordinator/policy';
+import { hostName, orderText } from '@lockstep/reboot-coordinator/internal/description';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { type Action, rechecked } from '../actions/action.ts';
 import { OnDemand } from '../page/on-demand.ts';
 

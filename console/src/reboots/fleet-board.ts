@@ -1,13 +1,13 @@
 import type { Client } from '@lockstep/client';
-import type { HostSign } from '@lockstep/reboot-coordinator/description';
-import { FleetFeed } from '@lockstep/reboot-coordinator/feed';
+import type { HostSign } from '@lockstep/reboot-coordinator/internal/description';
+import { FleetFeed } from '@lockstep/reboot-coordinator/internal/feed';
 import {
   type Fleet,
   FleetKeys,
-  type HistoryEntry,
   statusOf,
   voterFault,
-} from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/policy';
+import type { HistoryEntry } from '@lockstep/reboot-coordinator/policy';
 import type { ClusterBoard } from '../members/cluster-board.ts';
 import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/wording.ts';

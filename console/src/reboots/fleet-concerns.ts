@@ -1,4 +1,4 @@
-import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/description';
+import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/internal/description';
 import type { Block, FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';

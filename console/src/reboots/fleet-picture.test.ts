@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hostSigns } from '@lockstep/reboot-coordinator/description';
-import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/policy';
+import { hostSigns } from '@lockstep/reboot-coordinator/internal/description';
+import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { pictureOf, symbols } from './fleet-picture.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);

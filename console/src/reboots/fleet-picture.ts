@@ -3,7 +3,7 @@ import {
   hostName,
   hostsByGroup,
   signsOf,
-} from '@lockstep/reboot-coordinator/description';
+} from '@lockstep/reboot-coordinator/internal/description';
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { countOf, countText } from '../page/wording.ts';
 

@@ -6,7 +6,7 @@ import {
   orderText,
   signsOf,
   signText,
-} from '@lockstep/reboot-coordinator/description';
+} from '@lockstep/reboot-coordinator/internal/description';
 import type { Block, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';

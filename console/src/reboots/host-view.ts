@@ -10,7 +10,7 @@ import {
   orderText,
   signText,
   unknownNeedText,
-} from '@lockstep/reboot-coordinator/description';
+} from '@lockstep/reboot-coordinator/internal/description';
 import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';

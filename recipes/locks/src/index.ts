@@ -9,13 +9,10 @@ export {
 } from './errors.ts';
 export { type FreeOptions, type FreeOutcome, freeLock } from './free-lock.ts';
 export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './holder.ts';
+export * from './inner-names.ts';
 export { Lock, type LockEnd, type Ownership } from './lock.ts';
 export { type AcquireOptions, Lockable, type RunOptions, type TryOptions } from './lockable.ts';
 export { inspectMutex, Mutex } from './mutex.ts';
-export {
-  /** @deprecated Not meant for applications. */
-  checkedName,
-} from './name.ts';
 export {
   inspectRwLock,
   type ReadLocks,

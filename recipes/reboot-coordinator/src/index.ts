@@ -18,15 +18,9 @@ export type {
   TrialBoot,
 } from './agent/host.ts';
 export type { AgentOptions } from './agent/options.ts';
-export {
-  type AgentRole,
-  type AgentRoleOptions,
-  setAgentRole,
-  setSharedAgentRole,
-} from './coordinator/agent-role.ts';
 export type { ConditionCheck } from './coordinator/conditions.ts';
 export { type CoordinateOptions, coordinate } from './coordinator/coordinate.ts';
-export { Coordinator, type CoordinatorOptions } from './coordinator/coordinator.ts';
+export type { CoordinatorOptions } from './coordinator/coordinator.ts';
 export type { HoldersToImport, ImportOutcome } from './coordinator/import-holders.ts';
 export type { ObserveOptions } from './coordinator/observe-fleet.ts';
 export { Operator, type OperatorOptions } from './coordinator/operator.ts';
@@ -37,21 +31,9 @@ export type {
   PolicyOptions,
   PolicyPreview,
 } from './coordinator/policies.ts';
-export type {
-  // The name in 0.1.0.
-  HostPreview as Foreseen,
-  HostPreview,
-} from './coordinator/preview.ts';
-export { withCoordinator } from './coordinator/with-coordinator.ts';
-export {
-  FleetLock,
-  type FleetLockAnswer,
-  type FleetLockCall,
-  type FleetLockOptions,
-} from './fleetlock/fleet-lock.ts';
+export type { HostPreview } from './coordinator/preview.ts';
+export * from './inner-names.ts';
 export * from './policy/index.ts';
 export type { HostFacts } from './policy/registration.ts';
 export { HostRefusedError } from './store/errors.ts';
-export { FleetView, type FleetViewOptions } from './store/fleet-view.ts';
 export type { HistoryOptions } from './store/history.ts';
-export { checkedGroup, checkedId } from './store/names.ts';

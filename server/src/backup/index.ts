@@ -3,22 +3,11 @@ export { BackupError } from '../storage/errors.ts';
 import { chooseLatin1 } from '../core/base/latin1.ts';
 import { nodeLatin1 } from '../io/node-latin1.ts';
 
-export { BackupDecoder } from '../storage/snapshots/backup-decoder.ts';
 /** Backups of a cluster's state, and new clusters from backups. These functions use files, not a running member. */
-export {
-  type BackupRead,
-  type BackupStatus,
-  backupStatus,
-  readBackup,
-} from './backup-file.ts';
-export { type LogWrites, readLogWrites, type WritesInLog } from './log-writes.ts';
+export { type BackupStatus, backupStatus } from './backup-file.ts';
+export * from './inner-names.ts';
 export type { RevisionBump } from './new-cluster.ts';
 export { type RecoverOptions, type Recovery, recoverMember } from './recover.ts';
-export {
-  type Restored,
-  type RestoreOptions,
-  restoreBackup,
-  revisionBumpDefault,
-} from './restore.ts';
+export { type Restored, type RestoreOptions, restoreBackup } from './restore.ts';
 
 chooseLatin1(nodeLatin1);

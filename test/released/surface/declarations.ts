@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { type Node, SyntaxKind } from 'typescript/unstable/ast';
 import { API, type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
 
 /** An export of an entry point, as declared in the build. */
@@ -65,6 +66,25 @@ function exportsOf(checker: Checker, module: Declared): DeclaredExport[] {
 
 export function originalOf(checker: Checker, symbol: Declared): Declared {
   return symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+}
+
+/** The comment of a constant belongs to its statement. */
+export function nodesOf({ declarations }: Declared): Node[] {
+  return declarations
+    .flatMap((declaration) => declaration.resolve() ?? [])
+    .map((node) => (node.kind === SyntaxKind.VariableDeclaration ? node.parent.parent : node));
+}
+
+export function commentOf(node: Node): string {
+  const before = node.getFullText().slice(0, -node.getText().length);
+  return before.match(/\/\*\*[\s\S]*?\*\//g)?.at(-1) ?? '';
+}
+
+/** Returns true for a name that is only exported because a released version has exported it. */
+export function isInnerName({ symbol, exported }: DeclaredExport): boolean {
+  return [...nodesOf(symbol), ...nodesOf(exported)].some((node) =>
+    commentOf(node).includes('@deprecated Not meant for applications.'),
+  );
 }
 
 const compilerOptions = {

@@ -34,6 +34,13 @@ export function publishedPackages(): PublishedPackage[] {
   });
 }
 
+/** Returns the entry points that a version promises: all but those named `internal`. */
+export function publicEntries(): string[] {
+  return publishedPackages()
+    .flatMap(({ entries }) => entries)
+    .filter((entry) => !entry.split('/').includes('internal'));
+}
+
 function manifestIn(folder: URL): Manifest {
   return JSON.parse(readFileSync(new URL('package.json', folder), 'utf8'));
 }

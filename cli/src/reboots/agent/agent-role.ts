@@ -1,4 +1,4 @@
-import type { AgentRole } from '@lockstep/reboot-coordinator';
+import type { AgentRole } from '@lockstep/reboot-coordinator/internal';
 import { printableText, shellWord, verb, withClient } from '../../shell/index.ts';
 
 export const agentRole = verb({
@@ -17,7 +17,7 @@ lockstep reboot agent-role web-1 --group web
 echo secret | lockstep user add web-1
 lockstep user grant-role web-1 reboot-agent-web-1`,
   async run(context, given) {
-    const { setAgentRole } = await import('@lockstep/reboot-coordinator');
+    const { setAgentRole } = await import('@lockstep/reboot-coordinator/internal');
     const made = await withClient(context, (client) => setAgentRole(client, given));
     return { json: made, text: textLines(made, given.host) };
   },

@@ -1,13 +1,11 @@
 import { hostname } from 'node:os';
-import { checkedGroup, checkedId } from '@lockstep/reboot-coordinator';
+import { checkedGroup, checkedId } from '@lockstep/reboot-coordinator/internal';
 import {
   applicationMachineId,
-  LinuxHost,
-  type LinuxHostOptions,
   parseCheck,
-  parseSource,
   readMachineId,
-} from '@lockstep/reboot-coordinator/node';
+} from '@lockstep/reboot-coordinator/internal/node';
+import { LinuxHost, type LinuxHostOptions, parseSource } from '@lockstep/reboot-coordinator/node';
 import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
 import { durationMs, UsageError } from '../../shell/index.ts';
 import { labelsOf } from '../labels.ts';

@@ -1,15 +1,17 @@
 import { type Client, DeniedError } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal/base';
 import { Agent, coordinate } from '@lockstep/reboot-coordinator';
-import { utcTime } from '@lockstep/reboot-coordinator/description';
+import { utcTime } from '@lockstep/reboot-coordinator/internal/description';
+import {
+  findLocalMember,
+  previewAgent,
+  StateDirectory,
+} from '@lockstep/reboot-coordinator/internal/node';
 import {
   conditionCheck,
-  findLocalMember,
   LinuxHost,
   type LinuxHostOptions,
   Messenger,
-  previewAgent,
-  StateDirectory,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
 import { answerAlive } from '../../shell/alive.ts';

@@ -3,12 +3,8 @@ import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  areTrialsOn,
-  LinuxHost,
-  switchTrialsOff,
-  switchTrialsOn,
-} from '@lockstep/reboot-coordinator/node';
+import { areTrialsOn } from '@lockstep/reboot-coordinator/internal/node';
+import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coordinator/node';
 import type { Io } from '../../shell/index.ts';
 
 export const trialsEndedText = 'trial boots are off: from now on, GRUB starts the newest kernel';

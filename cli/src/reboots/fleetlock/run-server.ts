@@ -1,12 +1,12 @@
 import { type Client, LockstepError, pause } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal';
 import { Operator } from '@lockstep/reboot-coordinator';
-import { logLine } from '@lockstep/reboot-coordinator/description';
+import { logLine } from '@lockstep/reboot-coordinator/internal/description';
 import {
   RebootServer,
   type RebootServerOptions,
   type RebootServerTls,
-} from '@lockstep/reboot-coordinator/node';
+} from '@lockstep/reboot-coordinator/internal/node';
 import { answerAlive } from '../../shell/alive.ts';
 import {
   type Context,

@@ -1,4 +1,4 @@
-import type { RebootServerTls } from '@lockstep/reboot-coordinator/node';
+import type { RebootServerTls } from '@lockstep/reboot-coordinator/internal/node';
 import {
   durationMs,
   type OptionsOf,

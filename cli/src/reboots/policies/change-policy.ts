@@ -1,6 +1,10 @@
 import { DeniedError } from '@lockstep/client';
 import type { FleetPolicy, GroupPolicy, PolicyPreview } from '@lockstep/reboot-coordinator';
-import { parseWindow, Schedule, summerTimeWarning } from '@lockstep/reboot-coordinator/policy';
+import {
+  parseWindow,
+  Schedule,
+  summerTimeWarning,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';

@@ -1,4 +1,4 @@
-import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/description';
+import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
 import { group, repeated, verb } from '../../shell/index.ts';
 import { withOperator } from '../operator.ts';
 import { lengthOf } from '../option-values.ts';

@@ -5,7 +5,7 @@ import {
   type Setting,
   settingLines,
   unknownGroupText,
-} from '@lockstep/reboot-coordinator/description';
+} from '@lockstep/reboot-coordinator/internal/description';
 import { type Answer, printableText } from '../../shell/index.ts';
 import type { Webhooks } from './shown-webhooks.ts';
 

@@ -2,13 +2,13 @@
 
 import { nearest } from '@lockstep/client/protocol';
 import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
-import { durationOption, hostName, reasonText } from '@lockstep/reboot-coordinator/description';
 import {
-  type FleetPolicy,
-  type GroupPolicy,
-  type Limit,
-  showLimit,
-} from '@lockstep/reboot-coordinator/policy';
+  durationOption,
+  hostName,
+  reasonText,
+} from '@lockstep/reboot-coordinator/internal/description';
+import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
+import type { FleetPolicy, GroupPolicy, Limit } from '@lockstep/reboot-coordinator/policy';
 import { type Io, isAffirmed, printableText, warn } from '../../shell/index.ts';
 
 const holdBackMs = 5 * 60_000;

@@ -7,7 +7,7 @@ import {
   type SettingRow,
   settingWords,
   unsetText,
-} from '@lockstep/reboot-coordinator/description';
+} from '@lockstep/reboot-coordinator/internal/description';
 import { type OptionTable, repeated } from '../../shell/index.ts';
 
 /** The values of the options, by their names in camel case. */

@@ -7,8 +7,8 @@ import {
   type Rows,
   type SettingKind,
   type SettingRow,
-} from '@lockstep/reboot-coordinator/description';
-import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/description';
+import { parseLimit, Schedule, storedCalendar } from '@lockstep/reboot-coordinator/internal/policy';
 import { durationMs, readGivenFile, UsageError, wholeNumber } from '../../shell/index.ts';
 import { orUsageError } from '../usage-errors.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
@@ -29,7 +29,7 @@ export async function webhooksIn({
 }: SettingOptions): Promise<readonly string[] | undefined> {
   if (notify === false) return [];
   if (!Array.isArray(notify)) return undefined;
-  const { webhookUrl } = await import('@lockstep/reboot-coordinator/node');
+  const { webhookUrl } = await import('@lockstep/reboot-coordinator/internal/node');
   for (const url of notify) webhookUrl(url);
   return notify;
 }
@@ -71,12 +71,12 @@ const readers: Readonly<Record<SettingKind, Reader>> = {
   },
   windows: asGiven,
   checks: async (given, flag) => {
-    const { parseCheck } = await import('@lockstep/reboot-coordinator/node');
+    const { parseCheck } = await import('@lockstep/reboot-coordinator/internal/node');
     for (const one of given) orUsageError(() => parseCheck(one), flag);
     return given;
   },
   conditions: async (given, flag) => {
-    const { parseCondition } = await import('@lockstep/reboot-coordinator/node');
+    const { parseCondition } = await import('@lockstep/reboot-coordinator/internal/node');
     for (const one of given) orUsageError(() => parseCondition(one), flag);
     return given;
   },

@@ -2,13 +2,14 @@
 
 import { randomBytes } from 'node:crypto';
 import { Auth, type Client, LockstepError, Members } from '@lockstep/client';
-import { checkedGroup, FleetKeys, setSharedAgentRole } from '@lockstep/reboot-coordinator';
+import { checkedGroup, setSharedAgentRole } from '@lockstep/reboot-coordinator/internal';
 import {
   agentCheckPort,
   readWebhooks,
   sendTrialMessage,
   webhookUrl,
-} from '@lockstep/reboot-coordinator/node';
+} from '@lockstep/reboot-coordinator/internal/node';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
 import { type Answer, type Context, UsageError, withClient } from '../../shell/index.ts';
 import { operatorOf } from '../operator.ts';

@@ -3,19 +3,22 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/client';
 import type { GroupPolicy, HostStatus, Operator } from '@lockstep/reboot-coordinator';
-import { downText, isDown, unknownGroupText } from '@lockstep/reboot-coordinator/description';
+import {
+  downText,
+  isDown,
+  unknownGroupText,
+} from '@lockstep/reboot-coordinator/internal/description';
 import {
   agentCheckPort,
   isLocalAddress,
-  LinuxHost,
   parseCheck,
   runCheck,
   StateDirectory,
   servedAddress,
-  switchTrialsOff,
   whyNoTrials,
-} from '@lockstep/reboot-coordinator/node';
-import { policyDefaults } from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/node';
+import { policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
+import { LinuxHost, switchTrialsOff } from '@lockstep/reboot-coordinator/node';
 import {
   type Answer,
   type Context,

@@ -1,10 +1,5 @@
-import {
-  type FleetStatus,
-  type GroupStatus,
-  type HostStatus,
-  type Operator,
-  withCoordinator,
-} from '@lockstep/reboot-coordinator';
+import type { FleetStatus, GroupStatus, HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import { withCoordinator } from '@lockstep/reboot-coordinator/internal';
 import {
   causeText,
   downText,
@@ -23,8 +18,9 @@ import {
   unknownNeedText,
   utcTime,
   versionText,
-} from '@lockstep/reboot-coordinator/description';
-import { type Labels, showLimit } from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/description';
+import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
+import type { Labels } from '@lockstep/reboot-coordinator/policy';
 import { Screen } from '../../output/screen.ts';
 import {
   type Answer,

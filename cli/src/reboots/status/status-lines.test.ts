@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/policy';
+import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
 import pc from 'picocolors';
 import { statusLines } from './status-lines.ts';
 

@@ -17,8 +17,8 @@ import {
   stateText,
   unknownNeedText,
   versionText,
-} from '@lockstep/reboot-coordinator/description';
-import { showLimit } from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/description';
+import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Colours, counted, printableText } from '../../shell/index.ts';
 
 export interface StatusView {

@@ -1,0 +1,86 @@
+/** Inner names that version 1.2 exported from `lockstep/reboot-coordinator/node`. The mark keeps editors from suggesting them. */
+export {
+  /** @deprecated Not meant for applications. */ readWebhooks,
+  /** @deprecated Not meant for applications. */ webhookUrl,
+} from '../store/webhooks.ts';
+export {
+  /** @deprecated Not meant for applications. */ findLocalMember,
+  /** @deprecated Not meant for applications. */ isLocalAddress,
+  /** @deprecated Not meant for applications. */ type LocalMember,
+} from './agent/local-member.ts';
+export {
+  /** @deprecated Not meant for applications. */ type AgentPreviewOptions,
+  /** @deprecated Not meant for applications. */ type Finding,
+  /** @deprecated Not meant for applications. */ previewAgent,
+} from './agent/preview.ts';
+export {
+  /** @deprecated Not meant for applications. */ StateDirectory,
+} from './agent/state-directory.ts';
+export {
+  /** @deprecated Not meant for applications. */ agentCheckPort,
+} from './balancer/agent-check.ts';
+export {
+  /** @deprecated Not meant for applications. */ servedAddress,
+} from './balancer/served-address.ts';
+export {
+  /** @deprecated Not meant for applications. */ type Check,
+  /** @deprecated Not meant for applications. */ type CheckContext,
+  /** @deprecated Not meant for applications. */ checkForms,
+  /** @deprecated Not meant for applications. */ parseCheck,
+  /** @deprecated Not meant for applications. */ runCheck,
+  /** @deprecated Not meant for applications. */ runChecks,
+} from './host/checks.ts';
+export {
+  /** @deprecated Not meant for applications. */ parseCondition,
+} from './host/conditions.ts';
+export {
+  /** @deprecated Not meant for applications. */ applicationMachineId,
+  /** @deprecated Not meant for applications. */ type ImportedHolder,
+  /** @deprecated Not meant for applications. */ importedHolder,
+  /** @deprecated Not meant for applications. */ readBootId,
+  /** @deprecated Not meant for applications. */ readMachineId,
+} from './host/machine-id.ts';
+export {
+  /** @deprecated Not meant for applications. */ findRivals,
+  /** @deprecated Not meant for applications. */ type RivalContext,
+} from './host/rivals.ts';
+export {
+  /** @deprecated Not meant for applications. */ askAll,
+  /** @deprecated Not meant for applications. */ autoSources,
+  /** @deprecated Not meant for applications. */ commandSource,
+  /** @deprecated Not meant for applications. */ debianSource,
+  /** @deprecated Not meant for applications. */ fileSource,
+  /** @deprecated Not meant for applications. */ needsRestartingSource,
+  /** @deprecated Not meant for applications. */ rpmOstreeSource,
+  /** @deprecated Not meant for applications. */ sourceForms,
+  /** @deprecated Not meant for applications. */ suseSource,
+} from './host/sources.ts';
+export {
+  /** @deprecated Not meant for applications. */ type FleetLockAnswered,
+  /** @deprecated Not meant for applications. */ type FleetLockHandlerOptions,
+  /** @deprecated Not meant for applications. */ fleetLockHandler,
+} from './server/fleetlock-handler.ts';
+export {
+  /** @deprecated Not meant for applications. */ FleetLockCounts,
+  /** @deprecated Not meant for applications. */ type FleetReadings,
+  /** @deprecated Not meant for applications. */ fleetMetrics,
+} from './server/metrics.ts';
+export {
+  /** @deprecated Not meant for applications. */ notifiedKinds,
+} from './server/notification.ts';
+export {
+  /** @deprecated Not meant for applications. */ Notifier,
+  /** @deprecated Not meant for applications. */ type NotifierOptions,
+} from './server/notifier.ts';
+export {
+  /** @deprecated Not meant for applications. */ RebootServer,
+  /** @deprecated Not meant for applications. */ type RebootServerOptions,
+  /** @deprecated Not meant for applications. */ type RebootServerTls,
+} from './server/reboot-server.ts';
+export {
+  /** @deprecated Not meant for applications. */ sendTrialMessage,
+} from './server/trial-message.ts';
+export {
+  /** @deprecated Not meant for applications. */ areTrialsOn,
+  /** @deprecated Not meant for applications. */ whyNoTrials,
+} from './trial-boot/grub-settings.ts';

@@ -1,0 +1,24 @@
+/** Inner names that need Node, for the command. They may change with any version. */
+
+export { readWebhooks, webhookUrl } from '../store/webhooks.ts';
+export { findLocalMember, isLocalAddress } from './agent/local-member.ts';
+export { previewAgent } from './agent/preview.ts';
+export { StateDirectory } from './agent/state-directory.ts';
+export { agentCheckPort } from './balancer/agent-check.ts';
+export { servedAddress } from './balancer/served-address.ts';
+export { parseCheck, runCheck } from './host/checks.ts';
+export { parseCondition } from './host/conditions.ts';
+export {
+  applicationMachineId,
+  type ImportedHolder,
+  importedHolder,
+  readMachineId,
+} from './host/machine-id.ts';
+export * from './http-request.ts';
+export {
+  RebootServer,
+  type RebootServerOptions,
+  type RebootServerTls,
+} from './server/reboot-server.ts';
+export { sendTrialMessage } from './server/trial-message.ts';
+export { areTrialsOn, whyNoTrials } from './trial-boot/grub-settings.ts';

@@ -1,0 +1,13 @@
+/** Inner names that version 1.2 exported from `lockstep/server`. The mark keeps editors from suggesting them. */
+export {
+  /** @deprecated Not meant for applications. */ type CheckedMember,
+  /** @deprecated Not meant for applications. */ checkGateway,
+  /** @deprecated Not meant for applications. */ checkMember,
+} from './check.ts';
+export {
+  /** @deprecated Not meant for applications. */ type RunningGateway,
+  /** @deprecated Not meant for applications. */ runGateway,
+} from './gateway.ts';
+export {
+  /** @deprecated Not meant for applications. */ heapBytesMax,
+} from './memory.ts';
