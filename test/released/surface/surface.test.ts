@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { shippedSources } from '../../lint/sources.ts';
 // The exports are read from the build.
 import '../../support/built-command.ts';
+import { isInnerName, readDeclarations } from './declarations.ts';
+import { publicEntries } from './packages.ts';
 import { releasedSurface, subjects } from './surface.ts';
+
+/** Exports since the last release that are made for users, such as `@lockstep/locks Mutex`. Each is promised for ever. */
+const additions: readonly string[] = [];
 
 const released = releasedSurface();
 const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));
@@ -23,6 +29,44 @@ test('every line of the released surface is checked', () => {
   );
   assert.ok(released.length > 10_700, `${released.length} lines`);
 });
+
+const exported = readDeclarations(publicEntries(), (found) =>
+  [...found].flatMap(([entry, exports]) =>
+    exports.map((one) => ({ name: `${entry} ${one.name}`, isInner: isInnerName(one) })),
+  ),
+);
+
+test('public entry points export only released names, and the additions for users', () => {
+  assert.ok(exported.length > 800, `${exported.length} exports`);
+  const promised = new Set(released.flatMap((fact) => /^export (.+) \w+$/.exec(fact)?.[1] ?? []));
+  const added = exported.map(({ name }) => name).filter((name) => !promised.has(name));
+  const unlisted = added.filter((name) => !additions.includes(name));
+  const advice = [
+    'A public export is promised for ever. Export these from an entry point named "internal".',
+    'If a name is made for users, add it to "additions" in this test.',
+  ];
+  assert.ok(unlisted.length === 0, [...advice, ...unlisted].join('\n'));
+  assert.deepEqual(additions.toSorted(), added.toSorted(), 'additions that are not new exports');
+});
+
+test('the packages and the examples import inner names only from "internal"', () => {
+  const inner = new Set(exported.filter(({ isInner }) => isInner).map(({ name }) => name));
+  assert.ok(inner.size > 200, `${inner.size} inner names`);
+  const faults = [...shippedSources()].flatMap(([file, source]) =>
+    importedNames(source)
+      .filter((name) => inner.has(name))
+      .map((name) => `${file}: ${name}`),
+  );
+  assert.deepEqual(faults, []);
+});
+
+/** Returns `@lockstep/locks Mutex` for both `import { Mutex } from` and `const { Mutex } = await import()`. */
+function importedNames(source: string): string[] {
+  const imports = /\{([^{}]*)\}\s*(?:from |=\s*await import\(\s*)'@?(lockstep\/[^']+)'/g;
+  return [...source.matchAll(imports)].flatMap(([, list = '', entry]) =>
+    [...list.matchAll(/(?:^|,)\s*(?:type )?(\w+)/g)].map(([, name]) => `@${entry} ${name}`),
+  );
+}
 
 function report(missing: readonly string[]): string {
   return [
