@@ -40,3 +40,8 @@ test('the reference lists inner names apart, by name only', () => {
   assert.match(reboots, /^### Operator$/m);
   assert.doesNotMatch(reboots, /voterFault|summerTimeWarning/);
 });
+
+test('the reference has the declaration of Redlock, marked as deprecated', () => {
+  const text = pages.get('libraries/redis.md') ?? '';
+  assert.match(text, /@deprecated Use `Mutex`[^/]*\/locks[^/]*\/\nclass Redlock \{/);
+});

@@ -18,13 +18,13 @@ const libraries = {
   client: 'keys, watches, transactions, sessions and live configuration',
   locks: 'mutexes, read-write locks and semaphores',
   election: 'elections and scheduled jobs',
-  rendezvous: 'groups and barriers',
-  redis: 'a replacement for Redlock, fencing, and a mirror of keys',
+  redis: 'fenced writes to Redis. Extras: `Mirror`, and the deprecated `Redlock`',
   'reboot-coordinator': 'the coordinator and the agent of reboots',
   'reboot-coordinator/node': 'the Linux host of an agent, and webhooks',
   server: 'a member within your process',
   'server/backup': 'restoring a snapshot, and recovering a member',
   'server/testing': 'a cluster in virtual time, for your tests',
+  rendezvous: 'extras: groups, barriers and countdowns',
 };
 
 const hiddenTag = /@(deprecated|internal)\b/;
@@ -42,6 +42,7 @@ export function libraryPages(): [string, string][] {
     '# Libraries',
     `These pages are generated from the types and comments that your editor shows. They leave out old names and [inner names](${innerNamesFile}), which keep working.`,
     table(['import from', 'for'], rows),
+    '[Extras](../extras/README.md) keep working, but get no new features.',
     `${code('lockstep/client/protocol')} has the types of the [protocol](protocol.md), for authors of other clients.`,
   );
   return readDeclarations(publicEntries(), (found, checker) => {

@@ -1,4 +1,4 @@
-/** Using Redis with Lockstep: fenced writes, a mirror of a prefix, and a replacement for Redlock. */
+/** Using Redis with Lockstep: fenced writes. `Mirror` and the deprecated `Redlock` are extras. */
 export { ExecutionError, MirrorMismatchError, StaleTokenError } from './errors.ts';
 export {
   Fence,

@@ -55,6 +55,9 @@ type Routine<Result> = (
  *
  * No lock can stop a holder that ignores its signal or was suspended. Unlike Redlock, these locks have a fencing
  * token for that case; see {@link Fence}.
+ *
+ * @deprecated Use `Mutex` from `lockstep/locks`: `redlock.using([name], duration, task)` becomes
+ * `new Mutex(client, name).run(task)`. `Redlock` keeps working.
  */
 export class Redlock {
   readonly #client: Client;
