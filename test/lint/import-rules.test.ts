@@ -80,7 +80,7 @@ test('the check covers files and imports of every module', () => {
   const namesWithout = (kind: 'files' | 'imports') =>
     [...counts].filter(([, count]) => count[kind] === 0).map(([{ name }]) => name);
   assert.deepEqual(namesWithout('files'), []);
-  assert.deepEqual(namesWithout('imports').sort(), ['growing bytes', 'ports', 'version']);
+  assert.deepEqual(namesWithout('imports'), []);
   assert.ok(sum([...counts.values()].map(({ imports }) => imports)) >= 500);
   assert.equal(sum([...counts.values()].map(({ files }) => files)), sources.size);
 });
