@@ -6,6 +6,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'base',
     files: ['client/src/base', 'client/src/clock.ts', 'client/src/transient-map.ts'],
+    modules: ['protocol'],
   },
   {
     name: 'process group',

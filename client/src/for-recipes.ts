@@ -1,9 +1,9 @@
 /** Parts of the client for recipes. The channels do nothing in browsers. */
 
 import * as platform from '#platform';
+import type { StoreHistory } from './base/store-identity.ts';
 import type { Client } from './client.ts';
 import { tasksOf } from './connection/life-cycle.ts';
-import type { StoreHistory } from './connection/store-identity.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
 import { invalid, isObject } from './errors.ts';

@@ -4,4 +4,5 @@ export { guardianArgument } from './guardian-argument.ts';
 export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { messageOf } from './message-of.ts';
 export { whenAborted } from './shared-listener.ts';
+export { type StoreHistory, StoreIdentity } from './store-identity.ts';
 export { backoffMs, parseDuration } from './time-spans.ts';

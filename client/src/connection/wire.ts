@@ -6,6 +6,7 @@ import {
   connections,
   reportIgnoredLogin,
 } from '#platform';
+import { StoreIdentity } from '../base/store-identity.ts';
 import { type RequestLink, Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
 import { ClosedError, invalid, isObject } from '../errors.ts';
@@ -19,7 +20,6 @@ import { LifeCycle } from './life-cycle.ts';
 import { Link } from './link.ts';
 import { type ClientAuth, Login, loginId } from './login.ts';
 import { currentValue } from './option-value.ts';
-import { StoreIdentity } from './store-identity.ts';
 import { type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
 
 /**

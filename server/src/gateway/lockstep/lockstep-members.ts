@@ -1,4 +1,5 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import { type StoreHistory, StoreIdentity } from '@lockstep/client/internal/base';
 import {
   type Epoch,
   type HeartbeatParams,
@@ -7,7 +8,6 @@ import {
   type MemberId,
   type ParamsOf,
   type ResultOf,
-  SeenEpochs,
   TableError,
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
@@ -49,11 +49,15 @@ export class LockstepMembers {
   readonly #requests: MemberRequests;
   readonly #connection: MemberConnection;
   #heartbeat: HeartbeatParams | undefined;
-  readonly #seen = new SeenEpochs();
+  /** The only history that this object serves. The identity adds its id. */
+  readonly #served: StoreHistory;
+  readonly #identity: StoreIdentity;
   #epochs: readonly Epoch[] = [];
 
   constructor(options: LockstepMembersOptions) {
     this.#options = options;
+    this.#served = { clusterId: options.clusterId };
+    this.#identity = new StoreIdentity(options.replaced, this.#served);
     this.#requests = new MemberRequests(options.tls);
     this.#connection = new MemberConnection({
       ...options,
@@ -63,7 +67,8 @@ export class LockstepMembers {
 
   /** Undefined until a member has reported the history; members of early 0.1 (f5000ef) do not. */
   get history(): History | undefined {
-    const { historyId: id = '', formerClusterIds = [] } = this.#heartbeat ?? {};
+    const { historyId: id = '' } = this.#served;
+    const { formerClusterIds = [] } = this.#heartbeat ?? {};
     return id === '' && formerClusterIds.length === 0
       ? undefined
       : { id, formerClusterIds, epochs: this.#epochs };
@@ -79,15 +84,11 @@ export class LockstepMembers {
   }
 
   #note(heartbeat: HeartbeatParams): void {
-    const known = this.#heartbeat?.historyId;
-    const { historyId, hasLeader } = heartbeat;
-    // A member without a leader may have been left behind by its cluster.
-    const isComparable = known !== undefined && historyId !== undefined && hasLeader;
-    const isSetBack = !this.#seen.continueWith(heartbeat.epochs ?? []);
-    if (isSetBack || (isComparable && historyId !== known)) return this.#options.replaced();
-    this.#heartbeat = { ...heartbeat, historyId: known ?? historyId };
+    this.#identity.check(heartbeat);
+    const isReplaced = this.#identity.history !== this.#served;
+    if (isReplaced || heartbeat.clusterId !== this.#served.clusterId) return;
+    this.#heartbeat = heartbeat;
     this.#epochs = heartbeat.epochs ?? this.#epochs;
-    this.#seen.revision = Math.max(this.#seen.revision, heartbeat.revision);
   }
 
   /**

@@ -8,9 +8,8 @@ export interface MemberConnectionOptions {
   readonly tls?: EtcdTls | undefined;
   readonly clock: Clock;
   readonly clusterId: string;
+  /** Also receives the heartbeats of other clusters, whose members are not used. */
   readonly heartbeat: (heartbeat: HeartbeatParams) => void;
-  /** Called if the backup of the cluster was restored into a new cluster at these addresses. */
-  readonly replaced: () => void;
 }
 
 /** Without a link, the gateway looks for a member at this interval, also if no client needs one. */
@@ -25,7 +24,6 @@ export class MemberConnection {
   readonly #options: MemberConnectionOptions;
   #at = 0;
   #link: MemberLink | undefined;
-  #formerClusterIds: readonly string[] = [];
   #choosing: Promise<MemberLink> | undefined;
   /** Settles the choice that waits for the first heartbeat of a link. */
   readonly #opening = new Map<MemberLink, (opened: Opened) => void>();
@@ -105,17 +103,12 @@ export class MemberConnection {
   }
 
   #take(link: MemberLink, heartbeat: HeartbeatParams): void {
-    const { clusterId, replaced } = this.#options;
-    if (heartbeat.clusterId !== clusterId) {
-      // A second restore from an older backup has only an ancestor in common with the first.
-      const related = [clusterId, ...this.#formerClusterIds];
-      if (heartbeat.formerClusterIds?.some((id) => related.includes(id))) replaced();
+    this.#options.heartbeat(heartbeat);
+    if (heartbeat.clusterId !== this.#options.clusterId) {
       link.close();
       this.leave(link, `belongs to another cluster, ${heartbeat.clusterId}`);
       return;
     }
-    this.#formerClusterIds = heartbeat.formerClusterIds ?? [];
-    this.#options.heartbeat(heartbeat);
     const { hasLeader } = heartbeat;
     this.#opening.get(link)?.({ link, hasLeader });
     if (hasLeader || this.#link !== link || this.#options.urls.length === 1) return;

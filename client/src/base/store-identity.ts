@@ -10,7 +10,7 @@ export interface StoreHistory {
   historyId?: string | undefined;
 }
 
-/** Identifies the store of a client, and detects that another history has replaced it. */
+/** Identifies the store of a client or gateway, and detects that another history has replaced it. */
 export class StoreIdentity {
   /** The highest revision of the history that the client has seen. */
   seenRevision = 0;
@@ -25,8 +25,10 @@ export class StoreIdentity {
   epochsUntil = 0;
   readonly #onReplaced: () => void;
 
-  constructor(onReplaced: () => void) {
+  /** @param history by default, that of the first member that answers. */
+  constructor(onReplaced: () => void, history?: StoreHistory) {
     this.#onReplaced = onReplaced;
+    this.#history = history;
   }
 
   get history(): StoreHistory | undefined {
@@ -58,10 +60,10 @@ export class StoreIdentity {
     this.#formerClusterIds = formerClusterIds;
     if (mayBeReplaced) return undefined;
     // A member without a leader may have been left behind by its cluster.
-    const isComparable = known.historyId !== undefined && historyId !== undefined && hasLeader;
+    const isOtherHistory = hasLeader && this.relationTo({ clusterId, historyId }) !== 'same';
     const isSetBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
     if (epochs ?? this.epochsUntil) this.epochsUntil = epochsUntil ?? Infinity;
-    if (isSetBack || isOtherCluster || (isComparable && known.historyId !== historyId)) {
+    if (isSetBack || isOtherCluster || isOtherHistory) {
       this.#replace({ clusterId, historyId });
     } else {
       known.historyId ??= historyId;
