@@ -49,7 +49,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'member',
     files: ['server/src/member'],
-    modules: [...wholeCore, 'protocol', 'shared', 'storage', 'etcd'],
+    modules: [...wholeCore, 'base', 'protocol', 'shared', 'storage', 'etcd'],
   },
   {
     name: 'io',

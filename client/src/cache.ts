@@ -1,8 +1,9 @@
 import type { CallOptions } from './calls/call.ts';
 import type { Client } from './client.ts';
 import type { Clock } from './clock.ts';
+import { describeFailures, unavailable } from './connection/failures.ts';
 import { wireOf } from './connection/wire.ts';
-import { ClosedError, UnavailableError } from './errors.ts';
+import { ClosedError } from './errors.ts';
 import {
   type Bytes,
   type KeyValue,
@@ -370,15 +371,13 @@ export async function openCache<Shaped>(
     ignores: lockFilter(options),
     withDefaults,
     copy: new CopyCheck(client, ranges, keysOnly),
-    describe: () => wire.describeFailures(),
+    describe: () => describeFailures(wire.failures()),
   });
   cache = made;
   return new Promise((resolve, reject) => {
     const cancel = wire.clock.after(timeoutMs, () => {
       made.close();
-      const why = wire.describeFailures();
-      const because = why === '' ? '' : ` (${why})`;
-      reject(new UnavailableError(`the range was not read within ${timeoutMs} ms${because}`));
+      reject(unavailable(`the range was not read within ${timeoutMs} ms`, wire.failures()));
     });
     // Resolve only while a member serves the watch, so that a new cache is not stale.
     resolveIfOpen = () => {

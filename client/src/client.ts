@@ -3,8 +3,9 @@ import type { CallOptions } from './calls/call.ts';
 import * as changes from './changes.ts';
 import { type Clock, onAbort } from './clock.ts';
 import type { ConnectionStatus } from './connection/connection-status.ts';
+import { unavailable } from './connection/failures.ts';
 import { bindWire, Wire } from './connection/wire.ts';
-import { ClosedError, invalid, isObject, UnavailableError } from './errors.ts';
+import { ClosedError, invalid, isObject } from './errors.ts';
 import { type Bytes, type KeyValue, type Selector, wireSelector } from './key-value.ts';
 import { Leases } from './leases.ts';
 import type {
@@ -114,9 +115,7 @@ export class Client implements AsyncDisposable {
       });
       const cancel = this.#wire.clock.after(timeoutMs, () => {
         settle();
-        const why = this.#wire.describeFailures();
-        const because = why === '' ? '' : ` (${why})`;
-        reject(new UnavailableError(`no member answers within ${timeoutMs} ms${because}`));
+        reject(unavailable(`no member answers within ${timeoutMs} ms`, this.#wire.failures()));
       });
       let forget = (): void => {};
       forget = this.#wire.whenUp((closed) => {

@@ -45,6 +45,13 @@ export function historyOf(client: Client): Readonly<StoreHistory> | undefined {
   return wireOf(client).store.history;
 }
 
+/** Returns whether a member of another cluster answers at an endpoint of the client. */
+export function seesOtherCluster(client: Client): boolean {
+  return wireOf(client)
+    .failures()
+    .some(([, { fault }]) => fault === 'foreign');
+}
+
 /** Calls `run` when the store was restored from a backup or has lost its data, until the returned function is called. */
 export function onStoreReplaced(client: Client, run: () => void): () => void {
   const { whenReplaced } = wireOf(client);

@@ -1,6 +1,7 @@
 /** Inner names that the packages of Lockstep share. They may change with any version. */
 export * from './base/index.ts';
 export { limitsOf } from './calls/limits-of.ts';
+export type { Failures } from './connection/failures.ts';
 export * from './documents/document.ts';
 export * from './documents/document-keys.ts';
 export * from './documents/layers.ts';

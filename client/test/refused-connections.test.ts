@@ -87,3 +87,23 @@ test('an endpoint may be the path of a member behind a proxy', async (t) => {
     await client.close();
   }
 });
+
+test('an error tells the command which endpoints have refused or reset the connection', async (t) => {
+  const { url } = await openApis(t);
+  const resetting = await serve(t, (request) => request.socket.resetAndDestroy());
+  const other = await serve(t, (_, response) => response.writeHead(502).end());
+  const endpoints = [`${url}/v1/other`, resetting, other];
+  const client = new Client({ endpoints });
+  t.after(() => client.close());
+  client.ready().catch(() => {});
+  for await (const { reason } of client.connections()) if (reason?.includes(`${other}: `)) break;
+  const { failures } = await client.ready({ timeoutMs: 1 }).catch((error) => error);
+  assert.deepEqual(
+    failures.map(([endpoint, { fault }]) => [endpoint, fault]),
+    [
+      [endpoints[0], 'refused'],
+      [resetting, 'reset'],
+      [other, undefined],
+    ],
+  );
+});

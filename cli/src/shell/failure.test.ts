@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   AmbiguousError,
+  Client,
   CompactedError,
   DeadlineError,
   LockstepError,
@@ -24,10 +25,32 @@ test('describeFailure returns the endpoint, a next step and the cause if no memb
   });
 });
 
-test('describeFailure repeats the sentence of a member that refused the connection', () => {
-  const refusal = 'a:1: it refused the connection: this port requires TLS (use https://)';
-  const error = new UnavailableError(`no member answers within 9 ms (${refusal})`);
-  assert.deepEqual(describeFailure(error, at), { message: refusal, exitCode: 2 });
+/** Returns the error of a call whose connection attempts end in this way. */
+async function errorAfter(end) {
+  const dial = (_url, handler) => {
+    queueMicrotask(() => handler.closed({ ...end, inOrder: false }));
+    return { send() {}, close() {} };
+  };
+  const client = new Client({ endpoints: 'a:1', dial, callTimeoutMs: 50 });
+  const error = await client.get('key').catch((error) => error);
+  await client.close();
+  return error;
+}
+
+test('describeFailure repeats the sentence of a member that refused the connection, whatever its words', async () => {
+  const error = await errorAfter({ reason: 'this port requires TLS', fault: 'refused' });
+  assert.deepEqual(describeFailure(error, at), {
+    message: 'a:1: this port requires TLS',
+    exitCode: 2,
+  });
+});
+
+test('describeFailure suspects the client certificate after a reset, and not after a sentence about one', async () => {
+  const origin = { ...at, tls: () => ({ cert: 'PEM' }) };
+  const reset = await errorAfter({ reason: 'cut off', fault: 'reset' });
+  assert.match(describeFailure(reset, origin).message, /may not trust the client certificate/);
+  const other = await errorAfter({ reason: 'the proxy logs "connection reset"' });
+  assert.match(describeFailure(other, origin).message, /start one with "lockstep serve"/);
 });
 
 test('describeFailure returns exit code 2 for a timeout, 3 for an unknown outcome, and otherwise 1', () => {

@@ -1,3 +1,5 @@
+import type { Failures } from '@lockstep/client/internal';
+
 /** Scripts depend on these codes. `lockstep help exit-codes` documents them. */
 export const exitCodes = {
   ok: 0,
@@ -47,6 +49,7 @@ interface CodedError extends Error {
   readonly code: unknown;
   readonly ambiguous?: unknown;
   readonly compactRevision?: unknown;
+  readonly failures?: Failures;
 }
 
 /** Returns whether no member has answered a request. */
@@ -59,7 +62,7 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCodes.refused };
   const { code, ambiguous } = error as CodedError;
   const message = error.name === 'WatchCompactedError' ? 'the watch missed events' : error.message;
-  if (code === 'unavailable') return noMember(message, origin);
+  if (code === 'unavailable') return noMember(error as CodedError, origin);
   if (code === 'deadline_exceeded') {
     return {
       message: `${message}\n  check with "lockstep status" that the cluster has a leader, or set a longer --timeout`,
@@ -86,18 +89,22 @@ function certificateHint(code: unknown, { auth, tls }: RequestOrigin): string | 
   return 'without --user, the user name is the common name of the client certificate';
 }
 
-function noMember(message: string, { endpoints, endpointsFrom, tls }: RequestOrigin): Failure {
+function noMember(
+  { message, failures = [] }: CodedError,
+  { endpoints, endpointsFrom, tls }: RequestOrigin,
+): Failure {
   const named = endpointsFrom?.startsWith('--') === false ? ` (from ${endpointsFrom})` : '';
   const why = /\(.*\)$/.exec(message)?.[0];
+  const faults = failures.map(([, { fault }]) => fault);
   // With TLS 1.3, a member refuses a certificate by closing the connection.
   const next =
-    why?.includes('connection reset') && tls?.()?.cert !== undefined
+    faults.includes('reset') && tls?.()?.cert !== undefined
       ? 'it may not trust the client certificate, and then logs "handshake_refused"'
       : endpointsFrom?.startsWith('/')
         ? 'its host may be rebooting; otherwise look at lockstep.service there'
         : 'start one with "lockstep serve", or set --endpoints';
   // The member gives the reason and the next step.
-  if (why?.includes(': it refused the connection: ')) {
+  if (why !== undefined && faults.includes('refused')) {
     return { message: why.slice(1, -1), exitCode: exitCodes.noAnswer };
   }
   return {

@@ -3,6 +3,7 @@ export { pause, systemClock } from '../clock.ts';
 export { guardianArgument } from './guardian-argument.ts';
 export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { messageOf } from './message-of.ts';
+export { noLeaderProblem } from './no-leader-problem.ts';
 export { whenAborted } from './shared-listener.ts';
 export { type StoreHistory, StoreIdentity } from './store-identity.ts';
 export { backoffMs, parseDuration } from './time-spans.ts';

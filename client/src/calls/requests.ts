@@ -12,6 +12,7 @@ import {
 import { callFault, traceCall, traceEnd } from '#platform';
 import { backoffMs } from '../base/time-spans.ts';
 import { afterThisTask, type Clock, onAbort } from '../clock.ts';
+import { describeFailures, type Failures, unavailable } from '../connection/failures.ts';
 import type { LifeCycle } from '../connection/life-cycle.ts';
 import type { TransportEnd } from '../connection/transport.ts';
 import {
@@ -44,7 +45,7 @@ export interface RequestLink {
   send(frames: readonly string[]): void;
   /** Returns the first heartbeat of the latest connection. */
   greeting(): Partial<HeartbeatParams>;
-  describe(): string;
+  failures(): Failures;
 }
 
 const retryBaseMs = 20;
@@ -417,8 +418,8 @@ export class Requests {
     const lastError = call.lastError ?? asked.lastError;
     this.#settle(call);
     const within = `within ${call.timeoutMs} ms`;
-    const reasons = this.#link.isUp ? '' : this.#link.describe();
-    const why = lastError === undefined ? reasons : `last error: ${lastError.message}`;
+    const failures = this.#link.isUp ? [] : this.#link.failures();
+    const why = lastError ? `last error: ${lastError.message}` : describeFailures(failures);
     const last = why === '' ? '' : ` (${why})`;
     if (unknown) {
       const message = `${call.method}: no response ${within}${last}; it may or may not have taken effect`;
@@ -428,7 +429,7 @@ export class Requests {
     } else if (this.#link.isUp) {
       call.reject(new DeadlineError(`${call.method}: not sent ${within}: too many pending calls`));
     } else {
-      call.reject(new UnavailableError(`no member answers ${within}${last}`));
+      call.reject(unavailable(`no member answers ${within}`, failures));
     }
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConnectionMachine, connectionSettings } from './connection.ts';
+import { describeFailures } from './failures.ts';
 
 const most = 0.999_999;
 
@@ -12,7 +13,7 @@ function machineOf(...endpoints: string[]): ConnectionMachine {
 function failingWaits(machine: ConnectionMachine, attempts: number): number[] {
   return Array.from({ length: attempts }, () => {
     const { waitMs } = machine.nextAttempt(most);
-    machine.failed('refused');
+    machine.failed({ reason: 'refused' });
     return waitMs;
   });
 }
@@ -25,9 +26,9 @@ test('an undefined setting has its default', () => {
 test('the first attempt has no delay, and endpoints are tried in order', () => {
   const machine = machineOf('a', 'b');
   assert.deepEqual(machine.nextAttempt(most), { endpoint: 'a', waitMs: 0 });
-  machine.failed('refused');
+  machine.failed({ reason: 'refused' });
   assert.equal(machine.nextAttempt(most).endpoint, 'b');
-  machine.failed('refused');
+  machine.failed({ reason: 'refused' });
   assert.equal(machine.nextAttempt(most).endpoint, 'a');
 });
 
@@ -38,7 +39,7 @@ test('the maximum delay doubles with each round over all endpoints, up to the ca
 
 test('the delay has full jitter, starting from zero', () => {
   const machine = machineOf('a');
-  machine.failed('refused');
+  machine.failed({ reason: 'refused' });
   assert.equal(machine.nextAttempt(0).waitMs, 0);
   assert.equal(machine.nextAttempt(0.5).waitMs, 50);
 });
@@ -48,10 +49,10 @@ test('the failure count is reset only after a stable connection', () => {
   failingWaits(machine, 4);
   machine.nextAttempt(0);
   machine.opened(0);
-  machine.lost(100, 'reset');
+  machine.lost(100, { reason: 'reset' });
   assert.equal(machine.nextAttempt(most).waitMs, 1599);
   machine.opened(200);
-  machine.lost(200 + connectionSettings().stableMs, 'reset');
+  machine.lost(200 + connectionSettings().stableMs, { reason: 'reset' });
   assert.equal(machine.nextAttempt(most).waitMs, 99);
 });
 
@@ -59,12 +60,12 @@ test('after a connection has worked, only the first attempt at another member ha
   const machine = machineOf('a', 'b', 'c');
   const waitAfter = (lastedMs) => {
     machine.opened(0);
-    machine.lost(lastedMs, 'reset');
+    machine.lost(lastedMs, { reason: 'reset' });
     return machine.nextAttempt(most).waitMs;
   };
   machine.nextAttempt(0);
   assert.equal(waitAfter(1_000), 0);
-  machine.failed('refused');
+  machine.failed({ reason: 'refused' });
   assert.equal(machine.nextAttempt(most).waitMs, 99);
   assert.equal(waitAfter(999), 99);
 });
@@ -106,7 +107,7 @@ test('endpoints from the member list are tried after the configured ones, and th
   machine.opened(0);
   machine.setMembers(['b', 'a', 'c']);
   assert.deepEqual(machine.endpoints, ['a', 'b', 'c']);
-  machine.lost(9_999, 'reset');
+  machine.lost(9_999, { reason: 'reset' });
   assert.equal(machine.nextAttempt(0).endpoint, 'b');
   machine.setMembers(['d']);
   assert.deepEqual(machine.endpoints, ['a', 'd', 'b']);
@@ -117,7 +118,7 @@ test('describeFailures() returns the last error of each endpoint', () => {
   const machine = machineOf('a', 'b');
   for (const reason of ['refused', 'late', 'reset']) {
     machine.nextAttempt(0);
-    machine.failed(reason);
+    machine.failed({ reason });
   }
-  assert.equal(machine.describeFailures(), 'a: reset; b: late');
+  assert.equal(describeFailures(machine.failures()), 'a: reset; b: late');
 });

@@ -1,4 +1,5 @@
 import { backoffMs } from '../base/time-spans.ts';
+import type { ConnectionFailure, Failures } from './failures.ts';
 import { isDomain } from './transport.ts';
 
 /**
@@ -59,7 +60,7 @@ export class ConnectionMachine {
   #receivedAt = 0;
   #checkedAt = 0;
   #leaderlessBeats = 0;
-  readonly #reasons = new Map<string, string>();
+  readonly #lastFailures = new Map<string, ConnectionFailure>();
 
   constructor(endpoints: readonly string[], settings: ConnectionSettings) {
     this.#given = endpoints;
@@ -89,9 +90,9 @@ export class ConnectionMachine {
     };
   }
 
-  failed(reason: string): void {
+  failed(failure: ConnectionFailure): void {
     this.#failures++;
-    this.#reasons.set(this.endpoint ?? '', reason);
+    this.#lastFailures.set(this.endpoint ?? '', failure);
   }
 
   opened(now: number): void {
@@ -99,16 +100,16 @@ export class ConnectionMachine {
     this.#receivedAt = now;
     this.#checkedAt = now;
     this.#leaderlessBeats = 0;
-    this.#reasons.delete(this.endpoint ?? '');
+    this.#lastFailures.delete(this.endpoint ?? '');
   }
 
-  lost(now: number, reason: string): void {
+  lost(now: number, failure: ConnectionFailure): void {
     const lastedMs = now - (this.#openedAt ?? now);
     this.#hasWorked = lastedMs >= workedMs;
     // Keep one failure even after a stable connection, so that a single member that restarts does not get all clients at once.
     this.#failures = lastedMs >= this.#settings.stableMs ? 1 : this.#failures + 1;
     this.#openedAt = undefined;
-    this.#reasons.set(this.endpoint ?? '', reason);
+    this.#lastFailures.set(this.endpoint ?? '', failure);
   }
 
   received(now: number): void {
@@ -154,11 +155,7 @@ export class ConnectionMachine {
     this.#current = this.#endpoints.indexOf(current ?? '');
   }
 
-  /** Returns the last error of each endpoint: "a: refused; b: timed out". */
-  describeFailures(): string {
-    return [...this.#reasons]
-      .filter(([endpoint]) => this.#endpoints.includes(endpoint))
-      .map(([endpoint, reason]) => `${endpoint}: ${reason}`)
-      .join('; ');
+  failures(): Failures {
+    return [...this.#lastFailures].filter(([endpoint]) => this.#endpoints.includes(endpoint));
   }
 }

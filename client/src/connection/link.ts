@@ -17,10 +17,10 @@ import {
 
 /** Called in this order for each connection: greeted, up, frame..., down. Not called after {@link Link.close}. */
 export interface LinkHandler {
-  /** Checks the first frame of a connection. @returns the reason if the connection must be closed. */
-  greeted(text: string): string | undefined;
-  /** Called before each reconnect, with the reason for it. */
-  connecting(reason: string): void;
+  /** Checks the first frame of a connection. @returns why the connection must be closed. */
+  greeted(text: string): TransportEnd | undefined;
+  /** Called before each reconnect. */
+  connecting(): void;
   up(): void;
   frame(text: string, message?: unknown): void;
   /** The connection was lost. The outcome of requests without a response is unknown. */
@@ -80,9 +80,7 @@ export class Link {
   }
 
   drop(reason: string): void {
-    const transport = this.#transport;
-    if (transport === undefined) return;
-    transport.close();
+    this.#transport?.close();
     this.#lost(broken(reason));
   }
 
@@ -95,9 +93,8 @@ export class Link {
   }
 
   #connect(): void {
-    const { signal } = this.#closing;
     const connect = async (): Promise<void> => {
-      while (!signal.aborted && !(await this.#attempt()));
+      while (!(await this.#attempt()));
     };
     // Attempts throw only after close().
     connect().catch(() => {});
@@ -105,41 +102,39 @@ export class Link {
 
   async #attempt(): Promise<boolean> {
     const { endpoint, waitMs } = this.#machine.nextAttempt(this.#clock.random());
-    if (waitMs > 0) await this.#wait(waitMs);
+    const { signal } = this.#closing;
+    if (waitMs > 0) await pause(this.#clock, waitMs, signal);
+    signal.throwIfAborted();
+    let failure: TransportEnd | undefined;
     try {
       const options = this.#options;
       this.#dial ??= leavingFrozenMembers(options.dial ?? (await platform.dial()), options);
       const tls = typeof options.tls === 'function' ? await options.tls() : options.tls;
-      this.#closing.signal.throwIfAborted();
+      signal.throwIfAborted();
       if (isDomain(endpoint)) {
         await lookUpDomain(endpoint, tls, options);
         return false;
       }
-      await this.#open(this.#dial, endpointUrl(endpoint, tls !== undefined), tls);
-      return true;
+      failure = await this.#open(this.#dial, endpointUrl(endpoint, tls !== undefined), tls);
+      if (failure === undefined) return true;
     } catch (error) {
-      this.#closing.signal.throwIfAborted();
-      const reason = messageOf(error);
-      this.#machine.failed(reason);
-      this.#handler.connecting(reason);
-      return false;
+      failure = broken(messageOf(error));
     }
-  }
-
-  async #wait(ms: number): Promise<void> {
-    const { signal } = this.#closing;
-    await pause(this.#clock, ms, signal);
     signal.throwIfAborted();
+    this.#machine.failed(failure);
+    this.#handler.connecting();
+    return false;
   }
 
-  #open(dial: Dial, url: string, tls: ClientTls | undefined): Promise<void> {
+  /** Resolves with the failure, if the connection was not opened. */
+  #open(dial: Dial, url: string, tls: ClientTls | undefined): Promise<TransportEnd | undefined> {
     const { signal } = this.#closing;
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       let open = false;
-      const fail = (reason: unknown): void => {
+      const fail = (end: TransportEnd): void => {
         settle();
         transport.close(signal.aborted);
-        reject(reason);
+        resolve(end);
       };
       const settle = (): void => {
         cancelTimeout();
@@ -152,22 +147,21 @@ export class Link {
           this.#machine.received(this.#clock.now());
           if (open) return this.#handler.frame(text, message);
           const problem = this.#handler.greeted(text);
-          if (problem !== undefined) return fail(new Error(problem));
+          if (problem !== undefined) return fail(problem);
           settle();
           open = true;
           this.#opened(transport);
-          resolve();
+          resolve(undefined);
         },
         alive: () => this.#machine.received(this.#clock.now()),
         closed: (end) => {
           if (open) return this.#lost(end);
           settle();
-          reject(new Error(end.reason));
+          resolve(end);
         },
       };
       const transport = dial(url, handler, tls);
-      const giveUp = (): void =>
-        fail(signal.aborted ? signal.reason : new Error('the connection attempt timed out'));
+      const giveUp = (): void => fail(broken('the connection attempt timed out'));
       const cancelTimeout = this.#clock.after(this.#options.connectTimeoutMs, giveUp);
       const forget = onAbort(signal, giveUp);
     });
@@ -192,10 +186,10 @@ export class Link {
     if (this.#transport === undefined) return;
     this.#transport = undefined;
     this.#stopSilenceCheck();
-    this.#machine.lost(this.#clock.now(), end.reason);
+    this.#machine.lost(this.#clock.now(), end);
     this.#handler.down(end);
     if (this.#closing.signal.aborted) return;
-    this.#handler.connecting(end.reason);
+    this.#handler.connecting();
     this.#connect();
   }
 }

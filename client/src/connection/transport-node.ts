@@ -24,7 +24,7 @@ export const dialNode: Dial = (url, handler, tls) => {
   });
   // Bun replaces `ws` with a WebSocket of its own, which has no stream.
   let stream: Socket | null = null;
-  let problem: string | undefined;
+  let problem: TransportEnd | undefined;
   let done = false;
   let hasAnswered = false;
   const finish = (end: TransportEnd): void => {
@@ -55,16 +55,16 @@ export const dialNode: Dial = (url, handler, tls) => {
   });
   socket.on('ping', alive).on('pong', alive);
   // Reported by the 'close' event, which always follows.
-  socket.on('error', (error) => {
-    problem = describeError(error);
+  socket.on('error', (error: Error & { code?: string }) => {
+    problem = broken(describeError(error), error.code === 'ECONNRESET' ? 'reset' : undefined);
   });
   socket.on('unexpected-response', async (_request, response) => {
     hasAnswered = true;
-    finish(broken(await describeRefusal(response, url)));
+    finish(await refusalOf(response, url));
     socket.terminate();
   });
   socket.on('close', (code, reason) => {
-    finish(problem === undefined ? closedWith(code, reason.toString()) : broken(problem));
+    finish(problem ?? closedWith(code, reason.toString()));
   });
   return {
     send(frames) {
@@ -121,15 +121,20 @@ export function describeError(error: Error & { code?: string; errors?: readonly 
 /** Enough for the error response of a member or proxy. The rest is not read. */
 const bytesMax = 4096;
 
-/**
- * Returns a phrase for the response to a refused WebSocket upgrade: the sentence of a member, or the HTTP status with
- * the probable fix.
- */
-async function describeRefusal(response: IncomingMessage, url: string): Promise<string> {
+async function refusalOf(response: IncomingMessage, url: string): Promise<TransportEnd> {
   const text = await startOf(response);
   const sentence = sentenceOf(text);
-  if (sentence !== undefined) return `it refused the connection: ${sentence}`;
-  const { statusCode = 0, headers } = response;
+  return sentence === undefined
+    ? broken(describeStatus(response, text, url))
+    : broken(`it refused the connection: ${sentence}`, 'refused');
+}
+
+/** Returns the HTTP status of a server that is no member, with the probable fix. */
+function describeStatus(
+  { statusCode = 0, headers }: IncomingMessage,
+  text: string,
+  url: string,
+): string {
   const status = `it returned HTTP ${statusCode}`;
   if (headers.location !== undefined) return `${status}, a redirect to ${headers.location}`;
   if (url.startsWith('ws:') && /\b(?:https|tls|ssl)\b/i.test(text)) {

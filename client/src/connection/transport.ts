@@ -1,5 +1,6 @@
 import { defaultClientPort, webSocketPath } from '@lockstep/client/protocol';
 import { invalid } from '../errors.ts';
+import type { ConnectionFailure, ConnectionFault } from './failures.ts';
 
 /** Handles the events of a transport. `closed` is always the last event and is called once. */
 export interface TransportHandler {
@@ -11,9 +12,7 @@ export interface TransportHandler {
   closed(end: TransportEnd): void;
 }
 
-export interface TransportEnd {
-  /** A phrase without the address. */
-  readonly reason: string;
+export interface TransportEnd extends ConnectionFailure {
   /** True after an orderly shutdown, when the member has not run requests without a response (protocol [W-13]). */
   readonly inOrder: boolean;
 }
@@ -26,8 +25,8 @@ export function closedWith(code: number, reason: string): TransportEnd {
   return { reason: `the connection was closed (${said})`, inOrder: code === goingAway };
 }
 
-export function broken(reason: string): TransportEnd {
-  return { reason, inOrder: false };
+export function broken(reason: string, fault?: ConnectionFault): TransportEnd {
+  return { reason, inOrder: false, fault };
 }
 
 export interface Transport {

@@ -15,12 +15,13 @@ import type { WatchOptions, WatchSource } from '../watch/watch.ts';
 import { Watcher, type WatchLink } from '../watch/watcher.ts';
 import { ConnectionMachine, connectionSettings } from './connection.ts';
 import { ConnectionStatuses } from './connection-status.ts';
+import { describeFailures, type Failures } from './failures.ts';
 import { dispatch, type Receiver } from './incoming.ts';
 import { LifeCycle } from './life-cycle.ts';
 import { Link } from './link.ts';
 import { type ClientAuth, Login, loginId } from './login.ts';
 import { currentValue } from './option-value.ts';
-import { type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
+import { broken, type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
 
 /**
  * The client reads the member list again after this many heartbeats, which are sent every two seconds. Otherwise it
@@ -65,8 +66,8 @@ export class Wire {
     const settings = connectionSettings(options.connection);
     this.options = options;
     this.clock = clock;
-    this.#machine = new ConnectionMachine(checkedEndpoints(endpoints, options.tls), settings);
-    const machine = this.#machine;
+    const machine = new ConnectionMachine(checkedEndpoints(endpoints, options.tls), settings);
+    this.#machine = machine;
     const { auth, tls } = options;
     const isRead = typeof tls === 'function' || typeof auth === 'function';
     const link = new Link(
@@ -105,7 +106,7 @@ export class Wire {
       rotate: (reason) => link.rotate(reason),
       drop: (reason) => link.drop(reason),
       greeting: () => this.greeting,
-      describe: () => machine.describeFailures(),
+      failures: () => machine.failures(),
     };
     this.requests = new Requests(shared, clock, {
       callTimeoutMs: this.callTimeoutMs,
@@ -133,7 +134,7 @@ export class Wire {
       turn: (notice) => this.onTurn?.(notice),
       heartbeat: (params) => {
         this.store.check(params);
-        if (this.#machine.heartbeat(params.hasLeader)) this.#link.rotate('it has no leader');
+        if (machine.heartbeat(params.hasLeader)) link.rotate('it has no leader');
         else if (++this.#beats % beatsPerMemberList === 0 || this.store.isAhead)
           this.#readMembers();
       },
@@ -217,9 +218,8 @@ export class Wire {
     return this.watcher.open(ranges, checkedWatchOptions(options), onRunning, outlasts);
   }
 
-  /** Returns the last error of each endpoint; empty if no attempt failed. */
-  describeFailures(): string {
-    return this.#machine.describeFailures();
+  failures(): Failures {
+    return this.#machine.failures();
   }
 
   drain(): Promise<void> {
@@ -246,20 +246,16 @@ export class Wire {
   }
 
   #setStatus(state: 'connecting' | 'connected' | 'closed'): void {
-    const reason = state === 'connected' ? '' : this.#machine.describeFailures();
-    this.statuses.set({
-      state,
-      endpoint: this.#machine.endpoint,
-      reason: reason === '' ? undefined : reason,
-    });
+    const reason = (state !== 'connected' && describeFailures(this.failures())) || undefined;
+    this.statuses.set({ state, endpoint: this.endpoint, reason });
     connectionChannel.publish(this.statuses.now);
   }
 
   /**
-   * Checks the first frame of a connection, which contains the cluster id [W-10]. @returns the reason if the
+   * Checks the first frame of a connection, which contains the cluster id [W-10]. @returns why the
    * connection must be closed.
    */
-  #greeted(text: string): string | undefined {
+  #greeted(text: string): TransportEnd | undefined {
     let greeting: HeartbeatParams | undefined;
     const problem = dispatch(text, {
       ...this.#receiver,
@@ -267,11 +263,13 @@ export class Wire {
         greeting = params;
       },
     });
-    if (problem !== undefined) return problem;
-    if (typeof greeting?.clusterId !== 'string') return 'its first message has no cluster id';
+    if (problem !== undefined) return broken(problem);
+    if (typeof greeting?.clusterId !== 'string')
+      return broken('its first message has no cluster id');
     this.store.epochsUntil = 0;
     this.greeting = greeting;
-    return this.store.check(greeting);
+    const foreign = this.store.check(greeting);
+    return foreign ? broken(foreign, 'foreign') : undefined;
   }
 
   #up(): void {

@@ -4,6 +4,7 @@ import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { text } from '../codec.ts';
+import { describeFailures } from '../connection/failures.ts';
 import { wireOf } from '../connection/wire.ts';
 import { CompactedError, ConflictError, DeadlineError, invalid, quoted } from '../errors.ts';
 import { type KeyValue, wireSelector } from '../key-value.ts';
@@ -93,7 +94,7 @@ class Runs<Value> {
     const { timeoutMs = wire.callTimeoutMs } = options;
     this.#space = space;
     this.#clock = wire.clock;
-    this.#describe = () => wire.describeFailures();
+    this.#describe = () => describeFailures(wire.failures());
     this.#isolation = isolation;
     this.#retries = retries;
     this.#signal = options.signal;

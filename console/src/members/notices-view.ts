@@ -1,4 +1,5 @@
 import type { MemberInfo } from '@lockstep/client';
+import { noLeaderProblem, seesOtherCluster } from '@lockstep/client/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
@@ -22,7 +23,7 @@ const otherClusterNotice = html`<p class="notice bad"><strong>Another cluster an
 function connectionNotice(console: Console): TemplateResult | typeof nothing {
   const { lostAt, connection, cluster } = console;
   if (lostAt === undefined && connection.reason === undefined) return nothing;
-  if (connection.reason?.includes('belongs to cluster') === true) return otherClusterNotice;
+  if (seesOtherCluster(console.client)) return otherClusterNotice;
   const others = cluster.members.filter(
     (member) =>
       member.memberId !== cluster.status?.header.memberId && originOf(member) !== undefined,
@@ -57,7 +58,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
     );
   }
   for (const error of status.errors) {
-    const isSaid = error === 'no leader is known' || down.some(({ reason }) => reason === error);
+    const isSaid = error === noLeaderProblem || down.some(({ reason }) => reason === error);
     if (!isSaid) lines.push(html`<p class="notice">${failureText(error)}</p>`);
   }
   for (const { memberId, alarm } of status.alarms) {

@@ -1,3 +1,4 @@
+import { noLeaderProblem } from '@lockstep/client/internal/base';
 import type { ErrorCode, Once } from '@lockstep/client/protocol';
 import { InvariantError } from '../core/base/assert.ts';
 import { ClusterVersionError } from '../core/cluster/cluster-version.ts';
@@ -300,7 +301,7 @@ export class Member {
     ];
     if (this.wal.warning !== undefined) problems.push(this.wal.warning);
     if (!this.joined) problems.push('waiting for the other members: this member may not vote yet');
-    else if (this.raft.leader === noMember) problems.push('no leader is known');
+    else if (this.raft.leader === noMember) problems.push(noLeaderProblem);
     return problems;
   }
 
