@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { messageOf } from '@lockstep/client/internal/base';
-import { isAboutHost, listenFailure, parseAddress } from './api/connections/listeners.ts';
+import { formatAddress, messageOf } from '@lockstep/client/internal/base';
+import { checkedAddress, isAboutHost, listenFailure } from './api/connections/listeners.ts';
 import { refuseUnfinished, setAside } from './backup/old-files.ts';
 import {
   ConfigError,
@@ -294,15 +294,14 @@ async function listenForPeers(
   network: TcpPeerNetwork,
   { listen, peerListen }: MemberConfig,
 ): Promise<string> {
-  const { host, port } = parseAddress(peerListen);
+  const { host, port } = checkedAddress(peerListen);
   try {
-    const bound = await network.listen(host, port);
-    return `${bound.host.includes(':') ? `[${bound.host}]` : bound.host}:${bound.port}`;
+    return formatAddress(await network.listen(host, port));
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
     const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
     // By default the peer port is on the host of the client port, whose setting is then wrong.
-    const isOfClients = isAboutHost(failure) && parseAddress(listen).host === host;
+    const isOfClients = isAboutHost(failure) && checkedAddress(listen).host === host;
     const [address, setting] = isOfClients ? [listen, '--listen'] : [peerListen, flag];
     throw new Error(listenFailure(failure, address, setting), { cause: error });
   }

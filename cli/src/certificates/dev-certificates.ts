@@ -1,6 +1,7 @@
 import { access, mkdir, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { formatAddress } from '@lockstep/client/internal/base';
 import { UsageError } from '../shell/index.ts';
 import { shellQuoted } from '../shell/own-command.ts';
 import { createAuthority, type Issued, isHostName, issue } from './certificate.ts';
@@ -101,8 +102,8 @@ function usage(
   const at = (name: string): string => shellQuoted(join(dir, name));
   const names = files.map(({ name }) => name).join(', ');
   // Prefer the default listen address of members.
-  const host = hosts.includes('127.0.0.1') ? '127.0.0.1' : hosts[0];
-  const address = `${host?.includes(':') ? `[${host}]` : host}:2379`;
+  const host = hosts.includes('127.0.0.1') ? '127.0.0.1' : (hosts[0] ?? '');
+  const address = formatAddress({ host, port: 2379 });
   return `Wrote ${names} to ${shellQuoted(dir)}.
 The server and peer certificates are for ${hosts.join(', ')}; the client certificate is for "${client}". Valid for ${certificateDays} days.
 Use them for tests only: anyone who can read ca-key.pem can create trusted certificates.

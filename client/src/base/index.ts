@@ -1,5 +1,6 @@
 /** The part of the entry `internal` that loads no client, for the server. It may change with any version. */
 export { pause, systemClock } from '../clock.ts';
+export { type Address, formatAddress, parseAddress } from './address.ts';
 export { guardianArgument } from './guardian-argument.ts';
 export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { messageOf } from './message-of.ts';

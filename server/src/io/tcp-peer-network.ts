@@ -1,5 +1,6 @@
 import net from 'node:net';
 import tls from 'node:tls';
+import { parseAddress } from '@lockstep/client/internal/base';
 import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../ports.ts';
 import { listenOnAll } from './listen-on-all.ts';
 import { TcpPeerLink } from './tcp-peer-link.ts';
@@ -62,7 +63,8 @@ export class TcpPeerNetwork implements PeerNetwork {
   }
 
   dial(address: string, handler: PeerLinkHandler): PeerLink {
-    const target = parseAddress(address);
+    const parsed = parseAddress(address);
+    const target = parsed?.port === 0 ? undefined : parsed;
     const identity = this.#options.tls;
     const isDialed = target !== undefined && !this.#closed;
     const socket = isDialed && identity ? dialTls(target, identity) : new net.Socket();
@@ -182,10 +184,3 @@ function dialTls(target: { host: string; port: number }, identity: TlsIdentity):
 
 /** `refresh` reports errors itself and never rejects. */
 function identityFailed(): void {}
-
-function parseAddress(address: string): { host: string; port: number } | undefined {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(address);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  return host === undefined || port < 1 || port > 65_535 ? undefined : { host, port };
-}

@@ -1,8 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import { createServer, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { formatAddress } from '@lockstep/client/internal/base';
 import { isHostName } from '../../certificates/certificate.ts';
 import { UsageError } from '../../shell/index.ts';
+import { listenFault } from '../../shell/listen-fault.ts';
 
 /** Where the member of `init` listens, and how other hosts reach it. */
 export interface MemberAddress {
@@ -28,10 +30,10 @@ export async function memberAddress(given: string | undefined): Promise<MemberAd
     throw new UsageError(`--address is "${text}"; use an IP address or a name of this host`);
   const bound = isNamed ? '0.0.0.0' : host;
   for (const one of [port, port + 1]) await checkPort(bound, one);
-  const both = (name: string): MemberAddress['listen'] => {
-    const shown = isIP(name) === 6 ? `[${name}]` : name;
-    return { client: `${shown}:${port}`, peer: `${shown}:${port + 1}` };
-  };
+  const both = (name: string): MemberAddress['listen'] => ({
+    client: formatAddress({ host: name, port }),
+    peer: formatAddress({ host: name, port: port + 1 }),
+  });
   return { host, ...both(host), listen: both(bound) };
 }
 
@@ -50,16 +52,12 @@ async function ownAddress(): Promise<string> {
   throw new UsageError(`give the --address at which other hosts reach this one; it has ${known}`);
 }
 
-function checkPort(host: string, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', ({ code, message }: NodeJS.ErrnoException) => {
-      const reasons: Readonly<Record<string, string>> = {
-        EADDRINUSE: `another program uses the port ${port}: if it is a store, add the fleet to it with --endpoints; otherwise choose another port with --address HOST:PORT`,
-        EADDRNOTAVAIL: `${host} is not an address of this host: correct --address`,
-      };
-      reject(new Error(reasons[code ?? ''] ?? message));
-    });
-    server.listen(port, host, () => server.close(() => resolve()));
-  });
+async function checkPort(host: string, port: number): Promise<void> {
+  const fault = await listenFault(host, port);
+  if (fault === undefined) return;
+  const reasons: Readonly<Record<string, string>> = {
+    EADDRINUSE: `another program uses the port ${port}: if it is a store, add the fleet to it with --endpoints; otherwise choose another port with --address HOST:PORT`,
+    EADDRNOTAVAIL: `${host} is not an address of this host: correct --address`,
+  };
+  throw new Error(reasons[fault.code ?? ''] ?? fault.message);
 }

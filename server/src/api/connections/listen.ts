@@ -29,7 +29,7 @@ import { ReceivedBytes } from '../received-bytes.ts';
 import { UnreadBytes } from '../unread-bytes.ts';
 import { FirstRequests } from './first-requests.ts';
 import { acceptAbsoluteTarget, HttpRequest, PipelinedRequests } from './http-request.ts';
-import { bind, Listeners, parseAddress } from './listeners.ts';
+import { bind, checkedAddress, Listeners } from './listeners.ts';
 import { OriginGuard } from './origin.ts';
 import { type PlainRequests, PlainStreams } from './plain-streams.ts';
 import { ProtocolSwitch, requestTimeoutError } from './protocol-switch.ts';
@@ -169,7 +169,7 @@ export async function openPort(
   const bound = await listeners.open(address);
   return {
     address: bound,
-    port: parseAddress(bound).port,
+    port: checkedAddress(bound).port,
     server,
     listeners,
     firstRequests,

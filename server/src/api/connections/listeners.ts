@@ -1,18 +1,15 @@
 import type { Server } from 'node:http';
 import type { Server as Listener } from 'node:net';
+import { type Address, formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { forwardingTo, listenOnAll } from '../../io/listen-on-all.ts';
 
-/** Parses "host:port"; the host of `[::1]:2379` is returned without brackets. */
-export function parseAddress(address: string): { readonly host: string; readonly port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(address);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  if (host === undefined || !(port <= 65535)) {
-    throw new Error(
-      `${JSON.stringify(address)} is not an address; use host:port, for example 127.0.0.1:2379 or [::1]:2379`,
-    );
-  }
-  return { host, port };
+/** @throws Error with an example. */
+export function checkedAddress(text: string): Address {
+  const address = parseAddress(text);
+  if (address !== undefined) return address;
+  throw new Error(
+    `${JSON.stringify(text)} is not an address; use host:port, for example 127.0.0.1:2379 or [::1]:2379`,
+  );
 }
 
 /** The listen addresses of an HTTP server. It binds the first; further listeners forward their connections to it. */
@@ -67,13 +64,13 @@ interface Bound {
  * @throws Error if the address is malformed, in use or not local.
  */
 export async function bind(server: Listener, address: string, flag: string): Promise<Bound> {
-  const { host, port } = parseAddress(address);
+  const { host, port } = checkedAddress(address);
   try {
     const { bound, others } = await listenOnAll(server, host, port);
-    return { bound: formatAddress(host, bound.port), others };
+    return { bound: formatAddress({ host, port: bound.port }), others };
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
-    throw new Error(listenFailure(failure, formatAddress(host, port), flag), { cause: error });
+    throw new Error(listenFailure(failure, formatAddress({ host, port }), flag), { cause: error });
   }
 }
 
@@ -98,8 +95,4 @@ export function listenFailure(error: NodeJS.ErrnoException, address: string, fla
     default:
       return `cannot listen on ${address}: ${error.message}; ${other}`;
   }
-}
-
-function formatAddress(host: string, port: number): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

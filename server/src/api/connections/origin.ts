@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { formatAddress } from '@lockstep/client/internal/base';
 import { defaultClientPort, TableError } from '@lockstep/client/protocol';
 
 export interface OriginGuardOptions {
@@ -153,8 +154,7 @@ function hostOf({ headers }: IncomingMessage): string {
 
 function localAddress(request: IncomingMessage): string {
   const { localAddress: address = '', localPort = defaultClientPort } = request.socket;
-  const plain = address.replace(/^::ffff:/, '');
-  return plain.includes(':') ? `[${plain}]:${localPort}` : `${plain}:${localPort}`;
+  return formatAddress({ host: address.replace(/^::ffff:/, ''), port: localPort });
 }
 
 function hostOfOrigin(origin: string): string {

@@ -1,6 +1,7 @@
 /** The service of a host behind balancers, which the agent drains without a command. */
-import { isIPv6 } from 'node:net';
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult, HookResult, Obstacle, OnWait } from '../../agent/host.ts';
 import { durationText, namesText } from '../host/sentence.ts';
 import { type AgentCheck, askedWithinMs } from './agent-check.ts';
@@ -83,7 +84,7 @@ export class Service {
   /** The checks of the service's port at the addresses by which balancers know this host. It may listen on loopback alone. */
   get checks(): string[] {
     const addresses = this.#check?.ownAddresses ?? [];
-    return addresses.map((one) => `tcp:${isIPv6(one) ? `[${one}]` : one}:${this.#options.port}`);
+    return addresses.map((host) => `tcp:${formatAddress({ host, port: this.#options.port })}`);
   }
 
   /** Fails if the balancers have stopped asking, as HAProxy does after `disable agent`. */

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import type { Client } from '@lockstep/client';
+import { type Address, parseAddress } from '@lockstep/client/internal';
 import type { CheckResult } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
@@ -230,16 +231,12 @@ function checkedUrl(text: string): string {
   return url.href;
 }
 
-function checkedAddress(text: string, value: string): { host: string; port: number } {
-  const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(value) ?? [];
-  const host = bracketed ?? plain;
-  const port = Number(digits);
-  if (host === undefined || host.trim() === '' || !(port >= 1 && port <= 65_535)) {
-    throw new PolicyError(
-      `"${text}": a TCP check needs a host and a port from 1 to 65535, such as tcp:127.0.0.1:5432 or tcp:[::1]:5432`,
-    );
-  }
-  return { host, port };
+function checkedAddress(text: string, value: string): Address {
+  const address = parseAddress(value);
+  if (address !== undefined && address.host.trim() !== '' && address.port > 0) return address;
+  throw new PolicyError(
+    `"${text}": a TCP check needs a host and a port from 1 to 65535, such as tcp:127.0.0.1:5432 or tcp:[::1]:5432`,
+  );
 }
 
 /** Returns the function that runs `key:` checks. `{id}` in the key is replaced by the id of the host. */

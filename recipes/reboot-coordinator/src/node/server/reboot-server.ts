@@ -4,7 +4,13 @@ import { createServer as createSecureServer, Server as SecureServer } from 'node
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Client } from '@lockstep/client';
-import { invalid, messageOf } from '@lockstep/client/internal';
+import {
+  type Address,
+  formatAddress,
+  invalid,
+  messageOf,
+  parseAddress,
+} from '@lockstep/client/internal';
 import { coordinate } from '../../coordinator/coordinate.ts';
 import { isRefusal } from '../../coordinator/elected.ts';
 import { Vacancy } from '../../coordinator/vacancy.ts';
@@ -140,7 +146,7 @@ export class RebootServer {
   get address(): string {
     // The address of a TCP server is always an AddressInfo.
     const { address, port } = this.#server.address() as AddressInfo;
-    return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+    return formatAddress({ host: address, port });
   }
 
   /** Milliseconds since the store last responded with a quorum; undefined before the first response. */
@@ -257,16 +263,9 @@ function refuseSocket(error: NodeJS.ErrnoException, socket: Duplex): void {
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`, () => socket.destroy());
 }
 
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
-
 function addressIn(text: string): Address {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  if (host !== undefined && port <= 65_535) return { host, port };
+  const address = parseAddress(text);
+  if (address !== undefined) return address;
   throw invalid(
     `${JSON.stringify(text)} is not an address; write one such as 127.0.0.1:3333 or [::1]:3333`,
   );
