@@ -3,7 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { parseAddress } from '@lockstep/client/internal/base';
 import { type Context, exitCodes, print, warn } from '../shell/index.ts';
+import { listenFault } from '../shell/listen-fault.ts';
 import { ownCommand, ownScript, shellQuoted } from '../shell/own-command.ts';
 import type { PlannedMember } from './dev-members.ts';
 
@@ -20,6 +22,7 @@ export async function runLocalCluster(
   restart: boolean,
 ): Promise<number> {
   const { io } = context;
+  await checkPorts(members);
   const dataDir = resolve(directory ?? (await mkdtemp(join(tmpdir(), 'lockstep-dev-'))));
   const cluster = new LocalCluster(context, dataDir, restart);
   const stopped = new Promise<void>((done) => {
@@ -31,12 +34,7 @@ export async function runLocalCluster(
   try {
     const kept = directory === undefined ? ' (removed at the end)' : '';
     await print(io, `Starting ${members.length} members; data in ${dataDir}${kept}\n`);
-    const failed = cluster.start(members).then(
-      () => cluster.lost,
-      (error: unknown) => {
-        throw explainPortInUse(error, members);
-      },
-    );
+    const failed = cluster.start(members).then(() => cluster.lost);
     await Promise.race([stopped, failed]);
     await print(io, 'Stopping all members.\n');
     return exitCodes.ok;
@@ -46,15 +44,16 @@ export async function runLocalCluster(
   }
 }
 
-/** The error of the member names flags of `serve`, which `dev` does not have. */
-function explainPortInUse(error: unknown, members: readonly PlannedMember[]): unknown {
-  if (!(error instanceof Error) || !/in use|has the port/.test(error.message)) return error;
-  const [first, last] = [members[0]?.address, members.at(-1)?.peerAddress];
-  return new Error(
-    `a port is in use; the members need all ports from ${first} to ${last}. Stop the other process (a member started ` +
-      'by "npm start"?), or choose other ports with --base-port',
-    { cause: error },
-  );
+/** Runs before the members start, because their error would name flags that only `serve` has. */
+async function checkPorts(members: readonly PlannedMember[]): Promise<void> {
+  const addresses = members.flatMap(({ address, peerAddress }) => [address, peerAddress]);
+  for (const { host, port } of addresses.flatMap((address) => parseAddress(address) ?? [])) {
+    if ((await listenFault(host, port))?.code !== 'EADDRINUSE') continue;
+    throw new Error(
+      `a port is in use; the members need all ports from ${addresses[0]} to ${addresses.at(-1)}. Stop the ` +
+        'other process (a member started by "npm start"?), or choose other ports with --base-port',
+    );
+  }
 }
 
 class LocalCluster {
