@@ -1,9 +1,8 @@
 import { access, mkdir, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { formatAddress } from '@lockstep/client/internal/base';
+import { formatAddress, shellQuoted } from '@lockstep/client/internal/base';
 import { UsageError } from '../shell/index.ts';
-import { shellQuoted } from '../shell/own-command.ts';
 import { createAuthority, type Issued, isHostName, issue } from './certificate.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;

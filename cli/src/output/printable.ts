@@ -1,9 +1,9 @@
+import { shellQuoted } from '@lockstep/client/internal/base';
 import { printableText } from '@lockstep/editing/printable';
 
 export { goQuoted, printable, printableText, textOf } from '@lockstep/editing/printable';
 
 /** Quotes an operand for a shell, if it needs quotes. */
 export function shellWord(text: string): string {
-  if (/^[\w./:@][\w./:@-]*$/.test(text)) return text;
-  return `'${printableText(text).replaceAll("'", "'\\''")}'`;
+  return shellQuoted(printableText(text));
 }

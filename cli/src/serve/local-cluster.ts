@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { parseAddress } from '@lockstep/client/internal/base';
+import { parseAddress, shellQuoted } from '@lockstep/client/internal/base';
 import { type Context, exitCodes, print, warn } from '../shell/index.ts';
 import { listenFault } from '../shell/listen-fault.ts';
-import { ownCommand, ownScript, shellQuoted } from '../shell/own-command.ts';
+import { ownCommand, ownScript } from '../shell/own-command.ts';
 import type { PlannedMember } from './dev-members.ts';
 
 const restartMsMin = 1_000;

@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { shellQuoted } from '@lockstep/client/internal/base';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
 import { answerAlive } from '../shell/alive.ts';
 import { type Answer, type Context, exitCodes, type Io, warn } from '../shell/index.ts';
 import { onReload } from '../shell/on-reload.ts';
-import { ownCommand, shellQuoted } from '../shell/own-command.ts';
+import { ownCommand } from '../shell/own-command.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkedGateway, checkedStart } from './check.ts';
 import { optimiseEarly } from './early-optimisation.ts';

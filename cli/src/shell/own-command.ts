@@ -1,7 +1,9 @@
 /** How this command is started: by the process itself, and by a user who pastes a suggestion into a shell. */
+
 import { realpathSync } from 'node:fs';
 import { basename, delimiter, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shellQuoted } from '@lockstep/client/internal/base';
 import type { Io } from './io.ts';
 
 /** The single executable is Node and the command in one file. */
@@ -34,10 +36,6 @@ export function ownCommand(
   const near = relative(folder, path);
   if (near.startsWith('..')) return shellQuoted(path);
   return shellQuoted(near === basename(near) ? `./${near}` : near);
-}
-
-export function shellQuoted(word: string): string {
-  return /^[\w./:@%+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 function realPathOf(path: string): string | undefined {

@@ -6,5 +6,6 @@ export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { messageOf } from './message-of.ts';
 export { noLeaderProblem } from './no-leader-problem.ts';
 export { whenAborted } from './shared-listener.ts';
+export { shellQuoted } from './shell-quoted.ts';
 export { type StoreHistory, StoreIdentity } from './store-identity.ts';
 export { backoffMs, parseDuration } from './time-spans.ts';

@@ -1,6 +1,7 @@
 /** A folder with the folder of its defaults, as programs and files follow it. */
 
 import { bytesFromWire } from '@lockstep/client/protocol';
+import { shellQuoted } from '../base/shell-quoted.ts';
 import { type LiveCache, openCache } from '../cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
@@ -121,7 +122,7 @@ export function cureOfDoubt(folder: string, hidden: readonly string[]): string |
 }
 
 export function grantCommand(right: 'read' | 'readwrite', key: string): string {
-  const word = /^[\w./-]+$/.test(key) ? key : `'${key.replaceAll("'", "'\\''")}'`;
+  const word = shellQuoted(key);
   return right === 'read'
     ? `lockstep role grant-permission ROLE read ${word}`
     : `lockstep role grant-permission ROLE readwrite ${word}`;
