@@ -1,8 +1,8 @@
 /** The options of a client and of its calls. Pages load none of this, to stay small; members refuse wrong parameters too. */
 
+import { isObject } from './base/is-object.ts';
 import type { CallOptions } from './calls/call.ts';
 import type { ConnectionSettings } from './connection/connection.ts';
-import { isObject } from './errors.ts';
 import type { LeaseRequest } from './leases.ts';
 import {
   checkedOptions,

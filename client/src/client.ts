@@ -1,11 +1,12 @@
 import { checkedClientOptions, checkedCloseOptions, checkedReadyOptions } from '#platform';
+import { isObject } from './base/is-object.ts';
 import type { CallOptions } from './calls/call.ts';
 import * as changes from './changes.ts';
 import { type Clock, onAbort } from './clock.ts';
 import type { ConnectionStatus } from './connection/connection-status.ts';
 import { unavailable } from './connection/failures.ts';
 import { bindWire, Wire } from './connection/wire.ts';
-import { ClosedError, invalid, isObject } from './errors.ts';
+import { ClosedError, invalid } from './errors.ts';
 import { type Bytes, type KeyValue, type Selector, wireSelector } from './key-value.ts';
 import { Leases } from './leases.ts';
 import type {

@@ -1,4 +1,5 @@
 import type { ErrorCode, KeySelector } from '@lockstep/client/protocol';
+import { isObject } from './base/is-object.ts';
 
 /** Codes of errors that originate in the client, in addition to the protocol's error codes. */
 export type ClientErrorCode =
@@ -293,8 +294,4 @@ export function errorFromWire(wire: unknown): LockstepError {
 export function quoted(key: KeySelector['key']): string {
   const text = JSON.stringify(key ?? '');
   return text.length <= 80 ? text : `${text.slice(0, 76)}..."`;
-}
-
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

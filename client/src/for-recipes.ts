@@ -1,12 +1,13 @@
 /** Parts of the client for recipes. The channels do nothing in browsers. */
 
 import * as platform from '#platform';
+import { isObject } from './base/is-object.ts';
 import type { StoreHistory } from './base/store-identity.ts';
 import type { Client } from './client.ts';
 import { tasksOf } from './connection/life-cycle.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
-import { invalid, isObject } from './errors.ts';
+import { invalid } from './errors.ts';
 import type { Session } from './session/session.ts';
 
 export {

@@ -1,4 +1,5 @@
 /** The one check of options. Each function that takes options describes them in a table of rules. */
+import { isObject } from './base/is-object.ts';
 import { invalid } from './errors.ts';
 import { checkOptionNames, warnOnce } from './option-warnings.ts';
 
@@ -25,10 +26,6 @@ function wholeFrom(least: number, unit = ''): OptionRule {
   return number(`a whole number${unit}, ${least} or more`, accepts);
 }
 
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function flagOf(value: unknown): boolean | undefined {
   if (value === 0 || value === '') return false;
   return /^(true|yes|on|1)$/i.test(String(value)) ? true : undefined;
@@ -45,21 +42,21 @@ export const rule = {
   texts: {
     must: 'an object of strings',
     accepts: (value: unknown): boolean =>
-      isRecord(value) && Object.values(value).every(text.accepts),
+      isObject(value) && Object.values(value).every(text.accepts),
   },
   flag: {
     must: 'true or false',
     accepts: (value: unknown): boolean => typeof value === 'boolean',
     convert: flagOf,
   },
-  object: { must: 'an object', accepts: isRecord },
+  object: { must: 'an object', accepts: isObject },
   function: {
     must: 'a function',
     accepts: (value: unknown): boolean => typeof value === 'function',
   },
   signal: {
     must: 'an AbortSignal, such as controller.signal',
-    accepts: (value: unknown): boolean => isRecord(value) && 'aborted' in value,
+    accepts: (value: unknown): boolean => isObject(value) && 'aborted' in value,
   },
   /** Infinity stands for no limit. */
   ms: number('a number of milliseconds above 0', (ms) => ms > 0),

@@ -1,5 +1,6 @@
 import { bytesFromArray } from '@lockstep/client/protocol';
 import { httpGet } from '#platform';
+import { isObject } from './base/is-object.ts';
 import { messageOf } from './base/message-of.ts';
 import type { CallOptions } from './calls/call.ts';
 import { type Clock, onAbort } from './clock.ts';
@@ -7,13 +8,7 @@ import type { ClientAuth } from './connection/login.ts';
 import type { HttpResponse } from './connection/transport.ts';
 import { endpointUrl } from './connection/transport.ts';
 import type { Wire } from './connection/wire.ts';
-import {
-  DeadlineError,
-  errorFromWire,
-  isObject,
-  LockstepError,
-  UnavailableError,
-} from './errors.ts';
+import { DeadlineError, errorFromWire, LockstepError, UnavailableError } from './errors.ts';
 
 export interface SnapshotOptions extends CallOptions {
   /** Read the member's local state, which may be stale; works without a quorum. */

@@ -1,7 +1,7 @@
 import {
   DocumentError,
   type DocumentObject,
-  isObject,
+  isDocumentObject,
   jsonText,
   storedText,
 } from '@lockstep/client/internal';
@@ -43,6 +43,6 @@ function documentIn(file: Buffer, { format }: FileOptions): DocumentObject {
 function textsIn(object: DocumentObject, before: string): [string, string][] {
   return [...object].flatMap(([name, value]): [string, string][] => [
     [before + name, storedText(value)],
-    ...(isObject(value) ? textsIn(value, `${before}${name}/`) : []),
+    ...(isDocumentObject(value) ? textsIn(value, `${before}${name}/`) : []),
   ]);
 }

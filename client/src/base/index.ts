@@ -2,6 +2,7 @@
 export { pause, systemClock } from '../clock.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
 export { guardianArgument } from './guardian-argument.ts';
+export { isObject } from './is-object.ts';
 export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { messageOf } from './message-of.ts';
 export { noLeaderProblem } from './no-leader-problem.ts';

@@ -5,7 +5,7 @@ import type {
   WatchEventsParams,
   WatchProgressParams,
 } from '@lockstep/client/protocol';
-import { isObject } from '../errors.ts';
+import { isObject } from '../base/is-object.ts';
 
 export interface Receiver {
   reply(id: number, result: unknown, error: unknown): void;

@@ -1,6 +1,6 @@
 import { formatRequest } from '@lockstep/client/protocol';
+import { isObject } from '../base/is-object.ts';
 import type { Clock } from '../clock.ts';
-import { isObject } from '../errors.ts';
 
 export type ClientAuth =
   | { readonly name: string; readonly password: string }

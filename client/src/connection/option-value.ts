@@ -1,6 +1,7 @@
+import { isObject } from '../base/is-object.ts';
 import { messageOf } from '../base/message-of.ts';
 import type { Clock } from '../clock.ts';
-import { invalid, isObject } from '../errors.ts';
+import { invalid } from '../errors.ts';
 
 /** A value, or a function that returns it. The client calls the function for each connection. */
 export type OptionValue<Value extends object> = Value | (() => Value | Promise<Value>);

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
-import { isObject } from '../errors.ts';
+import { isObject } from '../base/is-object.ts';
 import { parseBinaryMessage, textFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
 import { broken, type ClientTls, closedWith, type Dial, type TransportEnd } from './transport.ts';

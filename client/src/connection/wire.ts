@@ -6,10 +6,11 @@ import {
   connections,
   reportIgnoredLogin,
 } from '#platform';
+import { isObject } from '../base/is-object.ts';
 import { StoreIdentity } from '../base/store-identity.ts';
 import { type RequestLink, Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
-import { ClosedError, invalid, isObject } from '../errors.ts';
+import { ClosedError, invalid } from '../errors.ts';
 import type { ClientOptions } from '../options.ts';
 import type { WatchOptions, WatchSource } from '../watch/watch.ts';
 import { Watcher, type WatchLink } from '../watch/watcher.ts';

@@ -3,7 +3,7 @@ import {
   type DocumentValue,
   depthMax,
   describedFolder,
-  isObject,
+  isDocumentObject,
   shapeName,
 } from './document.ts';
 import {
@@ -48,7 +48,7 @@ export function documentOf(values: Values, outer?: Shape): Assembled {
     for (const [name, kind] of names) {
       const path = before + name;
       const text = left.get(path);
-      if (isObject(kind)) {
+      if (isDocumentObject(kind)) {
         const inner = known(kind, `${path}/`);
         if (inner.size > 0) object.set(name, inner);
       } else if (text !== undefined) {
@@ -97,12 +97,12 @@ function placeAll(
       if (present === undefined || isEmpty(present)) {
         if (present !== undefined) placed.delete(names.slice(0, at + 1).join('/'));
         object.set(name, new Map());
-      } else if (!isObject(present)) return false;
+      } else if (!isDocumentObject(present)) return false;
       // Each object of the document was made here.
       object = object.get(name) as MutableObject;
     }
     const present = object.get(last);
-    if (present !== undefined) return isEmpty(value) && isObject(present);
+    if (present !== undefined) return isEmpty(value) && isDocumentObject(present);
     object.set(last, value);
     placed.set(path, value);
     return true;
@@ -112,7 +112,7 @@ function placeAll(
 
 /** Files have `{}` or `null` for a section that others fill in. */
 function isEmpty(value: DocumentValue): boolean {
-  return value === 'null' || (isObject(value) && value.size === 0);
+  return value === 'null' || (isDocumentObject(value) && value.size === 0);
 }
 
 /** Joins the descriptions of all documents below the prefix. That of an outer folder wins unless it is overridden, but `outer` itself comes last. */
@@ -140,7 +140,8 @@ export function wholeShape(values: Values, outer?: Shape): Shape {
   const whole = joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
   // A section with a shape of its own keeps the place that the document around it gives it.
   const inOrder = (all: DocumentValue, order: DocumentValue, folder: string): DocumentValue => {
-    if (!isObject(all) || !isObject(order) || values.has(folder + shapeName)) return all;
+    if (!isDocumentObject(all) || !isDocumentObject(order) || values.has(folder + shapeName))
+      return all;
     const ordered = new Map(order);
     for (const [name, value] of all)
       ordered.set(name, inOrder(value, order.get(name) ?? '', `${folder}${name}/`));

@@ -46,7 +46,7 @@ export const depthMax = 256;
 /** The content of a file cannot be stored. The message names the line. */
 export class DocumentError extends Error {}
 
-export function isObject(value: DocumentValue): value is DocumentObject {
+export function isDocumentObject(value: DocumentValue): value is DocumentObject {
   return value instanceof Map;
 }
 
@@ -56,13 +56,13 @@ export function jsonText(value: DocumentValue, indent = '', outer = ''): string 
   if (value instanceof Word)
     return isNumberWord(value.text) ? value.text : JSON.stringify(value.text);
   const inner = outer + indent;
-  const items = isObject(value)
+  const items = isDocumentObject(value)
     ? [...value].map(([name, item]) => {
         const colon = indent === '' ? ':' : ': ';
         return `${JSON.stringify(name)}${colon}${jsonText(item, indent, inner)}`;
       })
     : value.map((item) => jsonText(item, indent, inner));
-  const [open, close] = isObject(value) ? ['{', '}'] : ['[', ']'];
+  const [open, close] = isDocumentObject(value) ? ['{', '}'] : ['[', ']'];
   if (items.length === 0) return open + close;
   if (indent === '') return `${open}${items.join(',')}${close}`;
   return `${open}\n${inner}${items.join(`,\n${inner}`)}\n${outer}${close}`;

@@ -13,7 +13,7 @@ import {
   type DocumentValue,
   describedFolder,
   foldersAbove,
-  isObject,
+  isDocumentObject,
   isReserved,
   shapeName,
 } from './document.ts';
@@ -160,7 +160,8 @@ export function layeredDocument(
 }
 
 function withDefaults(value: DocumentValue, defaults: DocumentValue | undefined): DocumentValue {
-  if (defaults === undefined || !isObject(value) || !isObject(defaults)) return value;
+  if (defaults === undefined || !isDocumentObject(value) || !isDocumentObject(defaults))
+    return value;
   const all = new Map(
     [...value].map(([name, own]) => [name, withDefaults(own, defaults.get(name))]),
   );
@@ -180,7 +181,7 @@ export function layeredNames(
   const collect = (value: DocumentValue): void => {
     const name = stringIn(value);
     if (name !== undefined && !own.has(name)) left.add(name);
-    if (isObject(value)) value.forEach(collect);
+    if (isDocumentObject(value)) value.forEach(collect);
   };
   // Each default has its name as its value. A flat file can hold both `a` and `a/b`, so the names
   // without a place in one document make up the next.

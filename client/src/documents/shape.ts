@@ -1,5 +1,11 @@
 /** The description of a document: the order of its names, and the kind of each value. See `shapeName`. */
-import { type DocumentObject, type DocumentValue, isObject, jsonText, Word } from './document.ts';
+import {
+  type DocumentObject,
+  type DocumentValue,
+  isDocumentObject,
+  jsonText,
+  Word,
+} from './document.ts';
 import { strictJson } from './strict-json.ts';
 import { isNumberWord, isWord } from './yaml-words.ts';
 
@@ -31,13 +37,14 @@ export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [
 /** Returns undefined for an invalid description. The document then has the order of its keys. */
 export function shapeOf(text: string | undefined): Shape | undefined {
   const parsed = text === undefined ? undefined : strictJson(text);
-  if (parsed === undefined || !isObject(parsed)) return undefined;
+  if (parsed === undefined || !isDocumentObject(parsed)) return undefined;
   const [indent, names, plain] = [
     parsed.get('indent'),
     parsed.get('shape'),
     parsed.get('plainNames'),
   ];
-  if (typeof indent !== 'string' || names === undefined || !isObject(names)) return undefined;
+  if (typeof indent !== 'string' || names === undefined || !isDocumentObject(names))
+    return undefined;
   const spaces = stringIn(indent) ?? '';
   return {
     indent: /^[ \t]{0,64}$/.test(spaces) ? spaces : '  ',
@@ -124,7 +131,7 @@ function mapScalars(
   change: (scalar: string | Word) => string | Word,
 ): DocumentValue {
   if (typeof value === 'string' || value instanceof Word) return change(value);
-  if (!isObject(value)) return value.map((item) => mapScalars(item, change));
+  if (!isDocumentObject(value)) return value.map((item) => mapScalars(item, change));
   return new Map([...value].map(([name, item]) => [name, mapScalars(item, change)]));
 }
 
@@ -137,7 +144,7 @@ export function isSame(one: DocumentValue, other: DocumentValue): boolean {
 
 export function typeOf(value: DocumentValue): string {
   if (value instanceof Word) return 'a word without quotes';
-  if (typeof value !== 'string') return isObject(value) ? 'object' : 'list';
+  if (typeof value !== 'string') return isDocumentObject(value) ? 'object' : 'list';
   if (value.startsWith('"')) return 'text';
   return value === 'null' ? 'null' : /^[tf]/.test(value) ? 'boolean' : 'number';
 }
@@ -161,10 +168,10 @@ export function changedKinds(
   const changed = new Map<string, DocumentValue>();
   for (const [name, value] of names) {
     const path = before + name;
-    const next = isObject(value)
+    const next = isDocumentObject(value)
       ? changedKinds(value, change, `${path}/`)
       : change(path, value as Kind);
-    if (next !== undefined && !(isObject(next) && next.size === 0)) changed.set(name, next);
+    if (next !== undefined && !(isDocumentObject(next) && next.size === 0)) changed.set(name, next);
   }
   return changed;
 }
@@ -177,7 +184,7 @@ export function living(shape: Shape, exists: (name: string) => boolean): Shape {
   const kept = (names: DocumentObject, before: string): DocumentObject => {
     const object = new Map<string, DocumentValue>();
     for (const [name, value] of names) {
-      if (isObject(value)) object.set(name, kept(value, `${before}${name}/`));
+      if (isDocumentObject(value)) object.set(name, kept(value, `${before}${name}/`));
       else if (exists(before + name)) object.set(name, value);
     }
     return object;
@@ -206,7 +213,7 @@ function partOf(shape: Shape, folder: string): Shape | undefined {
     for (const [name, value] of names) {
       // A name may contain slashes.
       if (name.startsWith(rest)) cut.set(name.slice(rest.length), value);
-      else if (isObject(value) && rest.startsWith(`${name}/`))
+      else if (isDocumentObject(value) && rest.startsWith(`${name}/`))
         found = joinedNames(below(value, rest.slice(name.length + 1)), found);
     }
     return joinedNames(cut, found);
@@ -265,13 +272,15 @@ export function addNames(
 ): Map<string, DocumentValue> {
   for (const [name, value] of more) {
     const now = all.get(name);
-    if (now === undefined || (!isObject(value) && isVacant(now))) all.set(name, value);
-    else if (isObject(now) && isObject(value)) all.set(name, joinedNames(value, now));
+    if (now === undefined || (!isDocumentObject(value) && isVacant(now))) all.set(name, value);
+    else if (isDocumentObject(now) && isDocumentObject(value))
+      all.set(name, joinedNames(value, now));
   }
   return all;
 }
 
 function isVacant(value: DocumentValue): boolean {
-  const isBare = (one: DocumentValue): boolean => isObject(one) && [...one.values()].every(isBare);
+  const isBare = (one: DocumentValue): boolean =>
+    isDocumentObject(one) && [...one.values()].every(isBare);
   return value === unknownKind || isBare(value);
 }

@@ -1,5 +1,5 @@
 /** Reads the configuration file: YAML with the names of Lockstep and of etcd. */
-import { messageOf } from '@lockstep/client/internal/base';
+import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { nearest } from '@lockstep/client/protocol';
 import { ConfigError } from './config-error.ts';
 import { type EtcdGiven, rawFromEtcd } from './etcd-settings.ts';
@@ -35,7 +35,7 @@ export async function rawFromYaml(source: string, where: string): Promise<RawCon
 export async function readYaml(source: string | Uint8Array, where: string): Promise<FileSettings> {
   const document = await parse(typeof source === 'string' ? source : decoded(source, where), where);
   if (document === null || document === undefined) return { raw: {}, etcd: {} };
-  if (!isMap(document)) {
+  if (!isObject(document)) {
     throw new ConfigError(
       ['it must be a map of settings, such as "data-dir: /var/lib/lockstep"'],
       where,
@@ -92,13 +92,9 @@ function decoded(bytes: Uint8Array, where: string): string {
   }
 }
 
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function withoutGroup([name, value]: [string, unknown]): [string, unknown][] {
   const flagOf = Object.hasOwn(groups, name) ? groups[name] : undefined;
-  if (flagOf === undefined || !(value === null || isMap(value))) return [[name, value]];
+  if (flagOf === undefined || !(value === null || isObject(value))) return [[name, value]];
   return Object.entries(value ?? {}).map(([inner, one]) => [flagOf(inner), one]);
 }
 

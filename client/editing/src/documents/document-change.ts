@@ -6,7 +6,7 @@ import {
   type DocumentValue,
   describedFolder,
   isAlwaysText,
-  isObject,
+  isDocumentObject,
   isSame,
   jsonText,
   kindOf,
@@ -177,7 +177,7 @@ function isFlatList(document: DocumentObject): boolean {
 }
 
 function hasNames(value: DocumentValue | undefined): value is DocumentObject {
-  return value !== undefined && isObject(value) && value.size > 0;
+  return value !== undefined && isDocumentObject(value) && value.size > 0;
 }
 
 /** Returns whether an export would write the same names of the file without quotes. */
@@ -197,8 +197,8 @@ function withoutNamesOf(document: DocumentObject, names: readonly string[]): str
 }
 
 function collect(value: DocumentValue, names: Set<string>): Set<string> {
-  if (isObject(value)) for (const name of value.keys()) names.add(name);
-  if (isObject(value) || Array.isArray(value))
+  if (isDocumentObject(value)) for (const name of value.keys()) names.add(name);
+  if (isDocumentObject(value) || Array.isArray(value))
     for (const item of value.values()) collect(item, names);
   return names;
 }

@@ -1,4 +1,4 @@
-import { DocumentError, type DocumentObject, isObject } from '@lockstep/client/internal';
+import { DocumentError, type DocumentObject, isDocumentObject } from '@lockstep/client/internal';
 import { readEnv } from './env.ts';
 import type { DocumentFormat, ReadDocument } from './formats.ts';
 import { readJson } from './json.ts';
@@ -31,7 +31,7 @@ export function readDocument(bytes: Uint8Array, format: DocumentFormat): FileCon
   const read =
     format === 'env' ? readEnv(text) : format === 'json' ? readJson(text) : readYaml(text);
   const { value } = read;
-  if (!isObject(value)) throw new DocumentError('it must be an object with names');
+  if (!isDocumentObject(value)) throw new DocumentError('it must be an object with names');
   const indent = format === 'env' ? undefined : /^([ \t]+)\S/m.exec(text)?.[1];
   return { ...read, value, indent: indent ?? '  ' };
 }

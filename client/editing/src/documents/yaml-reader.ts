@@ -3,9 +3,9 @@ import {
   type DocumentObject,
   type DocumentValue,
   depthMax,
+  isDocumentObject,
   isJsonNumber,
   isNumberWord,
-  isObject,
   isSame,
   isWord,
   Word,
@@ -197,7 +197,7 @@ class YamlReader {
     const merged = new Map<string, { readonly by: Scalar; readonly value: DocumentValue }>();
     for (const [by, sources] of merges) {
       for (const source of [sources].flat()) {
-        if (!isObject(source)) throw this.#error(map, '"<<" needs a map');
+        if (!isDocumentObject(source)) throw this.#error(map, '"<<" needs a map');
         for (const [name, value] of source) {
           const first = merged.get(name) ?? { by, value };
           if (members.has(name)) continue;

@@ -1,4 +1,9 @@
-import { type DocumentValue, isObject, isTextInOldYaml, Word } from '@lockstep/client/internal';
+import {
+  type DocumentValue,
+  isDocumentObject,
+  isTextInOldYaml,
+  Word,
+} from '@lockstep/client/internal';
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
 
 /** Characters that YAML takes for line breaks or does not allow. The library writes them as they are. */
@@ -30,7 +35,7 @@ export function yamlText(value: DocumentValue, plainNames: readonly string[] = [
     if (one instanceof Word) return written(one.text);
     if (typeof one === 'string' && one.startsWith('"')) return textNode(JSON.parse(one));
     if (typeof one === 'string') return written(isTextInOldYaml(one) ? `!!float ${one}` : one);
-    if (!isObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
+    if (!isDocumentObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
     const nameOf = (name: string): Scalar => (plain.has(name) ? written(name) : textNode(name));
     const items = [...one].map(([name, item]) => new Pair(nameOf(name), nodeOf(item)));
     return Object.assign(new YAMLMap(), { items });

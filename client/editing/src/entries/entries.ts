@@ -3,7 +3,7 @@
 import {
   type DocumentValue,
   foldersAbove,
-  isObject,
+  isDocumentObject,
   isSame,
   jsonKind,
   jsonText,
@@ -70,7 +70,7 @@ export function sectionsOf(name: string): string[] {
 
 /** Returns true for a value to which the keys below its own key add names. */
 export function holdsNames(value: DocumentValue): boolean {
-  return isObject(value) || value === 'null';
+  return isDocumentObject(value) || value === 'null';
 }
 
 /** Returns the pairs of a value and an entry that needs the name of this value for a section. */

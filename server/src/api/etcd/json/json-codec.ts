@@ -19,7 +19,7 @@ import {
   type ReflectMessage,
   reflect,
 } from '@bufbuild/protobuf/reflect';
-import { messageOf } from '@lockstep/client/internal/base';
+import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { recursionLimit } from '../grpc/codec.ts';
@@ -108,10 +108,6 @@ function knownFields(message: DescMessage, json: JsonObject): JsonObject {
 
 function knownValue(message: DescMessage, value: JsonValue): JsonValue {
   return isObject(value) ? knownFields(message, value) : value;
-}
-
-function isObject(json: JsonValue): json is JsonObject {
-  return typeof json === 'object' && json !== null && !Array.isArray(json);
 }
 
 /** Integers with 16 or more digits, which may exceed the precision of a JavaScript number. */
