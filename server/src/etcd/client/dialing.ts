@@ -1,6 +1,6 @@
 import { connect, isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type SecureContextOptions } from 'node:tls';
 import type { Clock } from '../../ports.ts';
 
 /** PEM certificates and key for a connection. */
@@ -41,7 +41,7 @@ export function urlOf(endpoint: string, isTls: boolean): string {
 }
 
 /** Returns a socket that is connecting to a URL of {@link urlOf}. */
-export function dial(url: string, { ca, cert, key }: EtcdTls): Duplex {
+export function dial(url: string, tls: EtcdTls): Duplex {
   const { protocol, hostname, port } = new URL(url);
   const isTls = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
@@ -50,12 +50,8 @@ export function dial(url: string, { ca, cert, key }: EtcdTls): Duplex {
     ? connectTls({
         ...target,
         ALPNProtocols: ['h2'],
-        minVersion: 'TLSv1.2',
-        allowPartialTrustChain: true,
+        ...secureOptions(tls),
         servername: isIP(host) === 0 ? host : undefined,
-        ca: ca && bytesOf(ca),
-        cert: cert && bytesOf(cert),
-        key: key && bytesOf(key),
       })
     : connect(target);
   socket.setNoDelay(true);
@@ -64,6 +60,15 @@ export function dial(url: string, { ca, cert, key }: EtcdTls): Duplex {
   return socket;
 }
 
-function bytesOf(pem: string | Uint8Array): string | Buffer {
-  return typeof pem === 'string' ? pem : Buffer.from(pem);
+/** Returns the TLS options for connections to the members of an etcd or of Lockstep. */
+export function secureOptions({ ca, cert, key }: EtcdTls = {}): SecureContextOptions {
+  const bytes = (pem: string | Uint8Array): string | Buffer =>
+    typeof pem === 'string' ? pem : Buffer.from(pem);
+  return {
+    minVersion: 'TLSv1.2',
+    allowPartialTrustChain: true,
+    ca: ca && bytes(ca),
+    cert: cert && bytes(cert),
+    key: key && bytes(key),
+  };
 }

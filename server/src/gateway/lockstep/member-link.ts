@@ -1,9 +1,8 @@
 import type { ClientRequest } from 'node:http';
 import { type HeartbeatParams, limits, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
-import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
 import type { Cancel, Clock } from '../../ports.ts';
-import { secureOptions } from './secure-options.ts';
 
 const tickMs = 1_000;
 const silentTicksMax = limits.silenceMsMax / tickMs;

@@ -8,9 +8,8 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { messageOf } from '@lockstep/client/internal/base';
 import { TableError } from '@lockstep/client/protocol';
-import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
-import { secureOptions } from './secure-options.ts';
 
 /** Members close a connection that is idle for 5 s; the gateway closes it earlier, so that no request is lost. */
 const idleMsMax = 4_000;

@@ -1,8 +1,7 @@
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
-import type { EtcdTls } from '../../etcd/client/dialing.ts';
+import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
 import { pause } from '../pause.ts';
 import { LockstepMembers, type LockstepMembersOptions } from './lockstep-members.ts';
-import { secureOptions } from './secure-options.ts';
 
 const answerMsMax = 2_000;
 
