@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { turn } from '../../test/support/turn.ts';
-import { removeLeftovers, replaceFile } from '../src/files/atomic-file.ts';
+import { removeLeftovers, replaceSharedFile } from '../src/files/atomic-file.ts';
 
 function emptyDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-atomic-'));
@@ -13,7 +13,10 @@ function emptyDirectory(t: TestContext): string {
 }
 
 function write(directory: string, name: string): Promise<void> {
-  return replaceFile(join(directory, name), Buffer.from(name), { before: undefined, mode: 0o600 });
+  return replaceSharedFile(join(directory, name), Buffer.from(name), {
+    before: undefined,
+    mode: 0o600,
+  });
 }
 
 test('writers with the same process id keep their files apart', async (t) => {

@@ -10,3 +10,4 @@ export {
   sendSignal,
   untilGone,
 } from './process-table-node.ts';
+export { replaceFile, syncDirectory } from './replace-file-node.ts';

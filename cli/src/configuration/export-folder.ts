@@ -4,7 +4,7 @@ import { folderPrefix } from '@lockstep/client/internal';
 import { isValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readFolder, renderedFile } from '@lockstep/editing/write';
-import { replaceFile } from '../files/atomic-file.ts';
+import { replaceSharedFile } from '../files/atomic-file.ts';
 import {
   type Context,
   exitCodes,
@@ -40,7 +40,7 @@ export async function exportFolder(
   else if (before !== undefined && problems.length > 0) warn(io, `${file} stays as it is`);
   // A new file may hold secrets.
   else
-    await replaceFile(before === undefined ? resolve(file) : realpathSync(file), content, {
+    await replaceSharedFile(before === undefined ? resolve(file) : realpathSync(file), content, {
       before,
       mode: before?.mode ?? 0o600,
     });

@@ -2,9 +2,10 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { constants, type Stats } from 'node:fs';
-import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
+import { replaceFile } from '@lockstep/client/internal/node';
 
 const temporaryStart = `${reservedStart}tmp-`;
 
@@ -14,37 +15,34 @@ export interface FileAttributes {
   readonly mode: number | undefined;
 }
 
-/** Replaces a file by a new one: after a crash, either of them is complete. */
-export async function replaceFile(
+/** Replaces a file in one step, beside other processes that write to its directory. */
+export async function replaceSharedFile(
   path: string,
   content: Uint8Array,
   { before, mode = before?.mode }: FileAttributes,
 ): Promise<void> {
   // Containers that share a directory can have the same process id.
   const temporary = join(dirname(path), `${temporaryStart}${process.pid}-${randomUUID()}`);
-  const file = await open(temporary, 'wx', mode === undefined ? 0o666 : 0o600);
-  try {
-    try {
-      await file.writeFile(content);
-      if (before !== undefined) {
-        await keepOwner(file, before);
-        // The copy sets the old mode, which must not permit more than the new one even for a moment.
-        if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await keepAccessList(file, path, before);
-      }
-      if (mode !== undefined) await file.chmod(mode & 0o7777);
-      await file.sync();
-    } finally {
-      await file.close();
+  const prepare = async (file: FileHandle): Promise<void> => {
+    if (before !== undefined) {
+      await keepOwner(file, before);
+      // The copy sets the old mode, which must not permit more than the new one even for a moment.
+      if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await keepAccessList(file, path, before);
     }
-    await rename(temporary, path);
+    if (mode !== undefined) await file.chmod(mode & 0o7777);
+  };
+  try {
+    await replaceFile(path, content, {
+      temporary,
+      firstMode: mode === undefined ? 0o666 : 0o600,
+      prepare,
+    });
   } catch (error) {
-    await rm(temporary, { force: true });
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT' || syscall !== 'rename') throw error;
     // A process that has started in another container took the file for a leftover.
-    return replaceFile(path, content, { before, mode });
+    await replaceSharedFile(path, content, { before, mode });
   }
-  await syncDirectory(dirname(path));
 }
 
 /**
@@ -68,13 +66,6 @@ async function keepAccessList(file: FileHandle, path: string, { mode }: Stats): 
 async function keepOwner(file: FileHandle, { uid, gid }: Stats): Promise<void> {
   const now = await file.stat();
   if (now.uid !== uid || now.gid !== gid) await file.chown(uid, gid);
-}
-
-export async function syncDirectory(directory: string): Promise<void> {
-  // Windows cannot sync a directory, but NTFS journals directory changes.
-  if (process.platform === 'win32') return;
-  const handle = await open(directory, 'r');
-  await handle.sync().finally(() => handle.close());
 }
 
 /** Deletes temporary files of processes that were killed. */

@@ -2,7 +2,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from '../shell/index.ts';
-import { replaceFile } from './atomic-file.ts';
+import { replaceSharedFile } from './atomic-file.ts';
 import { isSource, type Source } from './data-loss.ts';
 import { nameFault } from './file-names.ts';
 
@@ -89,11 +89,13 @@ export class FileRecord {
       await rm(this.#path, { force: true });
     else {
       const attributes = { before: undefined, mode: 0o600 };
-      await replaceFile(this.#path, Buffer.from(`${JSON.stringify(next)}\n`), attributes).catch(
-        (error: unknown) => {
-          throw new Error(`cannot write ${this.#path}: ${messageOf(error)}`);
-        },
-      );
+      await replaceSharedFile(
+        this.#path,
+        Buffer.from(`${JSON.stringify(next)}\n`),
+        attributes,
+      ).catch((error: unknown) => {
+        throw new Error(`cannot write ${this.#path}: ${messageOf(error)}`);
+      });
     }
     this.#content = next;
   }

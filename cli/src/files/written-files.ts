@@ -3,7 +3,8 @@ import { chmod, lstat, mkdir, readFile, realpath, rmdir, unlink } from 'node:fs/
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@lockstep/client/internal/base';
-import { removeLeftovers, replaceFile, syncDirectory } from './atomic-file.ts';
+import { syncDirectory } from '@lockstep/client/internal/node';
+import { removeLeftovers, replaceSharedFile } from './atomic-file.ts';
 import type { Source } from './data-loss.ts';
 import type { FileRecord } from './file-record.ts';
 
@@ -111,7 +112,7 @@ export class WrittenFiles {
     for (const { name, path, stats, content } of changes) {
       await attempt('write', name, async () => {
         await mkdir(dirname(path), { recursive: true });
-        await replaceFile(path, content, { before: stats, mode: this.#destination.mode });
+        await replaceSharedFile(path, content, { before: stats, mode: this.#destination.mode });
         update.written.push(name);
       });
     }

@@ -4,7 +4,7 @@ import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/
 import { basename, dirname, join, resolve } from 'node:path';
 import { Maintenance, UnavailableError } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
-import { syncDirectory } from '../files/atomic-file.ts';
+import { syncDirectory } from '@lockstep/client/internal/node';
 import { type Context, warn, withClient } from '../shell/index.ts';
 import { byteCount, hexHash } from './byte-count.ts';
 

@@ -1,6 +1,7 @@
-import { chmod, mkdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
+import { replaceFile } from '@lockstep/client/internal/node';
 import type { Machine } from './machine.ts';
 
 export interface PlannedFile {
@@ -73,15 +74,12 @@ export class Changes {
   }
 
   async #replace({ path, text, mode, owner }: PlannedFile): Promise<void> {
-    const temporary = `${path}.new`;
     await mkdir(dirname(path), { recursive: true, mode: 0o755 });
-    try {
-      await writeFile(temporary, text, { mode: secretMode, flush: true });
-      await chmod(temporary, mode);
-      if (owner !== undefined) await this.#machine.run('chown', owner, temporary);
-      await rename(temporary, path);
-    } finally {
-      await rm(temporary, { force: true });
-    }
+    await replaceFile(path, text, {
+      prepare: async (file, temporary) => {
+        await file.chmod(mode);
+        if (owner !== undefined) await this.#machine.run('chown', owner, temporary);
+      },
+    });
   }
 }

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { open } from 'node:fs/promises';
+import { replaceFile } from '@lockstep/client/internal/node';
 
 /**
  * Returns the beginning of a file, by default 64 KiB; undefined if the file does not exist.
@@ -28,16 +28,6 @@ export async function readSmallFile(
 }
 
 /** Writes a file in one step, by default for its owner alone. After a power failure it has the old text or the new one. */
-export async function writeSmallFile(path: string, text: string, mode = 0o600): Promise<void> {
-  const file = await open(`${path}.new`, 'w', 0o600);
-  try {
-    await file.chmod(mode);
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(`${path}.new`, path);
-  const folder = await open(dirname(path), 'r');
-  await folder.sync().finally(() => folder.close());
+export function writeSmallFile(path: string, text: string, mode = 0o600): Promise<void> {
+  return replaceFile(path, text, { prepare: (file) => file.chmod(mode) });
 }

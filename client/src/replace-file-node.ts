@@ -1,0 +1,43 @@
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+
+export interface ReplaceOptions {
+  /** The path of the new file until it is complete, in the same directory. Default: `PATH.new`. */
+  readonly temporary?: string | undefined;
+  /** The mode with which the new file is created, before the umask. Default: for its owner alone. */
+  readonly firstMode?: number | undefined;
+  /** Sets the mode and the owner of the new file, before it takes the place of the old one. */
+  prepare(file: FileHandle, temporary: string): Promise<unknown>;
+}
+
+/** Writes a file in one step: after a power failure, it has the old content or the new one. */
+export async function replaceFile(
+  path: string,
+  content: string | Uint8Array,
+  { temporary = `${path}.new`, firstMode = 0o600, prepare }: ReplaceOptions,
+): Promise<void> {
+  // The leftover of a killed process may have another mode.
+  await rm(temporary, { force: true });
+  const file = await open(temporary, 'wx', firstMode);
+  try {
+    try {
+      await file.writeFile(content);
+      await prepare(file, temporary);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(temporary, path);
+  } catch (error) {
+    await rm(temporary, { force: true });
+    throw error;
+  }
+  await syncDirectory(dirname(path));
+}
+
+export async function syncDirectory(directory: string): Promise<void> {
+  // Windows cannot sync a directory, but NTFS journals directory changes.
+  if (process.platform === 'win32') return;
+  const handle = await open(directory, 'r');
+  await handle.sync().finally(() => handle.close());
+}
