@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import type { AgentOptions as RecipeOptions } from '@lockstep/reboot-coordinator';
 import { checkedGroup, checkedId } from '@lockstep/reboot-coordinator/internal';
 import {
   applicationMachineId,
@@ -6,24 +7,15 @@ import {
   readMachineId,
 } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, type LinuxHostOptions, parseSource } from '@lockstep/reboot-coordinator/node';
-import { type Labels, PolicyError } from '@lockstep/reboot-coordinator/policy';
+import { PolicyError } from '@lockstep/reboot-coordinator/policy';
 import { durationMs, UsageError } from '../../shell/index.ts';
 import { labelsOf } from '../labels.ts';
 import { orUsageError } from '../usage-errors.ts';
 import type { AgentOptions } from './agent-options.ts';
 
-export interface AgentSettings {
-  readonly id: string;
-  readonly group: string;
-  readonly zone?: string | undefined;
+/** The options of the agent that follow from flags, with the options of its host. */
+export interface AgentSettings extends Omit<RecipeOptions, 'host'> {
   readonly name: string;
-  readonly labels?: Labels | undefined;
-  readonly member?: string | undefined;
-  readonly pollMs: number;
-  readonly leaveWithinMs: number;
-  readonly verifyWithinMs: number;
-  /** In seconds, unlike the other times. */
-  readonly ttl: number;
   readonly host: LinuxHostOptions;
 }
 
@@ -70,8 +62,7 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
   };
   checkHost({ ...host, stateDirectory: options.stateDir });
   checkOwnMachine(options);
-  const { label } = options;
-  const labels = labelsOf(label);
+  const labels = labelsOf(options.label);
   const id = checkedId(options.id ?? applicationMachineId(await readMachineId(options.root)));
   return {
     ...times,
@@ -82,6 +73,7 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
     zone,
     member,
     ttl: ttlOf(options.ttl),
+    decommissionOnStop: options.decommissionOnStop,
     host,
   };
 }

@@ -163,25 +163,9 @@ interface Parts {
 async function run(context: Context, parts: Parts, signal: AbortSignal): Promise<void> {
   const { client, host, settings, credential, options } = parts;
   const onEvent = (event: string): void => printEvent(context, event);
-  const { id, group, zone, name, labels, member, ttl, pollMs, leaveWithinMs, verifyWithinMs } =
-    settings;
-  const agent = new Agent(client, {
-    host,
-    id,
-    group,
-    name,
-    credential,
-    ttl,
-    pollMs,
-    leaveWithinMs,
-    verifyWithinMs,
-    zone,
-    member,
-    findMember: memberFinder(context, client, options),
-    labels,
-    decommissionOnStop: options.decommissionOnStop ?? false,
-    onEvent,
-  });
+  const { id, group, name } = settings;
+  const findMember = memberFinder(context, client, options);
+  const agent = new Agent(client, { ...settings, host, credential, findMember, onEvent });
   onEvent(`runs for ${name} (id ${id}) of the group ${group}, boot ${await host.bootId()}`);
   const over = new LinkedController(signal);
   const until = over.signal;

@@ -62,7 +62,6 @@ export class Operator {
   readonly #by: string;
   readonly #orders: Orders;
   readonly #policies: Policies;
-  #isSynced = false;
 
   constructor(client: Client, { fleet, by }: OperatorOptions) {
     this.#client = client;
@@ -343,9 +342,7 @@ export class Operator {
   }
 
   async #sync(call: CallOptions): Promise<void> {
-    if (this.#isSynced) return;
-    await this.#clock.sync(call);
-    this.#isSynced = true;
+    if (!this.#clock.isKnown) await this.#clock.sync(call);
   }
 }
 
