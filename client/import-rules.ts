@@ -6,6 +6,10 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'base',
     files: ['client/src/base', 'client/src/clock.ts', 'client/src/transient-map.ts'],
+  },
+  {
+    name: 'store identity',
+    files: ['client/src/connection/store-identity.ts'],
     modules: ['protocol'],
   },
   {
@@ -72,6 +76,6 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'client',
     files: ['client/src'],
-    modules: ['base', 'protocol', 'client: Node alone'],
+    modules: ['base', 'protocol', 'store identity', 'client: Node alone'],
   },
 ];

@@ -128,7 +128,10 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'gateway',
     files: ['server/src/gateway'],
-    modules: ['base', 'protocol', 'core/model', 'core/watch', 'shared', 'service', 'etcd', 'io'],
+    modules: [
+      ...['base', 'protocol', 'store identity', 'core/model', 'core/watch'],
+      ...['shared', 'service', 'etcd', 'io'],
+    ],
     libraries: [...protobuf, 'p-retry', 'ws'],
     node: ['crypto', 'http', 'http2', 'https'],
     nodeTypes: ['tls'],

@@ -2,9 +2,9 @@
 
 import * as platform from '#platform';
 import { isObject } from './base/is-object.ts';
-import type { StoreHistory } from './base/store-identity.ts';
 import type { Client } from './client.ts';
 import { tasksOf } from './connection/life-cycle.ts';
+import type { StoreHistory } from './connection/store-identity.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
 import { invalid } from './errors.ts';

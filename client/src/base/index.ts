@@ -8,5 +8,4 @@ export { messageOf } from './message-of.ts';
 export { noLeaderProblem } from './no-leader-problem.ts';
 export { whenAborted } from './shared-listener.ts';
 export { shellQuoted } from './shell-quoted.ts';
-export { type StoreHistory, StoreIdentity } from './store-identity.ts';
 export { backoffMs, parseDuration } from './time-spans.ts';

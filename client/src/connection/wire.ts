@@ -7,7 +7,6 @@ import {
   reportIgnoredLogin,
 } from '#platform';
 import { isObject } from '../base/is-object.ts';
-import { StoreIdentity } from '../base/store-identity.ts';
 import { type RequestLink, Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
 import { ClosedError, invalid } from '../errors.ts';
@@ -22,6 +21,7 @@ import { LifeCycle } from './life-cycle.ts';
 import { Link } from './link.ts';
 import { type ClientAuth, Login, loginId } from './login.ts';
 import { currentValue } from './option-value.ts';
+import { StoreIdentity } from './store-identity.ts';
 import { broken, type ClientTls, endpointUrl, isDomain, type TransportEnd } from './transport.ts';
 
 /**

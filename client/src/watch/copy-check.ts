@@ -1,6 +1,6 @@
-import type { StoreHistory } from '../base/store-identity.ts';
 import type { Client } from '../client.ts';
 import { pause } from '../clock.ts';
+import type { StoreHistory } from '../connection/store-identity.ts';
 import { wireOf } from '../connection/wire.ts';
 import { type KeyValue, keyId, type Selector } from '../key-value.ts';
 import type { KeyChanges } from './follow.ts';

@@ -1,6 +1,6 @@
 import type { KeySelector, WatchCreateParams, WatchEndReason } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
-import type { StoreHistory } from '../base/store-identity.ts';
+import type { StoreHistory } from '../connection/store-identity.ts';
 import { invalid } from '../errors.ts';
 import { given } from '../params.ts';
 import { BatchQueue } from './batch-queue.ts';

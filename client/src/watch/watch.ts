@@ -1,5 +1,5 @@
 import type { WatchCreateParams, WireEvent } from '@lockstep/client/protocol';
-import type { StoreHistory } from '../base/store-identity.ts';
+import type { StoreHistory } from '../connection/store-identity.ts';
 import { KeyValue, type Selector } from '../key-value.ts';
 import type { BatchQueue } from './batch-queue.ts';
 

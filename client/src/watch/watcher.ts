@@ -7,10 +7,10 @@ import type {
 } from '@lockstep/client/protocol';
 import { requestLimits } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
-import type { StoreIdentity } from '../base/store-identity.ts';
 import type { Requests } from '../calls/requests.ts';
 import { type Clock, onAbort } from '../clock.ts';
 import { type LifeCycle, refusesCalls } from '../connection/life-cycle.ts';
+import type { StoreIdentity } from '../connection/store-identity.ts';
 import {
   BusyError,
   ClosedError,

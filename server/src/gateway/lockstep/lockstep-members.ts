@@ -1,5 +1,5 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { type StoreHistory, StoreIdentity } from '@lockstep/client/internal/base';
+import { type StoreHistory, StoreIdentity } from '@lockstep/client/internal/store-identity';
 import {
   type Epoch,
   type HeartbeatParams,
