@@ -49,17 +49,17 @@ Names that begin with "." or end with "~" are skipped, as are links to directori
 keys whose files would be skipped, or that cannot have a file, such as "a/b" beside the file "a".
 ${guardHelp}`,
   examples: `
-mkdir -p settings/db && echo blue > settings/color && echo 5 > settings/db/connections
-# only show the differences
-lockstep import settings config/ --dry-run
-# make the keys equal to the files
-lockstep import settings config/ --delete --yes
-# write the values of a file to keys, and the keys to a file
 echo '{"db": {"port": 5432, "replicas": ["a", "b"]}}' > app.json
-lockstep import app.json app/ --yes
+# only show the differences
+lockstep import app.json app/ --dry-run
+# make the keys equal to the file, and write them to another file
+lockstep import app.json app/ --delete --yes
 lockstep export app/ copy.json
 # from a pipe
-cat app.json | lockstep import - app/ --format json --yes`,
+cat app.json | lockstep import - app/ --format json --yes
+# a key for each file of a directory
+mkdir -p settings/db && echo blue > settings/color && echo 5 > settings/db/connections
+lockstep import settings config/ --yes`,
   async run(context, { path, prefix, ...options }) {
     checkApplyOptions(options);
     const { format, delete: deletes = false, hidden = false, trimNewline = false } = options;
