@@ -34,6 +34,6 @@ export type {
 export type { HostPreview } from './coordinator/preview.ts';
 export * from './inner-names.ts';
 export * from './policy/index.ts';
-export type { HostFacts } from './policy/registration.ts';
+export type { HostFacts } from './policy/steps/registration.ts';
 export { HostRefusedError } from './store/errors.ts';
 export type { HistoryOptions } from './store/history.ts';

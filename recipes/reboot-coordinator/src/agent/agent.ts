@@ -1,22 +1,22 @@
 import { type Client, InvalidError, LockstepError, pause } from '@lockstep/client';
 import { invalid, LinkedController } from '@lockstep/client/internal';
-import { leftDrained, undrained } from '../policy/health.ts';
-import { FleetKeys } from '../policy/keys.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
 import {
   type Holder,
   isHolding,
   isPastReboot,
   type RegisteredHost,
   slotOf,
-} from '../policy/phases.ts';
-import { refused } from '../policy/refusals.ts';
+} from '../policy/records/phases.ts';
+import { leftDrained, undrained } from '../policy/steps/health.ts';
+import { refused } from '../policy/steps/refusals.ts';
 import {
   failedTrial,
   type HostFacts,
   left,
   registered,
   rollbackOf,
-} from '../policy/registration.ts';
+} from '../policy/steps/registration.ts';
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';

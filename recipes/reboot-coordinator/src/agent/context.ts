@@ -1,6 +1,6 @@
-import { type RegisteredHost, requestOf, slotOf } from '../policy/phases.ts';
-import type { GroupPolicy } from '../policy/settings.ts';
-import type { Step } from '../policy/step.ts';
+import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
+import type { GroupPolicy } from '../policy/records/settings.ts';
+import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities, HookFacts } from './host.ts';
 import type { Identity } from './identity.ts';

@@ -1,7 +1,7 @@
 import { isAsked } from '../policy/fleet-host.ts';
-import { fit } from '../policy/health.ts';
-import { isHolding, type RegisteredHost } from '../policy/phases.ts';
-import { type GroupPolicy, policyDefaults } from '../policy/settings.ts';
+import { isHolding, type RegisteredHost } from '../policy/records/phases.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+import { fit } from '../policy/steps/health.ts';
 import { type AgentContext, checksOf, keepKernel } from './context.ts';
 
 /** A single red check may be a restart of a service. */

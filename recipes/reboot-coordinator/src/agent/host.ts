@@ -1,4 +1,4 @@
-import { givenReason, type ObstacleCause } from '../policy/records.ts';
+import { givenReason, type ObstacleCause } from '../policy/records/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 /** Whether a host needs a reboot. `unknown` never causes a reboot. */

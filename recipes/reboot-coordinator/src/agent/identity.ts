@@ -1,8 +1,8 @@
 import { type Compare, compare, op, pause, Session } from '@lockstep/client';
-import type { AliveRecord } from '../policy/records.ts';
-import { cloned } from '../policy/refusals.ts';
-import { cloneAdvice } from '../policy/registration.ts';
-import { readAlive } from '../policy/shapes.ts';
+import type { AliveRecord } from '../policy/records/records.ts';
+import { readAlive } from '../policy/records/shapes.ts';
+import { cloned } from '../policy/steps/refusals.ts';
+import { cloneAdvice } from '../policy/steps/registration.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities } from './host.ts';

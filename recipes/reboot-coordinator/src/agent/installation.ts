@@ -1,7 +1,7 @@
 /** The phase `installing`: a drained host installs its updates. */
-import { packagesMax, packagesText } from '../policy/packages.ts';
-import type { Holder, Holding } from '../policy/phases.ts';
-import { drainingAgain, failed, verifying } from '../policy/slots.ts';
+import { packagesMax, packagesText } from '../policy/records/packages.ts';
+import type { Holder, Holding } from '../policy/records/phases.ts';
+import { drainingAgain, failed, verifying } from '../policy/steps/slots.ts';
 import { type AgentContext, changeInSlot, factsOf, isUnderRepair } from './context.ts';
 import type { PendingUpdates } from './host.ts';
 

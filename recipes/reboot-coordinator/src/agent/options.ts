@@ -1,5 +1,5 @@
 import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
-import type { Labels } from '../policy/labels.ts';
+import type { Labels } from '../policy/records/labels.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
 import { CompleteHost, type Host } from './host.ts';
 

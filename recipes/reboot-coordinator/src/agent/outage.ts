@@ -1,5 +1,5 @@
 import type { Clock } from '@lockstep/client';
-import { policyDefaults } from '../policy/settings.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
 import { fallBack } from './fall-back.ts';
 import type { AgentSettings } from './options.ts';
 

@@ -1,7 +1,7 @@
 import { type Client, type Compare, op } from '@lockstep/client';
-import type { RegisteredHost } from '../policy/phases.ts';
-import type { Step } from '../policy/step.ts';
-import { decodeHost, encodeHost } from '../policy/stored-host.ts';
+import type { RegisteredHost } from '../policy/records/phases.ts';
+import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
+import type { Step } from '../policy/steps/step.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { type FleetStore, hostIn, type StoredHost, type Written } from '../store/fleet-store.ts';

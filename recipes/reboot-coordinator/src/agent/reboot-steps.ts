@@ -1,9 +1,10 @@
 import { compare, InvalidError, pause } from '@lockstep/client';
-import { unused } from '../policy/deadlines.ts';
-import { asked } from '../policy/health.ts';
-import { type Holder, type RegisteredHost, slotOf, stateOf } from '../policy/phases.ts';
-import type { Order, Verdict } from '../policy/records.ts';
-import { policyDefaults } from '../policy/settings.ts';
+import { type Holder, type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
+import type { Order, Verdict } from '../policy/records/records.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import { orderedReason } from '../policy/records/stored-host.ts';
+import { unused } from '../policy/steps/deadlines.ts';
+import { asked } from '../policy/steps/health.ts';
 import {
   drained,
   draining,
@@ -13,9 +14,8 @@ import {
   rebooting,
   verifying,
   withWait,
-} from '../policy/slots.ts';
-import type { Step } from '../policy/step.ts';
-import { orderedReason } from '../policy/stored-host.ts';
+} from '../policy/steps/slots.ts';
+import type { Step } from '../policy/steps/step.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { type AgentContext, checksOf, factsOf } from './context.ts';
 import type { OnWait } from './host.ts';

@@ -1,11 +1,16 @@
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import { packagesText } from '../policy/packages.ts';
-import { isHolding, type RegisteredHost, type Request, requestOf } from '../policy/phases.ts';
-import { requested, withdrawn } from '../policy/requests.ts';
-import { readOrder } from '../policy/shapes.ts';
-import { orderedReason } from '../policy/stored-host.ts';
-import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/unknown-need.ts';
+import { packagesText } from '../policy/records/packages.ts';
+import {
+  isHolding,
+  type RegisteredHost,
+  type Request,
+  requestOf,
+} from '../policy/records/phases.ts';
+import { readOrder } from '../policy/records/shapes.ts';
+import { orderedReason } from '../policy/records/stored-host.ts';
+import { requested, withdrawn } from '../policy/steps/requests.ts';
+import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';
 import { orInvalid } from '../store/fleet-store.ts';
 import type { AgentContext } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';

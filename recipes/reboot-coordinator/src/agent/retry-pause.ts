@@ -1,7 +1,7 @@
-import { failureOf, type Phase, type RegisteredHost } from '../policy/phases.ts';
-import { causeOf, withRequest } from '../policy/requests.ts';
-import { policyDefaults } from '../policy/settings.ts';
-import type { Step } from '../policy/step.ts';
+import { failureOf, type Phase, type RegisteredHost } from '../policy/records/phases.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import { causeOf, withRequest } from '../policy/steps/requests.ts';
+import type { Step } from '../policy/steps/step.ts';
 
 const pauseMsMax = 4 * 3_600_000;
 

@@ -1,6 +1,6 @@
 import { pause } from '@lockstep/client';
-import { checked } from '../policy/health.ts';
-import { isHolding, type RegisteredHost, redReasonOf } from '../policy/phases.ts';
+import { isHolding, type RegisteredHost, redReasonOf } from '../policy/records/phases.ts';
+import { checked } from '../policy/steps/health.ts';
 import { type AgentContext, factsOf } from './context.ts';
 import { ShownCheck } from './shown-check.ts';
 

@@ -1,7 +1,5 @@
 import { pause } from '@lockstep/client';
 import { backoffMs } from '@lockstep/client/internal';
-import { greenSince, withVersion } from '../policy/green-time.ts';
-import { checked, withProof } from '../policy/health.ts';
 import {
   failureOf,
   type Holder,
@@ -10,8 +8,10 @@ import {
   redReasonOf,
   slotOf,
   stateOf,
-} from '../policy/phases.ts';
-import { policyDefaults } from '../policy/settings.ts';
+} from '../policy/records/phases.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import { greenSince, withVersion } from '../policy/steps/green-time.ts';
+import { checked, withProof } from '../policy/steps/health.ts';
 import {
   type Failed,
   failed,
@@ -19,9 +19,9 @@ import {
   finished,
   givenBack,
   verifying,
-} from '../policy/slots.ts';
-import type { Step } from '../policy/step.ts';
-import { doubted, unanswered } from '../policy/unknown-need.ts';
+} from '../policy/steps/slots.ts';
+import type { Step } from '../policy/steps/step.ts';
+import { doubted, unanswered } from '../policy/steps/unknown-need.ts';
 import { type AgentContext, changeInSlot, checksOf, isUnderRepair, keepKernel } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
 import type { CheckResult } from './host.ts';

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
-import { FleetKeys } from '../policy/keys.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
 import { checkedId } from '../store/names.ts';
 import { Operator } from './operator.ts';
 

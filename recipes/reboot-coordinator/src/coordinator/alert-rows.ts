@@ -1,13 +1,13 @@
 import { type Client, compare, op } from '@lockstep/client';
 import { type Alert, alertsIn } from '../policy/alerts.ts';
-import type { BlockKind } from '../policy/block.ts';
-import type { Circumstances } from '../policy/circumstances.ts';
-import { reasonsIn } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import { longWaitsIn } from '../policy/long-waits.ts';
-import { isHolding } from '../policy/phases.ts';
-import type { HistoryEntry } from '../policy/records.ts';
-import { policyDefaults } from '../policy/settings.ts';
+import { isHolding } from '../policy/records/phases.ts';
+import type { HistoryEntry } from '../policy/records/records.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import type { BlockKind } from '../policy/rules/block.ts';
+import type { Circumstances } from '../policy/rules/circumstances.ts';
+import { reasonsIn } from '../policy/rules/decision.ts';
 import { standstillsOf } from '../policy/standstill.ts';
 import { AlertQuota } from './alert-quota.ts';
 

@@ -1,7 +1,7 @@
 import { type CallOptions, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
-import type { UnmetCondition } from '../policy/records.ts';
-import { givenReason } from '../policy/records.ts';
+import type { UnmetCondition } from '../policy/records/records.ts';
+import { givenReason } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** Returns why one of the conditions is not met; undefined if all are. */

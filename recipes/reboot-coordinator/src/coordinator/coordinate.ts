@@ -1,7 +1,7 @@
 import { type CallOptions, type Client, DeniedError, Maintenance } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { Election, type ElectionCandidate } from '@lockstep/election';
-import { FleetKeys } from '../policy/keys.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { waitForBetter, waitForRoom } from './candidates.ts';

@@ -7,14 +7,14 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { durationOption } from '../description/time.ts';
-import type { Circumstances } from '../policy/circumstances.ts';
-import { type Due, dueOf } from '../policy/deadlines.ts';
-import { decide } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { FleetKeys } from '../policy/keys.ts';
-import { isHolding, slotOf } from '../policy/phases.ts';
-import { policyDefaults } from '../policy/settings.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
+import { isHolding, slotOf } from '../policy/records/phases.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import type { Circumstances } from '../policy/rules/circumstances.ts';
+import { decide } from '../policy/rules/decision.ts';
+import { type Due, dueOf } from '../policy/steps/deadlines.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';

@@ -1,6 +1,6 @@
 import { type CallOptions, compare, type KeyValue, type Operation, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import type { HostRecord } from '../policy/records.ts';
+import type { HostRecord } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
 

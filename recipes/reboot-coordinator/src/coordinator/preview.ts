@@ -1,13 +1,13 @@
-import type { Circumstances } from '../policy/circumstances.ts';
 import { PolicyError } from '../policy/fault.ts';
 import type { Fleet } from '../policy/fleet.ts';
-import { checked } from '../policy/health.ts';
-import type { RebootRequest } from '../policy/records.ts';
-import { type HostFacts, registered } from '../policy/registration.ts';
-import { requested, withPlace } from '../policy/requests.ts';
+import type { RebootRequest } from '../policy/records/records.ts';
+import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
+import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type HostStatus, statusOf } from '../policy/status.ts';
-import { decodeHost, encodeHost } from '../policy/stored-host.ts';
-import { type Doubt, doubted } from '../policy/unknown-need.ts';
+import { checked } from '../policy/steps/health.ts';
+import { type HostFacts, registered } from '../policy/steps/registration.ts';
+import { requested, withPlace } from '../policy/steps/requests.ts';
+import { type Doubt, doubted } from '../policy/steps/unknown-need.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 export interface HostPreview {

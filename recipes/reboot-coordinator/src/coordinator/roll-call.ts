@@ -7,11 +7,11 @@
 import { type CallOptions, compare } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { asked } from '../policy/health.ts';
-import { budgetsOf } from '../policy/limit-blocks.ts';
-import { withPlace } from '../policy/requests.ts';
-import { turnedRed } from '../policy/second-decision.ts';
-import { decodeHost } from '../policy/stored-host.ts';
+import { decodeHost } from '../policy/records/stored-host.ts';
+import { budgetsOf } from '../policy/rules/limit-blocks.ts';
+import { turnedRed } from '../policy/rules/second-decision.ts';
+import { asked } from '../policy/steps/health.ts';
+import { withPlace } from '../policy/steps/requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**

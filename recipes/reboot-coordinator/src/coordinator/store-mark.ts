@@ -1,6 +1,6 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { historyOf } from '@lockstep/client/internal';
-import type { Order } from '../policy/records.ts';
+import type { Order } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 const reason =

@@ -1,5 +1,5 @@
 import { type Client, LockstepError, pause } from '@lockstep/client';
-import type { Circumstances } from '../policy/circumstances.ts';
+import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetView } from '../store/fleet-view.ts';
 import { AlertRows } from './alert-rows.ts';

@@ -1,6 +1,6 @@
 import type { CallOptions, Client } from '@lockstep/client';
-import { noCoordinator } from '../policy/block.ts';
-import { FleetKeys } from '../policy/keys.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
+import { noCoordinator } from '../policy/rules/block.ts';
 import type { FleetStatus } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { readCoordination } from './coordinate.ts';

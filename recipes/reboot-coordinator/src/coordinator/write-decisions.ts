@@ -1,12 +1,12 @@
 import { type Compare, compare, op } from '@lockstep/client';
-import type { Circumstances } from '../policy/circumstances.ts';
-import type { Granting } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { slotOf, stateOf } from '../policy/phases.ts';
-import { verdictOn } from '../policy/second-decision.ts';
-import { granted, judged, withVerdictNeeded } from '../policy/slots.ts';
-import { decodeHost } from '../policy/stored-host.ts';
+import { slotOf, stateOf } from '../policy/records/phases.ts';
+import { decodeHost } from '../policy/records/stored-host.ts';
+import type { Circumstances } from '../policy/rules/circumstances.ts';
+import type { Granting } from '../policy/rules/decision.ts';
+import { verdictOn } from '../policy/rules/second-decision.ts';
+import { granted, judged, withVerdictNeeded } from '../policy/steps/slots.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
 import { askNeighbours } from './roll-call.ts';

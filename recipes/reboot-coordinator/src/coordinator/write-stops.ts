@@ -1,6 +1,6 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
-import { encodeStop, stopFor } from '../policy/stops.ts';
+import { encodeStop, stopFor } from '../policy/records/stops.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** The records of a fleet at one revision. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet } from '../policy/fleet.ts';
-import { FleetKeys } from '../policy/keys.ts';
-import type { HostRecord } from '../policy/records.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
+import type { HostRecord } from '../policy/records/records.ts';
 import { type FleetStatus, statusOf } from '../policy/status.ts';
 import { openingText, unknownGroupText } from './group.ts';
 import { historyLine, historySentence, logLine } from './history.ts';

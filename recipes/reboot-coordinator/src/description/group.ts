@@ -1,5 +1,5 @@
 import { localTimeText } from '../policy/calendar/shown-time.ts';
-import { orderText } from '../policy/records.ts';
+import { orderText } from '../policy/records/records.ts';
 import type { FleetStatus, GroupStatus, HostStatus } from '../policy/status.ts';
 import { roundedDuration } from './time.ts';
 

@@ -1,4 +1,4 @@
-import type { HistoryEntry, HistoryKind } from '../policy/records.ts';
+import type { HistoryEntry, HistoryKind } from '../policy/records/records.ts';
 import { givenSettings } from './policy.ts';
 import { utcTime } from './time.ts';
 

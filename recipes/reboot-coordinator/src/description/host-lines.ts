@@ -1,6 +1,6 @@
 import { localTimeText } from '../policy/calendar/shown-time.ts';
-import { showLabels } from '../policy/labels.ts';
-import { orderText } from '../policy/records.ts';
+import { showLabels } from '../policy/records/labels.ts';
+import { orderText } from '../policy/records/records.ts';
 import type { HostStatus } from '../policy/status.ts';
 import {
   cureText,

@@ -1,4 +1,4 @@
-import { type HostState, hostStates } from '../policy/records.ts';
+import { type HostState, hostStates } from '../policy/records/records.ts';
 import type { HostStatus } from '../policy/status.ts';
 
 /** Conditions that are independent of the state. */

@@ -1,10 +1,10 @@
-import type { Block } from '../policy/block.ts';
-import { isHolding } from '../policy/phases.ts';
-import { refusedMachines, replacementHint } from '../policy/refusals.ts';
-import { cloneAdvice, isLivingClone } from '../policy/registration.ts';
+import { isHolding } from '../policy/records/phases.ts';
+import { decodePhase } from '../policy/records/stored-host.ts';
+import type { Block } from '../policy/rules/block.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
-import { decodePhase } from '../policy/stored-host.ts';
-import { obstacleOf } from '../policy/unknown-need.ts';
+import { refusedMachines, replacementHint } from '../policy/steps/refusals.ts';
+import { cloneAdvice, isLivingClone } from '../policy/steps/registration.ts';
+import { obstacleOf } from '../policy/steps/unknown-need.ts';
 import { roundedDuration } from './time.ts';
 
 export function hostName({ name, id }: Pick<HostStatus, 'name' | 'id'>): string {

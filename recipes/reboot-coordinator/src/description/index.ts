@@ -2,7 +2,7 @@
  * Describes the state of a fleet as text, for the command, the console and webhooks. The texts contain names and
  * reasons that hosts supply, so callers must escape them.
  */
-export { orderText } from '../policy/records.ts';
+export { orderText } from '../policy/records/records.ts';
 export {
   fleetRows,
   groupRows,
@@ -11,7 +11,7 @@ export {
   type SettingKind,
   type SettingRow,
   settingWords,
-} from '../policy/settings.ts';
+} from '../policy/records/settings.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './group.ts';
 export { entryReason, historyLine, historySentence, logLine } from './history.ts';
 export {

@@ -1,4 +1,4 @@
-import { showLimit } from '../policy/limit.ts';
+import { showLimit } from '../policy/records/limit.ts';
 import {
   breakAfterOf,
   type FleetPolicy,
@@ -10,7 +10,7 @@ import {
   type Rows,
   type SettingRow,
   settingWords,
-} from '../policy/settings.ts';
+} from '../policy/records/settings.ts';
 import { durationOption } from './time.ts';
 
 export type Setting = readonly [name: string, value: string];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { alertsIn } from './alerts.ts';
 import { Fleet } from './fleet.ts';
-import { FleetKeys } from './keys.ts';
+import { FleetKeys } from './records/keys.ts';
 
 test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, and blocked versions', () => {
   const keys = new FleetKeys();

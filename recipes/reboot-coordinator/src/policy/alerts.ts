@@ -1,8 +1,8 @@
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, isQuarantined } from './fleet-host.ts';
-import type { HistoryEntry } from './records.ts';
-import { versionOption } from './records.ts';
-import { needsPerson } from './unknown-need.ts';
+import type { HistoryEntry } from './records/records.ts';
+import { versionOption } from './records/records.ts';
+import { needsPerson } from './steps/unknown-need.ts';
 
 /** A condition that stops hosts until an operator acts. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {

@@ -1,11 +1,11 @@
 import { composed, type Opening, Schedule } from './calendar/schedule.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
-import { slotsOf } from './limit.ts';
-import type { FailureRecord, Order, PaceRecord, Stop, UnmetCondition } from './records.ts';
-import type { GroupPolicy, Limit } from './settings.ts';
-import { breakAfterOf } from './settings.ts';
-import { areTooMany } from './stops.ts';
+import { slotsOf } from './records/limit.ts';
+import type { FailureRecord, Order, PaceRecord, Stop, UnmetCondition } from './records/records.ts';
+import type { GroupPolicy, Limit } from './records/settings.ts';
+import { breakAfterOf } from './records/settings.ts';
+import { areTooMany } from './records/stops.ts';
 import { Usage } from './usage.ts';
 
 /** A group of hosts. `policy` is undefined while hosts name the group but no operator has declared it. */

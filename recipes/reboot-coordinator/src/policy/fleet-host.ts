@@ -1,6 +1,6 @@
-import { type Health, isHolding, type Phase, proofOf, requestOf } from './phases.ts';
-import type { AliveRecord, HostRecord, Order } from './records.ts';
-import { policyDefaults } from './settings.ts';
+import { type Health, isHolding, type Phase, proofOf, requestOf } from './records/phases.ts';
+import type { AliveRecord, HostRecord, Order } from './records/records.ts';
+import { policyDefaults } from './records/settings.ts';
 import type { HostUse } from './usage.ts';
 
 /** A host's record, joined with its other keys. Decisions read `phase` and `health`, never the fields behind them. */

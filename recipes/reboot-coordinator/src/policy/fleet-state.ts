@@ -1,9 +1,9 @@
 import type { Schedule } from './calendar/schedule.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
-import type { FleetKeys } from './keys.ts';
-import type { Order, PaceRecord, UnmetCondition } from './records.ts';
-import type { FleetPolicy } from './settings.ts';
+import type { FleetKeys } from './records/keys.ts';
+import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
+import type { FleetPolicy } from './records/settings.ts';
 import type { Usage } from './usage.ts';
 import type { VersionStops } from './version-stops.ts';
 

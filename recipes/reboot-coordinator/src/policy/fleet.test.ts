@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Fleet } from './fleet.ts';
-import { FleetKeys } from './keys.ts';
+import { FleetKeys } from './records/keys.ts';
 import { statusOf } from './status.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);

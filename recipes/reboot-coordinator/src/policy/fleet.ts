@@ -3,11 +3,10 @@ import { PolicyError } from './fault.ts';
 import { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, silentFrom, useOf } from './fleet-host.ts';
 import type { Waiting } from './host-queue.ts';
-import type { FleetKey, FleetKeys } from './keys.ts';
-import { isHolding, type Request, requestOf } from './phases.ts';
-import type { Order, PaceRecord, UnmetCondition } from './records.ts';
-import { ownBlocks } from './rules.ts';
-import { type FleetPolicy, policyDefaults } from './settings.ts';
+import type { FleetKey, FleetKeys } from './records/keys.ts';
+import { isHolding, type Request, requestOf } from './records/phases.ts';
+import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
+import { type FleetPolicy, policyDefaults } from './records/settings.ts';
 import {
   readAlive,
   readFailure,
@@ -18,9 +17,10 @@ import {
   readPace,
   readUnmet,
   readVersionHold,
-} from './shapes.ts';
-import { breakerIn } from './stops.ts';
-import { decodeHealth, decodePhase } from './stored-host.ts';
+} from './records/shapes.ts';
+import { breakerIn } from './records/stops.ts';
+import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { ownBlocks } from './rules/rules.ts';
 import { Usage } from './usage.ts';
 import { VersionStops } from './version-stops.ts';
 

@@ -1,11 +1,11 @@
 /**
  * Decides which hosts may reboot, from the records of a fleet and the time. Has no I/O, so it also runs in browsers.
  */
-export type { Block, BlockKind } from './block.ts';
+
 export type { Opening } from './calendar/schedule.ts';
 export { PolicyError } from './fault.ts';
 export * from './inner-names.ts';
-export type { Labels } from './labels.ts';
+export type { Labels } from './records/labels.ts';
 export type {
   Failure,
   FailureRecord,
@@ -19,7 +19,8 @@ export type {
   RefusedMachine,
   Stop,
   Verdict,
-} from './records.ts';
-export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './settings.ts';
+} from './records/records.ts';
+export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/settings.ts';
+export type { Block, BlockKind } from './rules/block.ts';
 export type { Standstill } from './standstill.ts';
 export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './status.ts';

@@ -4,14 +4,14 @@ export { storedCalendar } from './calendar/typed-window.ts';
 export { parseWindow } from './calendar/window.ts';
 export { summerTimeWarning } from './calendar/zone-time.ts';
 export { Fleet } from './fleet.ts';
-export { voterFault } from './host-blocks.ts';
-export { FleetKeys } from './keys.ts';
-export { hasLabels, parseLabels, showLabels } from './labels.ts';
-export { parseLimit, showLimit } from './limit.ts';
-export { policyDefaults } from './settings.ts';
+export { FleetKeys } from './records/keys.ts';
+export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
+export { parseLimit, showLimit } from './records/limit.ts';
+export { policyDefaults } from './records/settings.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,
   readSlotsElsewhere,
-} from './slots-elsewhere.ts';
+} from './records/slots-elsewhere.ts';
+export { voterFault } from './rules/host-blocks.ts';
 export { statusOf } from './status.ts';

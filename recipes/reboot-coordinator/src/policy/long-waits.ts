@@ -1,11 +1,11 @@
 import type { Alert } from './alerts.ts';
-import type { Circumstances } from './circumstances.ts';
-import { reasonsIn } from './decision.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
-import { failureOf, requestOf, stateOf } from './phases.ts';
-import { policyDefaults } from './settings.ts';
+import { failureOf, requestOf, stateOf } from './records/phases.ts';
+import { policyDefaults } from './records/settings.ts';
+import type { Circumstances } from './rules/circumstances.ts';
+import { reasonsIn } from './rules/decision.ts';
 
 const { longWaitMs } = policyDefaults;
 const dayMs = 24 * 3_600_000;

@@ -1,6 +1,6 @@
-import type { Block, BlockKind } from './block.ts';
-import type { Reasons } from './decision.ts';
 import type { FleetGroup } from './fleet-group.ts';
+import type { Block, BlockKind } from './rules/block.ts';
+import type { Reasons } from './rules/decision.ts';
 
 /** Hosts of a group wait, and none of them can go until somebody acts. */
 export interface Standstill {

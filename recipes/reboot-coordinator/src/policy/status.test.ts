@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { whyNot } from './decision.ts';
 import { Fleet } from './fleet.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { compareWaiting } from './host-queue.ts';
-import { FleetKeys } from './keys.ts';
-import { hostStates } from './records.ts';
+import { FleetKeys } from './records/keys.ts';
+import { hostStates } from './records/records.ts';
+import { whyNot } from './rules/decision.ts';
 import { statusOf } from './status.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);

@@ -1,17 +1,17 @@
-import type { Block } from './block.ts';
 import type { Opening } from './calendar/schedule.ts';
 import { shownTimeZone } from './calendar/shown-time.ts';
-import type { Circumstances } from './circumstances.ts';
-import { type Reasons, reasonsIn } from './decision.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { isQuarantined, isUnproven } from './fleet-host.ts';
-import { versionBlocks } from './host-blocks.ts';
-import { showLimit } from './limit.ts';
-import type { HostRecord, Order, Stop } from './records.ts';
-import { fleetBlocks, groupBlocks } from './rules.ts';
-import { type FleetPolicy, type GroupPolicy, policyDefaults } from './settings.ts';
+import { showLimit } from './records/limit.ts';
+import type { HostRecord, Order, Stop } from './records/records.ts';
+import { type FleetPolicy, type GroupPolicy, policyDefaults } from './records/settings.ts';
+import type { Block } from './rules/block.ts';
+import type { Circumstances } from './rules/circumstances.ts';
+import { type Reasons, reasonsIn } from './rules/decision.ts';
+import { versionBlocks } from './rules/host-blocks.ts';
+import { fleetBlocks, groupBlocks } from './rules/rules.ts';
 import { type Standstill, standstillOf } from './standstill.ts';
 
 /** A host's record with derived fields, for display. */

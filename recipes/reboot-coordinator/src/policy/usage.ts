@@ -1,6 +1,6 @@
-import { slotsOf } from './limit.ts';
-import type { HostRecord } from './records.ts';
-import type { Limit } from './settings.ts';
+import { slotsOf } from './records/limit.ts';
+import type { HostRecord } from './records/records.ts';
+import type { Limit } from './records/settings.ts';
 
 /**
  * How a host counts against the limits.

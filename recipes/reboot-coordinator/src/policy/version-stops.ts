@@ -1,5 +1,5 @@
-import type { FailureRecord, Order, Stop, VersionHold } from './records.ts';
-import { areTooMany, decodeHolds, stopFor } from './stops.ts';
+import type { FailureRecord, Order, Stop, VersionHold } from './records/records.ts';
+import { areTooMany, decodeHolds, stopFor } from './records/stops.ts';
 
 /** The settings by which failures stop a version. */
 export interface StopSettings {

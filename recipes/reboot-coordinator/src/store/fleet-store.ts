@@ -10,14 +10,14 @@ import {
 import { invalid } from '@lockstep/client/internal';
 import { PolicyError } from '../policy/fault.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import type { FleetKeys } from '../policy/keys.ts';
-import { type RegisteredHost, requestOf, slotOf } from '../policy/phases.ts';
-import type { HistoryEntry } from '../policy/records.ts';
-import { withPlace } from '../policy/requests.ts';
-import type { GroupPolicy } from '../policy/settings.ts';
-import { readGroup, readHost } from '../policy/shapes.ts';
-import type { Step } from '../policy/step.ts';
-import { decodeHost, encodeHost } from '../policy/stored-host.ts';
+import type { FleetKeys } from '../policy/records/keys.ts';
+import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
+import type { HistoryEntry } from '../policy/records/records.ts';
+import type { GroupPolicy } from '../policy/records/settings.ts';
+import { readGroup, readHost } from '../policy/records/shapes.ts';
+import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
+import { withPlace } from '../policy/steps/requests.ts';
+import type { Step } from '../policy/steps/step.ts';
 import type { FleetClock } from './fleet-clock.ts';
 
 /** A host and the revision of its record; 0 if there is no record. */

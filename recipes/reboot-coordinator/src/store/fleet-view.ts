@@ -1,9 +1,9 @@
 import { type Client, pause } from '@lockstep/client';
-import type { Block } from '../policy/block.ts';
-import type { Circumstances } from '../policy/circumstances.ts';
-import { whyNot } from '../policy/decision.ts';
 import type { Fleet } from '../policy/fleet.ts';
-import { FleetKeys } from '../policy/keys.ts';
+import { FleetKeys } from '../policy/records/keys.ts';
+import type { Block } from '../policy/rules/block.ts';
+import type { Circumstances } from '../policy/rules/circumstances.ts';
+import { whyNot } from '../policy/rules/decision.ts';
 import { troubleText } from './errors.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { FleetFeed } from './fleet-feed.ts';

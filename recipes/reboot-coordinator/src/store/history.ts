@@ -8,8 +8,8 @@ import {
   op,
   WatchCompactedError,
 } from '@lockstep/client';
-import type { FleetKeys } from '../policy/keys.ts';
-import type { HistoryEntry } from '../policy/records.ts';
+import type { FleetKeys } from '../policy/records/keys.ts';
+import type { HistoryEntry } from '../policy/records/records.ts';
 
 export interface HistoryOptions extends CallOptions {
   /** The maximum number of rows; the newest are returned. Default 100. */

@@ -1,5 +1,5 @@
 import { invalid } from '@lockstep/client/internal';
-import { groupPattern } from '../policy/keys.ts';
+import { groupPattern } from '../policy/records/keys.ts';
 
 /** @throws InvalidError. */
 export function checkedGroup(group: string): string {

@@ -1,7 +1,7 @@
 /** The webhooks to which the coordinators send messages. A URL is a secret, so people see only its origin. */
 import { type CallOptions, type Client, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import type { FleetKeys } from '../policy/keys.ts';
+import type { FleetKeys } from '../policy/records/keys.ts';
 import type { FleetStore } from './fleet-store.ts';
 
 export interface StoredWebhooks {

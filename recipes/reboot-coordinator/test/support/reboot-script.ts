@@ -1,17 +1,17 @@
 import type { Command } from '../../../../test/support/golden.ts';
-import { dueOf } from '../../src/policy/deadlines.ts';
-import { decide, whyNot } from '../../src/policy/decision.ts';
 import { Fleet } from '../../src/policy/fleet.ts';
-import { fit } from '../../src/policy/health.ts';
-import { FleetKeys } from '../../src/policy/keys.ts';
-import { parseLimit } from '../../src/policy/limit.ts';
-import { type RegisteredHost, slotOf } from '../../src/policy/phases.ts';
-import { registered } from '../../src/policy/registration.ts';
-import { requested, withdrawn, withPlace } from '../../src/policy/requests.ts';
-import * as slots from '../../src/policy/slots.ts';
+import { FleetKeys } from '../../src/policy/records/keys.ts';
+import { parseLimit } from '../../src/policy/records/limit.ts';
+import { type RegisteredHost, slotOf } from '../../src/policy/records/phases.ts';
+import { decodeHost, encodeHost } from '../../src/policy/records/stored-host.ts';
+import { decide, whyNot } from '../../src/policy/rules/decision.ts';
 import { statusOf } from '../../src/policy/status.ts';
-import type { Step } from '../../src/policy/step.ts';
-import { decodeHost, encodeHost } from '../../src/policy/stored-host.ts';
+import { dueOf } from '../../src/policy/steps/deadlines.ts';
+import { fit } from '../../src/policy/steps/health.ts';
+import { registered } from '../../src/policy/steps/registration.ts';
+import { requested, withdrawn, withPlace } from '../../src/policy/steps/requests.ts';
+import * as slots from '../../src/policy/steps/slots.ts';
+import type { Step } from '../../src/policy/steps/step.ts';
 
 /** Runs scripts on a fleet without a store: records, a clock and the resulting decisions. */
 export class RebootScript {

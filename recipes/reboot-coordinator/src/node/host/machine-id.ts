@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OtherCoordinator } from '../../policy/slots-elsewhere.ts';
+import type { OtherCoordinator } from '../../policy/records/slots-elsewhere.ts';
 import { belowRoot } from './below-root.ts';
 import { readSmallFile } from './small-file.ts';
 

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { LinkedController } from '@lockstep/client/internal';
 import type { FleetLock, FleetLockAnswer } from '../../fleetlock/fleet-lock.ts';
-import type { GroupPolicy } from '../../policy/settings.ts';
+import type { GroupPolicy } from '../../policy/records/settings.ts';
 import {
   bodyBytesMax,
   type FleetLockVerb,

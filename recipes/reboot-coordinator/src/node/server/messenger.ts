@@ -1,7 +1,7 @@
 import { type Client, DeniedError, LockstepError, pause } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { fullStore } from '../../coordinator/coordinate.ts';
-import { FleetKeys } from '../../policy/keys.ts';
+import { FleetKeys } from '../../policy/records/keys.ts';
 import { readWebhooks, type StoredWebhooks } from '../../store/webhooks.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { notificationOf, notifiedKinds } from './notification.ts';

@@ -1,12 +1,12 @@
-import type { Circumstances } from '../../policy/circumstances.ts';
-import { reasonsIn } from '../../policy/decision.ts';
 import type { Fleet } from '../../policy/fleet.ts';
 import { isQuarantined } from '../../policy/fleet-host.ts';
-import { stateOf } from '../../policy/phases.ts';
-import { hostStates } from '../../policy/records.ts';
-import { policyDefaults } from '../../policy/settings.ts';
+import { stateOf } from '../../policy/records/phases.ts';
+import { hostStates } from '../../policy/records/records.ts';
+import { policyDefaults } from '../../policy/records/settings.ts';
+import type { Circumstances } from '../../policy/rules/circumstances.ts';
+import { reasonsIn } from '../../policy/rules/decision.ts';
 import { standstillOf } from '../../policy/standstill.ts';
-import { needsPerson } from '../../policy/unknown-need.ts';
+import { needsPerson } from '../../policy/steps/unknown-need.ts';
 import type { FleetLockAnswered } from './fleetlock-handler.ts';
 
 /** The values of the metrics. Metrics without a value are omitted. */

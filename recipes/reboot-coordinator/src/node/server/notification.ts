@@ -1,5 +1,5 @@
 import { historySentence } from '../../description/history.ts';
-import type { HistoryEntry, HistoryKind } from '../../policy/records.ts';
+import type { HistoryEntry, HistoryKind } from '../../policy/records/records.ts';
 
 /** The default value of `NotifierOptions.kinds`. */
 export const notifiedKinds: readonly HistoryKind[] = [

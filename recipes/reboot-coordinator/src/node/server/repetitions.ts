@@ -1,4 +1,4 @@
-import type { HistoryEntry, HistoryKind } from '../../policy/records.ts';
+import type { HistoryEntry, HistoryKind } from '../../policy/records/records.ts';
 
 const repeatAfterMs = 24 * 3_600_000;
 const entriesMax = 20_000;

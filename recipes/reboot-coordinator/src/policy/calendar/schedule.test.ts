@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PolicyError } from '../fault.ts';
-import type { Calendar } from '../settings.ts';
+import type { Calendar } from '../records/settings.ts';
 import { composed, type Opening, Schedule } from './schedule.ts';
 
 /** 2026-03-29 is a Sunday. Times without a zone are UTC. */

@@ -1,4 +1,4 @@
-import type { Calendar } from '../settings.ts';
+import type { Calendar } from '../records/settings.ts';
 import { Coverage, Recurrence, type Span } from './coverage.ts';
 import { readWindow } from './window.ts';
 import { dayMs, Zone } from './zone-time.ts';

@@ -1,5 +1,5 @@
 import { PolicyError } from '../fault.ts';
-import type { Calendar } from '../settings.ts';
+import type { Calendar } from '../records/settings.ts';
 import { weekdayNames } from './days.ts';
 import { readWindow } from './window.ts';
 

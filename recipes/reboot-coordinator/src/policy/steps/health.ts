@@ -1,6 +1,13 @@
 /** Records what the checks of a host have shown, and whether it is still drained. */
+
+import {
+  type Health,
+  isHolding,
+  type Proof,
+  proofOf,
+  type RegisteredHost,
+} from '../records/phases.ts';
 import { greenSince, withTimeLost } from './green-time.ts';
-import { type Health, isHolding, type Proof, proofOf, type RegisteredHost } from './phases.ts';
 import type { Step } from './step.ts';
 
 export interface CheckRun {

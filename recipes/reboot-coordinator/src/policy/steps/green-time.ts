@@ -1,5 +1,5 @@
 /** A version counts as tested only for the time in which a host was green on it, without a break. */
-import type { RegisteredHost } from './phases.ts';
+import type { RegisteredHost } from '../records/phases.ts';
 
 const earlierMax = 10;
 

@@ -1,11 +1,11 @@
-import type { Fleet } from './fleet.ts';
-import type { FleetGroup } from './fleet-group.ts';
-import type { FleetHost } from './fleet-host.ts';
-import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from './phases.ts';
-import { policyDefaults } from './settings.ts';
+import type { Fleet } from '../fleet.ts';
+import type { FleetGroup } from '../fleet-group.ts';
+import type { FleetHost } from '../fleet-host.ts';
+import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from '../records/phases.ts';
+import { policyDefaults } from '../records/settings.ts';
+import { decodeHost } from '../records/stored-host.ts';
 import { givenBack, overdue } from './slots.ts';
 import type { Step } from './step.ts';
-import { decodeHost } from './stored-host.ts';
 
 export interface Due {
   readonly host: FleetHost;

@@ -1,9 +1,13 @@
+import type { Fleet } from '../fleet.ts';
+import type { FleetGroup } from '../fleet-group.ts';
+import { type FleetHost, ignoresWindows, useOf } from '../fleet-host.ts';
+import { compareWaiting, type Waiting } from '../host-queue.ts';
+import { policyDefaults } from '../records/settings.ts';
+import { decodeHost } from '../records/stored-host.ts';
+import { granted } from '../steps/slots.ts';
+import type { Ignored } from '../usage.ts';
 import { type Block, isOfWindows, noCoordinator } from './block.ts';
 import type { Circumstances } from './circumstances.ts';
-import type { Fleet } from './fleet.ts';
-import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, ignoresWindows, useOf } from './fleet-host.ts';
-import { compareWaiting, type Waiting } from './host-queue.ts';
 import { budgetInDoubt, budgetsOf, doubtText, fullBlock, ignoredBy } from './limit-blocks.ts';
 import {
   blocksOf,
@@ -13,10 +17,6 @@ import {
   sharedBlocks,
   zoneBlocks,
 } from './rules.ts';
-import { policyDefaults } from './settings.ts';
-import { granted } from './slots.ts';
-import { decodeHost } from './stored-host.ts';
-import type { Ignored } from './usage.ts';
 
 export interface Granting {
   readonly host: FleetHost;

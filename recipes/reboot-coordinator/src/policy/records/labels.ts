@@ -1,4 +1,4 @@
-import { PolicyError } from './fault.ts';
+import { PolicyError } from '../fault.ts';
 
 /** Labels of a host, such as `rack: r7`, by which an operator selects hosts. */
 export type Labels = Readonly<Record<string, string>>;

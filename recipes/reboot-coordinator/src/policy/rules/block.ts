@@ -1,5 +1,5 @@
-import { localTimeText } from './calendar/shown-time.ts';
-import { type Order, orderText } from './records.ts';
+import { localTimeText } from '../calendar/shown-time.ts';
+import { type Order, orderText } from '../records/records.ts';
 
 /** The kind of a block. Also a metric label, so the set must stay small. */
 export type BlockKind =

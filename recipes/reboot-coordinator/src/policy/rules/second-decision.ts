@@ -1,10 +1,11 @@
 /** Decides once more about a host that holds a slot, between its drain and its reboot command. */
+
+import type { Fleet } from '../fleet.ts';
+import { type FleetHost, isAsked } from '../fleet-host.ts';
+import { isHolding } from '../records/phases.ts';
+import type { Verdict } from '../records/records.ts';
 import type { Circumstances } from './circumstances.ts';
-import type { Fleet } from './fleet.ts';
-import { type FleetHost, isAsked } from './fleet-host.ts';
 import { budgetInDoubt, budgetsOf, doubtText, ignoredBy } from './limit-blocks.ts';
-import { isHolding } from './phases.ts';
-import type { Verdict } from './records.ts';
 import { blocksOf } from './rules.ts';
 
 export interface Evidence {

@@ -1,8 +1,6 @@
 /** The rules about a single host. Each function is a row of the table in `rules.ts`. */
 
-import { type Block, lasting, pausedBlock } from './block.ts';
-import { shownTimeZone } from './calendar/shown-time.ts';
-import type { HostCase, OwnCase } from './cases.ts';
+import { shownTimeZone } from '../calendar/shown-time.ts';
 import {
   type FleetHost,
   isConnected,
@@ -11,13 +9,15 @@ import {
   nameOf,
   notBeforeOf,
   useOf,
-} from './fleet-host.ts';
-import type { FleetState } from './fleet-state.ts';
-import { packagesText } from './packages.ts';
-import { requestOf } from './phases.ts';
-import { versionOption } from './records.ts';
-import { type GroupPolicy, policyDefaults } from './settings.ts';
-import { obstacleOf } from './unknown-need.ts';
+} from '../fleet-host.ts';
+import type { FleetState } from '../fleet-state.ts';
+import { packagesText } from '../records/packages.ts';
+import { requestOf } from '../records/phases.ts';
+import { versionOption } from '../records/records.ts';
+import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
+import { obstacleOf } from '../steps/unknown-need.ts';
+import { type Block, lasting, pausedBlock } from './block.ts';
+import type { HostCase, OwnCase } from './cases.ts';
 
 function timeZoneOf({ fleet, group }: OwnCase): string {
   return shownTimeZone([group.policy ?? {}, fleet.policy]);

@@ -1,14 +1,15 @@
 /** Holds the hosts that are not up against the limits of a group, a zone and the fleet. */
+
+import type { FleetGroup } from '../fleet-group.ts';
+import { type FleetHost, nameOf } from '../fleet-host.ts';
+import type { FleetState } from '../fleet-state.ts';
+import { showLimit } from '../records/limit.ts';
+import { isHolding, slotOf } from '../records/phases.ts';
+import type { HostRecord } from '../records/records.ts';
+import { type Limit, type PastLimits, policyDefaults } from '../records/settings.ts';
+import type { Ignored, Usage } from '../usage.ts';
 import type { Block } from './block.ts';
 import type { FleetCase, GroupCase, ZoneCase } from './cases.ts';
-import type { FleetGroup } from './fleet-group.ts';
-import { type FleetHost, nameOf } from './fleet-host.ts';
-import type { FleetState } from './fleet-state.ts';
-import { showLimit } from './limit.ts';
-import { isHolding, slotOf } from './phases.ts';
-import type { HostRecord } from './records.ts';
-import { type Limit, type PastLimits, policyDefaults } from './settings.ts';
-import type { Ignored, Usage } from './usage.ts';
 
 /** Hosts that share a limit. */
 export interface Budget {

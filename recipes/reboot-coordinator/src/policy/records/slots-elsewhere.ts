@@ -1,4 +1,4 @@
-import { PolicyError } from './fault.ts';
+import { PolicyError } from '../fault.ts';
 import { groupPattern } from './keys.ts';
 import { isObject } from './shapes.ts';
 

@@ -1,6 +1,6 @@
-import { PolicyError } from './fault.ts';
-import type { RegisteredHost } from './phases.ts';
-import type { RefusedMachine } from './records.ts';
+import { PolicyError } from '../fault.ts';
+import type { RegisteredHost } from '../records/phases.ts';
+import type { RefusedMachine } from '../records/records.ts';
 import { cloneAdvice, cloneSilenceMs, type HostFacts, whyOther } from './registration.ts';
 import type { Step } from './step.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PolicyError } from './fault.ts';
+import { PolicyError } from '../fault.ts';
 import { readSlotsElsewhere } from './slots-elsewhere.ts';
 
 const root = 'coreos.com/updateengine/rebootlock';

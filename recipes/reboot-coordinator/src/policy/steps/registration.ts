@@ -1,11 +1,11 @@
 /** A host joins the fleet, reports its properties, and leaves. */
 
-import { PolicyError } from './fault.ts';
+import { PolicyError } from '../fault.ts';
+import type { Labels } from '../records/labels.ts';
+import { isHolding, type RegisteredHost, slotOf } from '../records/phases.ts';
+import type { HostRecord, RefusedMachine } from '../records/records.ts';
+import { policyDefaults } from '../records/settings.ts';
 import { greenSince, withTimeLost, withVersion } from './green-time.ts';
-import type { Labels } from './labels.ts';
-import { isHolding, type RegisteredHost, slotOf } from './phases.ts';
-import type { HostRecord, RefusedMachine } from './records.ts';
-import { policyDefaults } from './settings.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */

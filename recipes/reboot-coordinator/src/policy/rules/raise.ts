@@ -1,7 +1,7 @@
 /** Orders that let more hosts go down than before. */
-import type { Fleet } from './fleet.ts';
-import type { Limit, PastLimits } from './settings.ts';
-import type { Usage } from './usage.ts';
+import type { Fleet } from '../fleet.ts';
+import type { Limit, PastLimits } from '../records/settings.ts';
+import type { Usage } from '../usage.ts';
 
 export type Limits = Pick<PastLimits, 'limit' | 'zoneLimit' | 'writeOff'>;
 

@@ -6,9 +6,9 @@ import {
   type RegisteredHost,
   type Request,
   type Slot,
-} from './phases.ts';
-import type { Failure } from './records.ts';
-import { policyDefaults } from './settings.ts';
+} from '../records/phases.ts';
+import type { Failure } from '../records/records.ts';
+import { policyDefaults } from '../records/settings.ts';
 import type { Step } from './step.ts';
 
 export type Wish = Pick<

@@ -1,4 +1,4 @@
-import { PolicyError } from './fault.ts';
+import { PolicyError } from '../fault.ts';
 import { parseLimit } from './limit.ts';
 import {
   type AliveRecord,

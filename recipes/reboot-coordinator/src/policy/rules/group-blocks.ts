@@ -1,14 +1,14 @@
 /** The rules about a whole group or the fleet, except for limits. Each exported function is a row of the table in `rules.ts`. */
 
+import { localTimeText, shownTimeZone } from '../calendar/shown-time.ts';
+import { nameOf } from '../fleet-host.ts';
+import type { FleetState } from '../fleet-state.ts';
+import { stateOf } from '../records/phases.ts';
+import type { PaceRecord, UnmetCondition } from '../records/records.ts';
+import { policyDefaults } from '../records/settings.ts';
+import { stopFor } from '../records/stops.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
-import { localTimeText, shownTimeZone } from './calendar/shown-time.ts';
 import type { FleetCase, GroupCase } from './cases.ts';
-import { nameOf } from './fleet-host.ts';
-import type { FleetState } from './fleet-state.ts';
-import { stateOf } from './phases.ts';
-import type { PaceRecord, UnmetCondition } from './records.ts';
-import { policyDefaults } from './settings.ts';
-import { stopFor } from './stops.ts';
 
 export function unreadableRecords({ fleet }: FleetCase): Block[] {
   return [...fleet.unreadable].map(([key, why]) =>

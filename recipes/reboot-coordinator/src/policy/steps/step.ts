@@ -1,5 +1,5 @@
-import type { RegisteredHost, Slot } from './phases.ts';
-import type { FailureRecord, HistoryKind } from './records.ts';
+import type { RegisteredHost, Slot } from '../records/phases.ts';
+import type { FailureRecord, HistoryKind } from '../records/records.ts';
 
 /** A change of a host, written in one transaction that compares the revision of its record. */
 export interface Step {

@@ -1,10 +1,11 @@
 /** What the rules read. */
+
+import type { FleetGroup } from '../fleet-group.ts';
+import type { FleetHost } from '../fleet-host.ts';
+import type { FleetState } from '../fleet-state.ts';
+import type { Ignored } from '../usage.ts';
 import type { Block } from './block.ts';
 import type { Circumstances } from './circumstances.ts';
-import type { FleetGroup } from './fleet-group.ts';
-import type { FleetHost } from './fleet-host.ts';
-import type { FleetState } from './fleet-state.ts';
-import type { Ignored } from './usage.ts';
 
 export interface FleetCase extends Circumstances {
   readonly fleet: FleetState;

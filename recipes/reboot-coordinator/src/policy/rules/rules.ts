@@ -1,10 +1,11 @@
 /**
  * May this host go? The grant, the verdict after the drain, and the reasons in `status` all come from this one table.
  */
+
+import { ignoresWindows } from '../fleet-host.ts';
 import { type Block, isOfWindows } from './block.ts';
 import { canaryBlock } from './canary.ts';
 import type { FleetCase, GroupCase, HostCase, OwnCase, ZoneCase } from './cases.ts';
-import { ignoresWindows } from './fleet-host.ts';
 import * as group from './group-blocks.ts';
 import * as host from './host-blocks.ts';
 import * as limits from './limit-blocks.ts';

@@ -1,10 +1,11 @@
 /** A host waits until another host has been green with its update for the time of `canaryForMs`. */
+
+import { type FleetHost, isConnected, nameOf, useOf } from '../fleet-host.ts';
+import { isHolding, requestOf } from '../records/phases.ts';
+import { policyDefaults } from '../records/settings.ts';
+import { keptMs } from '../steps/green-time.ts';
 import { type Block, lasting } from './block.ts';
 import type { HostCase, Trial } from './cases.ts';
-import { type FleetHost, isConnected, nameOf, useOf } from './fleet-host.ts';
-import { keptMs } from './green-time.ts';
-import { isHolding, requestOf } from './phases.ts';
-import { policyDefaults } from './settings.ts';
 
 interface TrialCase extends HostCase {
   readonly canary: string;

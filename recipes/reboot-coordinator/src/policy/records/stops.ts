@@ -4,7 +4,7 @@
  * The stop of a version is stored as a pause without an end, which coordinators of 1.0 and 1.1
  * obey. A stop that followed only from its failures would end when they are deleted.
  */
-import { PolicyError } from './fault.ts';
+import { PolicyError } from '../fault.ts';
 import type { FailureRecord, Order, Stop, VersionHold } from './records.ts';
 import { readStop } from './shapes.ts';
 

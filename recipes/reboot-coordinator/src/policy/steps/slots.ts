@@ -3,10 +3,8 @@
  * if the host holds another one, or is in another phase.
  */
 
-import { PolicyError } from './fault.ts';
-import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
-import { unasked, withProof } from './health.ts';
-import { updateName } from './packages.ts';
+import { PolicyError } from '../fault.ts';
+import { updateName } from '../records/packages.ts';
 import {
   type Drain,
   failureOf,
@@ -20,10 +18,12 @@ import {
   type Slot,
   type SlotStep,
   stateOf,
-} from './phases.ts';
-import type { Grant, HostState, Verdict } from './records.ts';
+} from '../records/phases.ts';
+import type { Grant, HostState, Verdict } from '../records/records.ts';
+import { policyDefaults } from '../records/settings.ts';
+import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
+import { unasked, withProof } from './health.ts';
 import { repeatsAfter } from './requests.ts';
-import { policyDefaults } from './settings.ts';
 import type { Step } from './step.ts';
 
 export function granted(host: RegisteredHost, grant: Slot): Step {

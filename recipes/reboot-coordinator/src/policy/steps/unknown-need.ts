@@ -1,6 +1,6 @@
 /** The reasons for which a host is not known to be patched, and what follows from each. */
-import type { RegisteredHost } from './phases.ts';
-import type { DoubtCause, HostRecord } from './records.ts';
+import type { RegisteredHost } from '../records/phases.ts';
+import type { DoubtCause, HostRecord } from '../records/records.ts';
 import type { Step } from './step.ts';
 
 type UnknownNeed = NonNullable<HostRecord['unknownNeed']>;
