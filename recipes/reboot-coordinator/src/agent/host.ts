@@ -86,6 +86,13 @@ export type InstallResult =
   | { readonly isDone: true }
   | { readonly isDone: false; readonly why: string; readonly hasBegun: boolean };
 
+/** What failures have stopped, or an operator has paused, in the whole fleet. */
+export interface Stopped {
+  readonly versions: readonly string[];
+  /** Each as `name=version`. */
+  readonly packages: readonly string[];
+}
+
 /** Installs the updates of a host inside its slot. */
 export interface Installer {
   pending(signal: AbortSignal): Promise<PendingUpdates>;
@@ -119,6 +126,11 @@ export interface Host {
   machine?(): Promise<MachineFacts>;
   /** Returns the running version of the kernel or OS image. */
   version(): Promise<string>;
+  /**
+   * Called before the host is asked for its need, its updates or its next version, and before it
+   * installs or reboots. A host that can do so leaves these updates out. Any other host waits.
+   */
+  holdBack?(stopped: Stopped): void;
   needsReboot(signal: AbortSignal): Promise<Need>;
   /** Calls `onChange` when `needsReboot` may have another answer, until the signal aborts. Otherwise the agent only polls. */
   watchNeed?(onChange: () => void, signal: AbortSignal): Promise<void>;
@@ -182,6 +194,10 @@ export class CompleteHost implements Host {
 
   async version(): Promise<string> {
     return (await this.#host.version()) || unknownVersion;
+  }
+
+  holdBack(stopped: Stopped): void {
+    this.#host.holdBack?.(stopped);
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
