@@ -1,4 +1,5 @@
 /** The reference of the libraries, from the declarations of the build. */
+
 import { type Node, SyntaxKind } from 'typescript/unstable/ast';
 import { type Checker, SymbolFlags } from 'typescript/unstable/sync';
 import {
@@ -12,6 +13,7 @@ import {
 } from '../released/surface/declarations.ts';
 import { publicEntries } from '../released/surface/packages.ts';
 import { code, page, table } from './markdown.ts';
+import { asInterface, fieldsOf, fieldTypes } from './stored-records.ts';
 
 /** The entry points for applications, and what they are for. */
 const libraries = {
@@ -101,7 +103,8 @@ function withUsedTypes(
   const known = new Set(all.map(({ symbol }) => symbol.id));
   const visit = (node: Node): undefined => {
     if (node.kind !== SyntaxKind.Identifier)
-      return isInner(node) ? undefined : node.forEachChild(visit);
+      return isInner(node) ? undefined : (fieldsOf(node) ?? node).forEachChild(visit);
+    if (fieldTypes.includes(node.getText())) return;
     const used = /^[A-Z]/.test(node.getText()) && checker.getSymbolAtLocation(node);
     const symbol = used && originalOf(checker, used);
     if (!symbol || known.has(symbol.id)) return;
@@ -132,7 +135,8 @@ function sectionOf({ name, symbol }: DeclaredExport): string {
 /** Returns a declaration with its own comment, and without the members that applications do not use. */
 function publicText(node: Node): string {
   const { members = [] } = node as { members?: readonly Node[] };
-  let text = node.getText();
+  const fields = fieldsOf(node);
+  let text = fields === undefined ? node.getText() : asInterface(node, fields);
   for (const member of members.filter(isInner)) text = text.replace(member.getFullText(), '');
   return `${commentOf(node)}\n${text}`.trim();
 }

@@ -1,6 +1,5 @@
 import { type Compare, compare, op, pause, Session } from '@lockstep/client';
-import type { AliveRecord } from '../policy/records/records.ts';
-import { readAlive } from '../policy/records/shapes.ts';
+import { type AliveRecord, readAlive } from '../policy/records/records.ts';
 import { cloned } from '../policy/steps/refusals.ts';
 import { cloneAdvice } from '../policy/steps/registration.ts';
 import { HostRefusedError } from '../store/errors.ts';

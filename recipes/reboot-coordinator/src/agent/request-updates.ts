@@ -7,7 +7,7 @@ import {
   type Request,
   requestOf,
 } from '../policy/records/phases.ts';
-import { readOrder } from '../policy/records/shapes.ts';
+import { readOrder } from '../policy/records/records.ts';
 import { orderedReason } from '../policy/records/stored-host.ts';
 import { requested, withdrawn } from '../policy/steps/requests.ts';
 import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';

@@ -6,7 +6,7 @@ import { FleetKeys } from '../policy/records/keys.ts';
 import { isHolding } from '../policy/records/phases.ts';
 import type { HistoryEntry, RefusedMachine } from '../policy/records/records.ts';
 import { type FleetPolicy, type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { readFleet } from '../policy/records/shapes.ts';
+import { readFleet } from '../policy/records/stored-policies.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';

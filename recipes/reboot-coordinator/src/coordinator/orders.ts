@@ -9,9 +9,15 @@ import {
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { isHolding, isPastReboot, stateOf } from '../policy/records/phases.ts';
-import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
+import {
+  type HistoryKind,
+  type Order,
+  type RefusedMachine,
+  readFailure,
+  readOrder,
+  readVersionHold,
+} from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
-import { readFailure, readOrder, readVersionHold } from '../policy/records/shapes.ts';
 import { decodeHolds, encodeStop, type Holds } from '../policy/records/stops.ts';
 import { encodeHost, orderedReason } from '../policy/records/stored-host.ts';
 import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';

@@ -9,7 +9,7 @@ import type { Fleet } from '../policy/fleet.ts';
 import { nameOf } from '../policy/fleet-host.ts';
 import type { HistoryEntry, Order } from '../policy/records/records.ts';
 import type { Calendar, FleetPolicy, GroupPolicy, PastLimits } from '../policy/records/settings.ts';
-import { heldBackForOld, readFleet, readGroup } from '../policy/records/shapes.ts';
+import { heldBackForOld, readFleet, readGroup } from '../policy/records/stored-policies.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { decide } from '../policy/rules/decision.ts';
 import { downMax, type Limits, type Raise, raisesBetween } from '../policy/rules/raise.ts';

@@ -1,8 +1,7 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { PolicyError } from '../policy/fault.ts';
-import type { HostRecord } from '../policy/records/records.ts';
-import { readHost } from '../policy/records/shapes.ts';
+import { type HostRecord, readHost } from '../policy/records/records.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 export interface HostRemoval {

@@ -6,7 +6,7 @@ import { ignoresWindows } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import type { GroupPolicy } from '../policy/records/settings.ts';
-import { readGroup } from '../policy/records/shapes.ts';
+import { readGroup } from '../policy/records/stored-policies.ts';
 import { closedWindow } from '../policy/rules/group-blocks.ts';
 import { registered } from '../policy/steps/registration.ts';
 import { disconnected, requested, withdrawn } from '../policy/steps/requests.ts';

@@ -17,7 +17,7 @@ import {
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
-import { isObject } from '../../policy/records/shapes.ts';
+import { isObject } from '../../policy/records/fields.ts';
 import { AgentCheck, agentCheckPort } from '../balancer/agent-check.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { Service } from '../balancer/service.ts';

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { isObject } from '../../policy/records/shapes.ts';
+import { isObject } from '../../policy/records/fields.ts';
 
 export type Read<Value> = { readonly value: Value } | { readonly refusal: FleetLockRefusal };
 

@@ -1,6 +1,6 @@
 import { PolicyError } from '../fault.ts';
+import { isObject } from './fields.ts';
 import { groupPattern } from './keys.ts';
-import { isObject } from './shapes.ts';
 
 export const otherCoordinators = ['locksmith', 'airlock'] as const;
 export type OtherCoordinator = (typeof otherCoordinators)[number];

@@ -5,8 +5,13 @@
  * obey. A stop that followed only from its failures would end when they are deleted.
  */
 import { PolicyError } from '../fault.ts';
-import type { FailureRecord, Order, Stop, VersionHold } from './records.ts';
-import { readStop } from './shapes.ts';
+import {
+  type FailureRecord,
+  type Order,
+  readStop,
+  type Stop,
+  type VersionHold,
+} from './records.ts';
 
 const evidenceMax = 10;
 const namedMax = 3;

@@ -1,0 +1,93 @@
+/** Reads the policies of groups and of the fleet. Their checks follow from the tables of settings. */
+import {
+  count,
+  type Field,
+  type Fields,
+  flag,
+  isObject,
+  optional,
+  type Reader,
+  reader,
+  record,
+  text,
+  texts,
+  time,
+} from './fields.ts';
+import { parseLimit } from './limit.ts';
+import { order } from './records.ts';
+import {
+  type FleetPolicy,
+  fleetRows,
+  type GroupPolicy,
+  groupRows,
+  type Limit,
+  type PastLimits,
+  type Rows,
+  type SettingKind,
+} from './settings.ts';
+
+/** Uses `parseLimit` for its error messages. */
+function limit(value: unknown): value is Limit {
+  if (!isObject(value)) return false;
+  if ('percent' in value) parseLimit(`${value.percent}%`);
+  else parseLimit(Number(value.count));
+  return true;
+}
+
+const settingFields: Readonly<Record<SettingKind, Field<unknown>>> = {
+  limit,
+  duration: time,
+  count,
+  integer: (value): value is number => Number.isSafeInteger(value),
+  windows: texts,
+  checks: texts,
+  conditions: texts,
+  zone: text,
+  group: text,
+  token: text,
+};
+
+const pastLimits: Field<PastLimits> = record({
+  by: text,
+  grants: count,
+  until: time,
+  limit: optional(limit),
+  zoneLimit: optional(limit),
+  writeOff: optional(count),
+});
+
+/** All settings are optional, except for the limit of a group. */
+function policyFields(rows: Rows): Fields {
+  const fields = Object.entries(rows).map(([name, { kind }]) => [
+    name,
+    optional(settingFields[kind]),
+  ]);
+  return { ...Object.fromEntries(fields), past: optional(pastLimits) };
+}
+
+const readStoredGroup: Reader<GroupPolicy> = reader('policy of the group', {
+  ...policyFields(groupRows),
+  limit,
+  opened: optional(record(order)),
+  unconfirmedCount: optional(count),
+  keepsOneUp: optional(flag),
+});
+
+/** These past limits hold a group with an unconfirmed count back for versions before 1.2. Version 1.1 writes them for 1.0, with the year 9999. */
+export const heldBackForOld: PastLimits = {
+  by: 'a limit that nobody has confirmed',
+  until: Date.UTC(9998, 0),
+  grants: 0,
+  limit: { count: 1 },
+};
+
+export function readGroup(text: string): GroupPolicy {
+  const policy = readStoredGroup(text);
+  const { past, ...others } = policy;
+  return past !== undefined && past.until >= heldBackForOld.until ? others : policy;
+}
+
+export const readFleet: Reader<FleetPolicy> = reader(
+  'policy of the fleet',
+  policyFields(fleetRows),
+);
