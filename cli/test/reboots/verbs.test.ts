@@ -198,7 +198,7 @@ describe('status', () => {
       /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; for a new kernel; if it cannot come back: lockstep reboot decommission w2$/m,
       /^ {2}1\. +web-3 +waits for 1 min: +see above$/m,
       /^ {2}- +w4 +waits for 1 min: +its agent is not connected: start it, or .* lockstep reboot decommission w4; see above$/m,
-      /^ {2}down +w6 +its agent gives no sign of life; if it is gone: lockstep reboot decommission w6$/m,
+      /^ {2}down +w6 +its agent gives no sign of life; start it, or if it is gone: lockstep reboot decommission w6$/m,
       /^ {2}idle +w5$/m,
       /^wbe: 0 of 0 slots taken, 1 host, not declared, stands still\n {2}nothing is granted: the group "wbe" is not declared: lockstep reboot groups set wbe --limit 1$/m,
     ]) {
@@ -226,7 +226,7 @@ describe('status', () => {
     assert.match(await printed(member, 'status', 'w5'), /its agent sees no need for a reboot\n$/);
     assert.match(
       await printed(member, 'status', 'w6'),
-      /no sign of life, so nobody knows whether .*\nif it is gone: lockstep reboot decommission w6\n$/,
+      /no sign of life, so nobody knows whether .*\nstart it, or if it is gone: lockstep reboot decommission w6\n$/,
     );
     const { host, group } = (await json(member, 'status', 'web-3')) as {
       readonly host: { readonly whyNot: readonly { readonly kind: string }[] };

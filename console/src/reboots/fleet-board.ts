@@ -159,7 +159,7 @@ export class FleetBoard {
     const memberFault = memberFaultOf(this.#cluster);
     const what = { now, memberFault };
     this.#picture = pictureOf(statusOf(this.#fleet, what));
-    this.#concerns = fleetConcerns(this.#picture, this.#fleet.blockedVersions);
+    this.#concerns = fleetConcerns(this.#picture);
     const ended = performance.now();
     this.#drawnAt = ended;
     this.#nextUpdateAt = ended + Math.max(updateMsMin, (ended - begun) * pauseFactor);

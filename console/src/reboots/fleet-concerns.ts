@@ -1,5 +1,10 @@
 import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/internal/description';
-import type { Block, FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import {
+  doubtKinds,
+  firstOf,
+  type HostProblem,
+} from '@lockstep/reboot-coordinator/internal/policy';
+import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
 import { viewAddress } from '../page/address.ts';
@@ -8,10 +13,7 @@ import { fleetActions, groupActions, hostActions, versionActions } from './fleet
 import type { FleetPicture, GroupPicture } from './fleet-picture.ts';
 
 /** Returns the hosts, versions and groups that do not go on without a person. */
-export function fleetConcerns(
-  { status, groups }: FleetPicture,
-  blockedVersions: Iterable<string>,
-): Concern[] {
+export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
   const ofFleet = (title: string, detail: string, actions: readonly Action[] = []): Concern => ({
     level: 'bad',
     title,
@@ -20,15 +22,18 @@ export function fleetConcerns(
     since: undefined,
     actions,
   });
-  const block = status.blocks.find((one) => one.isLasting && !endsSoon(one, status.hosts));
+  const problems = status.problems?.filter(({ needsPerson }) => needsPerson) ?? [];
+  const standstill = firstOf(problems, 'stands-still');
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
   const detail = 'Hosts have failed with it, so no host reboots into it.';
   return [
     ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
-    ...[...blockedVersions].map((one) =>
-      ofFleet(`Version ${one} is blocked`, detail, versionActions(one, status)),
+    ...problems.flatMap(({ version }) =>
+      version === undefined
+        ? []
+        : ofFleet(`Version ${version} is blocked`, detail, versionActions(version, status)),
     ),
-    ...(block === undefined ? [] : [ofFleet('The fleet stands still', failureText(block.message))]),
+    ...(standstill ? [ofFleet('The fleet stands still', failureText(standstill.why))] : []),
     ...(paused === undefined
       ? []
       : [ofFleet('The fleet is paused', failureText(paused.message), fleetActions(status))]),
@@ -37,15 +42,19 @@ export function fleetConcerns(
   ];
 }
 
-/** An agent that has just started counts as down until its checks have stayed green. */
-function endsSoon({ kind }: Block, hosts: readonly HostStatus[]): boolean {
-  const isStarting = ({ isAlive, unfit, grant }: HostStatus): boolean =>
-    isAlive && !unfit && !grant;
-  return (kind === 'full' || kind === 'fleet_full') && hosts.filter(isDown).every(isStarting);
-}
+/** These problems give a host a line of its own. */
+const graveKinds: readonly HostProblem['kind'][] = [
+  'failed',
+  'overdue',
+  'quarantined',
+  'clone',
+  'refused',
+];
 
 export function hostConcern(host: HostStatus, now: number): Concern | undefined {
-  const { id, state, since, failure, overdueIn, loop, isQuarantined, isAlive, unfit } = host;
+  const { id, since, overdueIn, problems } = host;
+  const { kind, why } = firstOf(problems, ...graveKinds) ?? {};
+  if (why === undefined) return undefined;
   const concern = (
     what: string,
     detail: string,
@@ -58,40 +67,29 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
     since,
     actions,
   });
-  if (state === 'failed') return concern('has failed', failure?.reason ?? 'its reboot has failed');
-  if (state === 'overdue') {
-    const why = !isAlive
-      ? ', and its agent is not connected'
-      : unfit
-        ? `, and a check is red: ${unfit}`
-        : '';
-    return concern('is overdue', `it is still ${overdueIn ?? 'away'}${why}`);
-  }
-  if (isQuarantined) {
-    return concern(
-      'is quarantined',
-      `${countOf(loop?.boots ?? 0, 'reboot')} for ${loop?.cause} did not help`,
-      hostActions(host).slice(-1),
-    );
-  }
-  const [refusal] = refusalTexts(host, now);
-  return refusal === undefined ? undefined : concern('has two machines', refusal, []);
+  if (kind === 'failed') return concern('has failed', why);
+  if (kind === 'quarantined') return concern('is quarantined', why, hostActions(host).slice(-1));
+  if (kind !== 'overdue') return concern('has two machines', refusalTexts(host, now)[0] ?? why, []);
+  const cause = firstOf(problems, 'absent', 'red');
+  const detail = `it is still ${overdueIn ?? 'away'}${cause ? `, and ${cause.why}` : ''}`;
+  return concern('is overdue', detail);
 }
 
 function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Concern | undefined {
-  const { name, standstill, isBreakerOpen, blocks, waiting } = status;
-  const block = blocks.find(({ kind }) => kind === 'breaker_open') ?? standstill?.block;
-  if (block === undefined || endsSoon(block, hosts)) return undefined;
+  const { name, standstill, isBreakerOpen, problems, waiting } = status;
+  const problem = firstOf(problems, 'breaker-open', 'stands-still');
+  if (!problem?.needsPerson) return undefined;
+  const { block, why } = problem;
   // A reason of the whole fleet has one line, and not one for each group.
-  if (block.kind === 'version_blocked' || fleet.blocks.some(({ kind }) => kind === block.kind))
+  if (block === 'version_blocked' || fleet.blocks.some(({ kind }) => kind === block))
     return undefined;
-  const blocker = block.kind === 'full' ? hosts.find(isDown) : undefined;
+  const blocker = block === 'full' ? hosts.find(isDown) : undefined;
   const count = waiting === 0 ? '' : `${countOf(waiting, 'host waits', 'hosts wait')}. `;
   return {
     level: isBreakerOpen ? 'bad' : 'warn',
     title: `Group ${name} stands still`,
     address: viewAddress('fleet', blocker?.id ?? standstill?.host),
-    detail: count + failureText(block.message),
+    detail: count + failureText(why),
     since: standstill?.since,
     link: blocker && `Show ${hostName(blocker)}`,
     // The host that blocks it has a line of its own, with its actions.
@@ -103,38 +101,29 @@ function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Conc
 interface Warning {
   /** Completes "Host web-1", and "4 hosts". */
   readonly what: readonly [one: string, several: string];
-  /** Returns undefined if the warning does not apply. */
-  why(host: HostStatus): string | undefined;
+  readonly kinds: readonly HostProblem['kind'][];
 }
 
 const warnings: readonly Warning[] = [
-  {
-    what: ['is not connected', 'are not connected'],
-    why: ({ isAlive }) => (isAlive ? undefined : 'its agent gives no sign of life'),
-  },
-  {
-    what: ['is down', 'are down'],
-    why: ({ unfit }) => unfit && `a check is red: ${unfit}`,
-  },
+  { what: ['is not connected', 'are not connected'], kinds: ['absent'] },
+  { what: ['is down', 'are down'], kinds: ['red'] },
   {
     what: ['cannot tell whether it needs a reboot', 'cannot tell whether they need a reboot'],
-    why: ({ unknownNeed }) => unknownNeed?.why,
+    kinds: doubtKinds,
   },
-  {
-    what: ['gave its slot back', 'gave their slots back'],
-    why: ({ request }) => request?.gaveBack,
-  },
+  { what: ['gave its slot back', 'gave their slots back'], kinds: ['gave-back'] },
 ];
 
 /** More hosts with the same warning share a line. */
 const linesMax = 3;
 
 /** A paused host gets no warning, because somebody has seen to it. */
-function warningsOf({ hosts, at }: FleetStatus): Concern[] {
+function warningsOf({ hosts }: FleetStatus): Concern[] {
   let left = hosts.filter(
-    (host) => !host.grant && !host.paused && hostConcern(host, at) === undefined,
+    ({ grant, paused, problems }) => !grant && !paused && !firstOf(problems, ...graveKinds),
   );
-  return warnings.flatMap(({ what: [one, several], why }): Concern[] => {
+  return warnings.flatMap(({ what: [one, several], kinds }): Concern[] => {
+    const why = ({ problems }: HostStatus): string | undefined => firstOf(problems, ...kinds)?.why;
     const found = left.filter((host) => why(host) !== undefined);
     left = left.filter((host) => why(host) === undefined);
     const concerns = found.slice(0, linesMax).map(

@@ -7,6 +7,7 @@ import {
   signsOf,
   signText,
 } from '@lockstep/reboot-coordinator/internal/description';
+import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Block, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
@@ -247,9 +248,10 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
 }
 
 /** Returns what is wrong with a host whose state does not say so. */
-function doubtOf({ grant, unfit, unknownNeed }: HostStatus): string | undefined {
+function doubtOf({ grant, problems }: HostStatus): string | undefined {
   if (grant !== undefined) return undefined;
-  return unfit ? 'a check is red' : unknownNeed && 'cannot tell';
+  if (firstOf(problems, 'red')) return 'a check is red';
+  return firstOf(problems, ...doubtKinds) && 'cannot tell';
 }
 
 function markLines(host: HostStatus): TemplateResult | typeof nothing {

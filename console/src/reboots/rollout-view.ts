@@ -1,4 +1,5 @@
 /** The progress of a group, and the timeline of its reboots. */
+import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import type { HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { fragmentOf, viewAddress } from '../page/address.ts';
@@ -16,10 +17,10 @@ const parts = [
   ['absent', 'down or unknown'],
 ] as const;
 
-function partOf({ state, isAlive, unfit, unknownNeed }: HostStatus): (typeof parts)[number][0] {
+function partOf({ state, problems }: HostStatus): (typeof parts)[number][0] {
   if (state === 'idle' || state === 'done')
-    return isAlive && !unfit && !unknownNeed ? 'done' : 'absent';
-  if (state === 'failed' || state === 'overdue') return 'failed';
+    return firstOf(problems, 'absent', 'red', ...doubtKinds) ? 'absent' : 'done';
+  if (firstOf(problems, 'failed', 'overdue')) return 'failed';
   return state === 'waiting' ? 'waiting' : 'rebooting';
 }
 

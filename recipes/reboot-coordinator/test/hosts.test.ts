@@ -301,7 +301,7 @@ test('an operator confirms a host that returns on other hardware and without its
   const refused = await fleet.host('web-1');
   assert.match(
     hostLines(refused, fleet.cluster.now).join('\n'),
-    /another machine \(boot web-1 boot 2\) asks to be this host for \d+ s: its secret is different, its hardware is different, it was running before the reboot; .*confirm web-1; /,
+    /another machine \(boot web-1 boot 2\) asks to be this host: its secret is different, its hardware is different, it was running before the reboot \(first seen \d+ s ago\); .*confirm web-1; /,
   );
   const { why } = await fleet.run(fleet.operator.confirm('web-1', 'new mainboard'));
   assert.match(why, /secret/);

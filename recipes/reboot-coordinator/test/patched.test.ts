@@ -74,7 +74,7 @@ test('an agent that stays away is reported once', async (t) => {
   await fleet.pass(1_200_000);
   assert.match(
     (await told(fleet, 'cannot tell')).join('\n'),
-    /^web-1 .* its agent is not connected.*$/,
+    /^web-1 .* its agent gives no sign of life.*$/,
   );
   assert.equal(patchReport(await fleet.status()).isPatched, false);
 });

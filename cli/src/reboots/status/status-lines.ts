@@ -18,7 +18,12 @@ import {
   unknownNeedText,
   versionText,
 } from '@lockstep/reboot-coordinator/internal/description';
-import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
+import {
+  doubtKinds,
+  firstOf,
+  type HostProblem,
+  showLimit,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { type Colours, counted, printableText } from '../../shell/index.ts';
 
 export interface StatusView {
@@ -38,6 +43,14 @@ export function statusLines(status: FleetStatus, view: StatusView): string[] {
   ];
 }
 
+/** The problems that the first line counts. */
+const countedProblems: readonly (readonly [HostProblem['kind'], words: string])[] = [
+  ['cannot-tell', 'cannot tell'],
+  ['no-balancer', 'without a balancer'],
+  ['outdated', 'not patched'],
+  ['no-checks', 'with no checks'],
+];
+
 function fleetLines(
   { policy, hosts, groups, blocks, versionBlocks = [], warnings = [], at }: FleetStatus,
   { colours }: StatusView,
@@ -45,21 +58,18 @@ function fleetLines(
   const holding = hosts.filter(({ grant }) => grant !== undefined).length;
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
-  const doubts = hosts.flatMap(({ unknownNeed }) => unknownNeed ?? []);
-  const outdated = doubts.filter(({ cause }) => cause === 'outdated').length;
-  const unasked = doubts.filter(({ cause }) => cause === 'no-balancer').length;
-  const unknown = doubts.length - outdated - unasked;
-  const unchecked = hosts.filter(({ hasNoChecks }) => hasNoChecks).length;
+  const hostsWith = (kind: HostProblem['kind']): number =>
+    hosts.filter(({ problems }) => firstOf(problems, kind)).length;
   const parts = [
     counted(hosts.length, 'host'),
     counted(groups.length, 'group'),
     `${holding} hold${holding === 1 ? 's' : ''} a slot`,
     `${waiting} wait${waiting === 1 ? 's' : ''}`,
     ...(down === 0 ? [] : [colours.red(`${down} down`)]),
-    ...(unknown === 0 ? [] : [colours.yellow(`${unknown} cannot tell`)]),
-    ...(unasked === 0 ? [] : [colours.yellow(`${unasked} without a balancer`)]),
-    ...(outdated === 0 ? [] : [colours.yellow(`${outdated} not patched`)]),
-    ...(unchecked === 0 ? [] : [colours.yellow(`${unchecked} with no checks`)]),
+    ...countedProblems.flatMap(([kind, words]) => {
+      const count = hostsWith(kind);
+      return count === 0 ? [] : [colours.yellow(`${count} ${words}`)];
+    }),
     ...(policy.limit === undefined ? [] : [`limit ${showLimit(policy.limit)}`]),
     ...(policy.zoneLimit === undefined ? [] : [`${showLimit(policy.zoneLimit)} a zone`]),
   ];
@@ -89,7 +99,7 @@ function groupLines(
     // The line of the closed window follows.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
     ...(group.isBreakerOpen ? [colours.red('breaker open')] : []),
-    ...(group.standstill === undefined ? [] : [colours.red('stands still')]),
+    ...(firstOf(group.problems, 'stands-still') ? [colours.red('stands still')] : []),
     ...(group.paused === undefined ? [] : [colours.yellow('paused')]),
   ];
   const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
@@ -109,7 +119,8 @@ function groupLines(
       shown.map((host) => {
         const own = ownReasons(status, host);
         const reasons = own.map((block) => reasonText(block, at));
-        if (host.unfit !== undefined) reasons.unshift(`a check is red: ${host.unfit}`);
+        const red = firstOf(host.problems, 'red');
+        if (red !== undefined) reasons.unshift(red.why);
         // An ordered host does not wait for a window.
         if ((host.whyNot ?? []).length > own.length) reasons.push('see above');
         const place = host.position === undefined ? '-' : `${host.position}.`;
@@ -152,7 +163,7 @@ function refusedLines(
   hosts: readonly HostStatus[],
   { colours, shownMax }: StatusView,
 ): string[] {
-  const refused = hosts.filter(({ refusedAt }) => refusedAt !== undefined);
+  const refused = hosts.filter(({ problems }) => firstOf(problems, 'clone', 'refused'));
   const rows = refused
     .slice(0, shownMax)
     .flatMap((host) => refusalTexts(host, at).map((text) => ['refused', hostName(host), text]));
@@ -171,19 +182,18 @@ function idleLines(
 ): string[] {
   // These hosts do not reboot when they need to.
   const held = hosts.filter(
-    ({ paused, isQuarantined, unknownNeed }) =>
-      isQuarantined || (paused ?? unknownNeed) !== undefined,
+    ({ paused, problems }) => paused ?? firstOf(problems, 'quarantined', ...doubtKinds),
   );
   const isShort = hosts.length <= shownMax;
   const shown = isShort ? hosts : held.slice(0, shownMax);
   const rows = shown.map((host) => {
     const marks = marksOf(host).join(', ');
-    const notes = marks === '' ? [] : [`${marks}: lockstep reboot resume --host ${host.id}`];
-    const unknown = unknownNeedText(host);
-    if (unknown !== undefined) notes.push(unknown);
-    if (host.hasNoChecks) notes.push(noChecksText(host) ?? '');
-    // It is in service, but with another version than expected.
-    if (host.state === 'failed' && host.failure !== undefined) notes.unshift(host.failure.reason);
+    const notes = [
+      firstOf(host.problems, 'failed')?.why,
+      marks === '' ? undefined : `${marks}: lockstep reboot resume --host ${host.id}`,
+      unknownNeedText(host),
+      noChecksText(host),
+    ].filter((text) => text !== undefined);
     return [host.state, hostName(host), versionText(host), notes.join('; ')];
   });
   const rest = hosts.length - shown.length;
@@ -206,11 +216,10 @@ function more({ name }: GroupStatus): string {
 
 function holderCells(host: HostStatus, at: number): string[] {
   const since = `for ${roundedDuration(at - host.since)}`;
-  const advice = isDown(host) ? cureText(host) : '';
   const notes = [
     causeText(host),
     delayText(host, at) ?? '',
-    advice,
+    cureText(host),
     noChecksText(host) ?? '',
   ].filter((text) => text !== '');
   return [stateText(host), hostName(host), since, versionText(host), notes.join('; ')];

@@ -1,14 +1,12 @@
 import { type Client, compare, op } from '@lockstep/client';
-import { type Alert, alertsIn } from '../policy/alerts.ts';
+import { type Alert, aboutHost, alertsIn, longWaits } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
-import { longWaitsIn } from '../policy/long-waits.ts';
-import { isHolding } from '../policy/records/phases.ts';
+import { type Findings, findingsIn } from '../policy/problems.ts';
+import { problemText } from '../policy/problems-of-host.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import type { BlockKind } from '../policy/rules/block.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
-import { reasonsIn } from '../policy/rules/decision.ts';
-import { standstillsOf } from '../policy/standstill.ts';
 import { AlertQuota } from './alert-quota.ts';
 
 /** A check reads all hosts. */
@@ -18,7 +16,7 @@ const patienceMs = 30_000;
 /** Longer than most reboots without a slot. */
 const absentMsMax = 10 * 60_000;
 /** These have rows of their own. */
-const reportedKinds: readonly BlockKind[] = [
+const reportedKinds: readonly (BlockKind | undefined)[] = [
   'undeclared_group',
   'breaker_open',
   'quarantined',
@@ -51,11 +49,12 @@ export class AlertRows {
     if (now < this.dueAt && now >= this.#checkedAt) return 0;
     this.#checkedAt = now;
     this.dueAt = Number.POSITIVE_INFINITY;
+    const all = findingsIn(fleet, what);
     const alerts = [
-      ...alertsIn(fleet, now),
-      ...this.#standstills(fleet, what),
-      ...this.#absences(fleet, now),
-      ...longWaitsIn(fleet, what),
+      ...alertsIn(fleet, all, what),
+      ...this.#standstills(all, now),
+      ...this.#absences(all, now),
+      ...all.flatMap((found) => longWaits(fleet, found, what)),
     ];
     const current = new Map(alerts.map((alert) => [keyOf(fleet, alert), alert]));
     this.#written = new Set([...this.#written].filter((key) => current.has(key)));
@@ -75,39 +74,39 @@ export class AlertRows {
   }
 
   /** Returns the hosts that may need a reboot, but have no agent to ask for it. */
-  #absences(fleet: Fleet, now: number): Alert[] {
-    const hosts = [...fleet.absent.values()]
-      .filter(({ phase, alive }) => alive === undefined && !isHolding(phase))
-      .map(({ record }) => ({ record, since: this.#absentSince.get(record.id) ?? now }));
-    this.#absentSince = new Map(hosts.map(({ record, since }) => [record.id, since]));
-    return hosts
+  #absences(all: readonly Findings[], now: number): Alert[] {
+    const absences = all
+      .flatMap(({ ofHosts }) => ofHosts)
+      .filter(({ kind, needsPerson }) => kind === 'absent' && needsPerson)
+      .map((one) => ({ ...one, since: this.#absentSince.get(one.host.record.id) ?? now }));
+    this.#absentSince = new Map(absences.map(({ host, since }) => [host.record.id, since]));
+    return absences
       .filter(({ since }) => now - since >= absentMsMax)
-      .map(({ record: { id: host, name = host, group }, since }) => {
-        const reason = `its agent is not connected: start it, or if the host is gone, lockstep reboot decommission ${host}`;
-        return { kind: 'cannot tell', group, host, name, since, reason };
+      .map(({ host, since, ...problem }) => {
+        return { kind: 'cannot tell', ...aboutHost(host), since, reason: problemText(problem) };
       });
   }
 
-  #standstills(fleet: Fleet, what: Circumstances): Alert[] {
+  #standstills(all: readonly Findings[], now: number): Alert[] {
     const alerts: Alert[] = [];
     const stillSince = new Map<string, number>();
-    for (const group of fleet.groups.values()) {
-      const all = standstillsOf(group, () => reasonsIn(fleet, group, what)).filter(
-        ({ block }) => !reportedKinds.includes(block.kind),
+    for (const { group, ofGroup } of all) {
+      const standstills = ofGroup.filter(
+        ({ kind, block }) => kind === 'stands-still' && !reportedKinds.includes(block),
       );
-      if (all.length === 0) this.#hasMoved.add(group.name);
-      for (const { host, name, block, since: began } of all) {
-        const cause = JSON.stringify([group.name, block.kind]);
-        const seenAt = this.#stillSince.get(cause) ?? what.now;
+      if (standstills.length === 0) this.#hasMoved.add(group.name);
+      for (const { host, name, block, why, since: began = 0 } of standstills) {
+        const cause = JSON.stringify([group.name, block]);
+        const seenAt = this.#stillSince.get(cause) ?? now;
         stillSince.set(cause, seenAt);
         const dueAt = seenAt + (group.policy?.soakMs ?? policyDefaults.soakMs) + patienceMs;
-        if (what.now < dueAt) {
+        if (now < dueAt) {
           this.dueAt = Math.min(this.dueAt, dueAt);
           continue;
         }
         // A coordinator that has found the standstill at its start takes a time that the next one finds, too.
         const since = this.#hasMoved.has(group.name) ? seenAt : began;
-        const about = { group: group.name, host, name, since, reason: block.message };
+        const about = { group: group.name, host, name, since, reason: why };
         alerts.push({ kind: 'stands still', subject: cause, ...about });
       }
     }

@@ -1,11 +1,10 @@
 import { localTimeText } from '../policy/calendar/shown-time.ts';
+import { firstOf, hostProblems, problemText } from '../policy/problems-of-host.ts';
 import { showLabels } from '../policy/records/labels.ts';
 import { orderText } from '../policy/records/records.ts';
 import type { HostStatus } from '../policy/status.ts';
 import {
-  cureText,
   delayText,
-  downText,
   hostName,
   noChecksText,
   reasonText,
@@ -65,28 +64,25 @@ function orderLines({ id, unfit, isAlive, whyNot = [] }: HostStatus): string[] {
 }
 
 function nextStepLines(host: HostStatus, now: number): string[] {
-  const { state, since, via, isAlive, paused, isQuarantined, id, grant } = host;
+  const { via, paused, id, grant } = host;
+  const problems = hostProblems(host, now);
   const lines: string[] = [];
-  if (!isAlive && grant === undefined) {
-    lines.push('its agent gives no sign of life, so nobody knows whether it needs a reboot');
-    lines.push(cureText(host));
-  } else if (host.isUnproven === true) {
-    lines.push(`${downText(host, since)}; ${cureText(host)}`);
-  } else if (grant === undefined) {
-    lines.push(
-      via === 'agent'
-        ? (unknownNeedText(host) ?? 'its agent sees no need for a reboot')
-        : 'its client has not asked for a slot',
-    );
+  if (grant === undefined) {
+    const problem = firstOf(problems, 'absent', 'starting');
+    if (problem?.kind === 'absent')
+      lines.push(`${problem.why}, so nobody knows whether it needs a reboot`, problem.cure ?? '');
+    else if (problem !== undefined) lines.push(problemText(problem));
+    else if (via !== 'agent') lines.push('its client has not asked for a slot');
+    else lines.push(unknownNeedText(host) ?? 'its agent sees no need for a reboot');
   }
   if (paused !== undefined) {
     lines.push(`the host is paused by ${orderText(paused)}; lockstep reboot resume --host ${id}`);
   }
-  if (isQuarantined) lines.push(`quarantined: lockstep reboot resume --host ${id}`);
+  const quarantine = firstOf(problems, 'quarantined');
+  if (quarantine !== undefined) lines.push(`quarantined: ${quarantine.cure}`);
   const delay = delayText(host, now);
   if (delay !== undefined) lines.push(delay);
-  if (grant !== undefined && (state === 'overdue' || state === 'failed')) {
-    lines.push(`it keeps its slot until it serves again; ${cureText(host)}`);
-  }
+  const cure = firstOf(problems, 'failed', 'overdue')?.cure;
+  if (cure !== undefined) lines.push(`it keeps its slot until it serves again; ${cure}`);
   return lines;
 }

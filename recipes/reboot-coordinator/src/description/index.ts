@@ -2,6 +2,7 @@
  * Describes the state of a fleet as text, for the command, the console and webhooks. The texts contain names and
  * reasons that hosts supply, so callers must escape them.
  */
+export { isDown } from '../policy/problems-of-host.ts';
 export { orderText } from '../policy/records/records.ts';
 export {
   fleetRows,
@@ -20,7 +21,6 @@ export {
   delayText,
   downText,
   hostName,
-  isDown,
   noChecksText,
   ownReasons,
   reasonText,

@@ -1,6 +1,7 @@
 /** Answers whether a fleet is patched. */
+import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/problems-of-host.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
-import { cloneTexts, hostName, reasonText, stateText } from './host.ts';
+import { hostName, reasonText, stateText } from './host.ts';
 import { roundedDuration } from './time.ts';
 
 export interface ReportedHost {
@@ -33,19 +34,24 @@ export interface PatchReport {
 }
 
 export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchReport {
-  const isOpen = ({ request, state }: HostStatus): boolean =>
-    request !== undefined || state === 'failed';
-  const waiting = hosts
-    .filter((host) => isOpen(host) || host.grant !== undefined)
-    .map((host) => reported(host, host.request?.at ?? host.since, waitText(host, at)))
-    .sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
-  const resting = hosts.filter((host) => !isOpen(host) && host.grant === undefined);
-  const isOutdated = ({ isAlive, unknownNeed }: HostStatus): boolean =>
-    isAlive && unknownNeed?.cause === 'outdated';
-  const outdated = resting.filter(isOutdated).flatMap((host) => doubtAbout(host, at) ?? []);
-  const unknown = resting
-    .filter((host) => !isOutdated(host))
-    .flatMap((host) => doubtAbout(host, at) ?? []);
+  const waiting: ReportedHost[] = [];
+  const outdated: ReportedHost[] = [];
+  const unknown: ReportedHost[] = [];
+  const clones: string[] = [];
+  for (const host of hosts) {
+    const problems = hostProblems(host, at);
+    const doubt = firstOf(problems, 'absent', 'old-agent', 'silent', ...doubtKinds);
+    if ((host.request ?? host.grant ?? firstOf(problems, 'failed')) !== undefined) {
+      waiting.push(reported(host, host.request?.at ?? host.since, waitText(host, at)));
+    } else if (doubt !== undefined) {
+      const isAbsent = doubt.kind === 'absent';
+      const list = !isAbsent && firstOf(problems, 'outdated') ? outdated : unknown;
+      list.push(reported(host, doubt.since, isAbsent ? doubt.why : problemText(doubt)));
+    }
+    for (const clone of problems.filter(({ kind }) => kind === 'clone'))
+      clones.push(`${host.group}/${hostName(host)}: ${problemText(clone)}`);
+  }
+  waiting.sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
   const standstills = groups.flatMap(({ name, standstill }) => {
     if (standstill === undefined) return [];
     const why = `${standstill.name} cannot reboot: ${standstill.block.message}`;
@@ -53,9 +59,7 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
   });
   const faults = [
     ...(hosts.length === 0 ? ['no host has registered'] : []),
-    ...hosts.flatMap((host) =>
-      cloneTexts(host, at).map((text) => `${host.group}/${hostName(host)}: ${text}`),
-    ),
+    ...clones,
     ...blocks
       .filter(
         ({ kind }) => kind === 'unreadable' || (kind === 'no_coordinator' && waiting.length > 0),
@@ -64,24 +68,6 @@ export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchRe
   ];
   const isPatched = waiting.length + outdated.length + unknown.length + faults.length === 0;
   return { at, isPatched, hosts: hosts.length, waiting, outdated, unknown, standstills, faults };
-}
-
-/** The systems that use FleetLock publish an update every two to four weeks. */
-const fleetLockSilenceMs = 60 * 24 * 3_600_000;
-
-/** Returns why a host that asks for no reboot may not be patched all the same. */
-function doubtAbout(host: HostStatus, now: number): ReportedHost | undefined {
-  const { isAlive, hidesFaults, via, since, unknownNeed } = host;
-  if (!isAlive) return reported(host, undefined, 'its agent gives no sign of life');
-  if (hidesFaults) {
-    const why = 'its agent does not report faults of its sources: upgrade it to 1.1';
-    return reported(host, undefined, why);
-  }
-  if (via === 'fleetlock' && now - since > fleetLockSilenceMs) {
-    const why = `its FleetLock client has asked for no reboot: look at its updater, or if the host is gone, lockstep reboot decommission ${host.id}`;
-    return reported(host, since, why);
-  }
-  return unknownNeed && reported(host, unknownNeed.since, unknownNeed.why);
 }
 
 function reported(host: HostStatus, since: number | undefined, why: string): ReportedHost {

@@ -1,9 +1,9 @@
+import { isDown } from '../policy/problems-of-host.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import {
   causeText,
   downText,
   hostName,
-  isDown,
   ownReasons,
   stateText,
   unknownNeedText,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { alertsIn } from './alerts.ts';
 import { Fleet } from './fleet.ts';
+import { findingsIn } from './problems.ts';
 import { FleetKeys } from './records/keys.ts';
 
 test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, and blocked versions', () => {
@@ -28,7 +29,9 @@ test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, 
     write(keys.failure('web', grant), { ...failed, at: Number(grant) });
   }
   assert.deepEqual(
-    alertsIn(fleet).map(({ reason, subject, ...alert }) => alert),
+    alertsIn(fleet, findingsIn(fleet, { now: 10 }), { now: 10 }).map(
+      ({ reason, subject, ...alert }) => alert,
+    ),
     [
       { kind: 'quarantined', group: 'web', host: 'w1', name: 'web-1', since: 5 },
       { kind: 'unknown group', group: 'wbe', host: 'm2', name: 'm2', since: 6 },

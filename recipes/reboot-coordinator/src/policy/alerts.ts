@@ -1,8 +1,13 @@
+/** Chooses the problems that a webhook is told at once, and words them as rows of the history. */
 import type { Fleet } from './fleet.ts';
-import { type FleetHost, isQuarantined } from './fleet-host.ts';
+import { type FleetHost, nameOf } from './fleet-host.ts';
+import { type Findings, fleetProblems } from './problems.ts';
+import { doubtKinds, firstOf, problemText } from './problems-of-host.ts';
+import { failureOf, stateOf } from './records/phases.ts';
 import type { HistoryEntry } from './records/records.ts';
-import { versionOption } from './records/records.ts';
-import { needsPerson } from './steps/unknown-need.ts';
+import { policyDefaults } from './records/settings.ts';
+import type { Circumstances } from './rules/circumstances.ts';
+import { reasonsIn } from './rules/decision.ts';
 
 /** A condition that stops hosts until an operator acts. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
@@ -19,44 +24,74 @@ export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | '
   readonly subject?: string;
 };
 
-/** Returns quarantined hosts, hosts that cannot tell their need, undeclared groups with waiting hosts, and blocked versions. */
-export function alertsIn(fleet: Fleet, now: number): Alert[] {
-  const alerts: Alert[] = [];
-  for (const { name: group, policy, hosts } of fleet.groups.values()) {
-    let first: Alert | undefined;
-    for (const { record, phase } of hosts.values()) {
-      if (phase.kind !== 'waiting') continue;
-      const { since } = phase;
-      const { id: host, name = host, loop } = record;
-      const about = { group, host, name, since };
-      if (policy === undefined && since < (first?.since ?? Infinity)) {
-        const reason = `lockstep reboot groups set ${group} --limit 1`;
-        first = { kind: 'unknown group', subject: group, ...about, reason };
-      }
-      if (!isQuarantined(record, policy?.bootsMax)) continue;
-      const reason = `${loop?.boots} reboots for ${loop?.cause} did not help; lockstep reboot resume --host ${host}`;
-      alerts.push({ kind: 'quarantined', ...about, reason });
-    }
-    if (first !== undefined) alerts.push(first);
-    alerts.push(...unknownNeeds(hosts.values(), now));
-  }
-  for (const version of fleet.blockedVersions) {
-    const stop = fleet.versions.stopOf(version, now);
-    // The same before and after the stop is recorded.
-    const since = stop.failures?.[0]?.at ?? stop.at;
-    const reason = `${stop.reason}; lockstep reboot resume ${versionOption(version)}`;
-    alerts.push({ kind: 'version blocked', subject: version, version, since, reason });
-  }
-  return alerts;
+export function aboutHost(host: FleetHost): Pick<Alert, 'group' | 'host' | 'name'> {
+  return { group: host.record.group, host: host.record.id, name: nameOf(host) };
 }
 
-function unknownNeeds(hosts: Iterable<FleetHost>, now: number): Alert[] {
-  const alerts: Alert[] = [];
-  for (const { record } of hosts) {
-    const { id: host, name = host, group, unknownNeed } = record;
-    if (unknownNeed === undefined || !needsPerson(unknownNeed, now)) continue;
-    const { since, why: reason } = unknownNeed;
-    alerts.push({ kind: 'cannot tell', group, host, name, since, reason });
-  }
-  return alerts.sort((a, b) => a.since - b.since);
+export function alertsIn(fleet: Fleet, all: readonly Findings[], what: Circumstances): Alert[] {
+  return [
+    ...all.flatMap((found) => [...quarantines(found), ...undeclared(found), ...doubts(found)]),
+    ...stoppedVersions(fleet, what),
+  ];
+}
+
+/** A quarantine is told when it holds a host back. */
+function quarantines({ ofHosts }: Findings): Alert[] {
+  return ofHosts
+    .filter(({ kind, host }) => kind === 'quarantined' && host.phase.kind === 'waiting')
+    .map(({ host, since = 0, ...problem }) => {
+      return { kind: 'quarantined', ...aboutHost(host), since, reason: problemText(problem) };
+    });
+}
+
+/** An undeclared group is told when a host waits in it. */
+function undeclared({ group: { name: group }, ofGroup }: Findings): Alert[] {
+  const { host, name, since, cure: reason } = firstOf(ofGroup, 'undeclared') ?? {};
+  if (since === undefined) return [];
+  return [{ kind: 'unknown group', subject: group, group, host, name, since, reason }];
+}
+
+function doubts({ ofHosts }: Findings): Alert[] {
+  return ofHosts
+    .filter(({ kind, needsPerson }) => needsPerson && doubtKinds.includes(kind))
+    .map(({ host, since = 0, why: reason }): Alert => {
+      return { kind: 'cannot tell', ...aboutHost(host), since, reason };
+    })
+    .sort((a, b) => a.since - b.since);
+}
+
+function stoppedVersions(fleet: Fleet, what: Circumstances): Alert[] {
+  return fleetProblems(fleet, what)
+    .filter(({ kind }) => kind === 'version-stopped')
+    .map(({ version = '', since = 0, ...problem }) => {
+      const reason = problemText(problem);
+      return { kind: 'version blocked', subject: version, version, since, reason };
+    });
+}
+
+const { longWaitMs } = policyDefaults;
+const dayMs = 24 * 3_600_000;
+/** A pause can hold a large group. The alerts then name the hosts that have waited longest. */
+const namedMax = 10;
+
+/** Returns the alerts of a group's long waits, which begin anew each week. */
+export function longWaits(
+  fleet: Fleet,
+  { group, ofHosts }: Findings,
+  what: Circumstances,
+): Alert[] {
+  const late = ofHosts.filter(({ kind }) => kind === 'long-wait');
+  if (late.length === 0) return [];
+  const reasons = reasonsIn(fleet, group, what);
+  const others = late.length > namedMax ? `, like ${late.length - 1} other hosts` : '';
+  return late
+    .sort((a, b) => (a.since ?? 0) - (b.since ?? 0))
+    .slice(0, namedMax)
+    .map(({ host, since = 0 }) => {
+      const waitedMs = Math.floor((what.now - since) / longWaitMs) * longWaitMs;
+      const [block] = reasons.whyNot(host);
+      const why = block?.message ?? failureOf(host.phase)?.reason ?? `it is ${stateOf(host.phase)}`;
+      const reason = `${waitedMs / dayMs} days${others}: ${why}`;
+      return { kind: 'long wait', ...aboutHost(host), since: since + waitedMs, reason };
+    });
 }

@@ -4,6 +4,8 @@ export { storedCalendar } from './calendar/typed-window.ts';
 export { parseWindow } from './calendar/window.ts';
 export { summerTimeWarning } from './calendar/zone-time.ts';
 export { Fleet } from './fleet.ts';
+export type { FleetProblem, GroupProblem } from './problems.ts';
+export { doubtKinds, firstOf, type HostProblem, problemText } from './problems-of-host.ts';
 export { FleetKeys } from './records/keys.ts';
 export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
 export { parseLimit, showLimit } from './records/limit.ts';

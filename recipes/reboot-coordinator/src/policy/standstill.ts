@@ -12,11 +12,6 @@ export interface Standstill {
   readonly block: Block;
 }
 
-/** Returns the standstill of the host that has waited longest. */
-export function standstillOf(group: FleetGroup, explain: () => Reasons): Standstill | undefined {
-  return standstillsOf(group, explain)[0];
-}
-
 /**
  * Returns a standstill for each kind of block, the oldest first. There is none while a host of the group can go on by
  * itself, or an operator has paused all that wait.

@@ -3,35 +3,26 @@ import { shownTimeZone } from './calendar/shown-time.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
-import { isQuarantined, isUnproven } from './fleet-host.ts';
+import { type FleetProblem, fleetProblems, type GroupProblem, groupProblems } from './problems.ts';
+import { type HostProblem, type HostView, hostProblems, viewOf } from './problems-of-host.ts';
 import { showLimit } from './records/limit.ts';
-import type { HostRecord, Order, Stop } from './records/records.ts';
+import type { Order, Stop } from './records/records.ts';
 import { type FleetPolicy, type GroupPolicy, policyDefaults } from './records/settings.ts';
 import type { Block } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
 import { versionBlocks } from './rules/host-blocks.ts';
 import { fleetBlocks, groupBlocks } from './rules/rules.ts';
-import { type Standstill, standstillOf } from './standstill.ts';
+import { type Standstill, standstillsOf } from './standstill.ts';
 
 /** A host's record with derived fields, for display. */
-export interface HostStatus extends HostRecord {
-  /** Whether the agent is connected; always true for a host without an agent. */
-  readonly isAlive: boolean;
-  /** Set while the agent has not proven that the checks are green. The host counts as down. */
-  readonly isUnproven?: true | undefined;
-  /** Set if the agent is too old to record that its sources fail. */
-  readonly hidesFaults?: true | undefined;
-  /** Set if neither the agent nor the group has a check. */
-  readonly hasNoChecks?: true | undefined;
-  /** Whether the agent can tell the version after a reboot; undefined if the agent is away, or older than 1.2. */
-  readonly knowsTarget?: boolean | undefined;
-  readonly paused?: Order | undefined;
-  readonly isQuarantined: boolean;
+export interface HostStatus extends HostView {
   /** The position in the queue of the group, starting at 1. */
   readonly position?: number | undefined;
   /** Set for a waiting host: why it has no slot. Never empty. */
   readonly whyNot?: readonly Block[] | undefined;
+  /** What is wrong with the host, the most urgent first. Missing in a status up to 1.2. */
+  readonly problems?: readonly HostProblem[] | undefined;
 }
 
 export interface GroupStatus {
@@ -55,6 +46,8 @@ export interface GroupStatus {
   /** Why the limit counts as 1, and the command that confirms it. */
   readonly heldBack?: string | undefined;
   readonly standstill?: Standstill | undefined;
+  /** What is wrong with the group, the most urgent first. Missing in a status up to 1.2. */
+  readonly problems?: readonly GroupProblem[] | undefined;
 }
 
 export interface StoppedVersion extends Stop {
@@ -75,6 +68,8 @@ export interface FleetStatus {
   readonly stoppedVersions?: readonly StoppedVersion[] | undefined;
   /** Faults of the processes that could coordinate the reboots, such as a wrong clock. */
   readonly warnings?: readonly string[] | undefined;
+  /** What is wrong with the fleet as a whole. Missing in a status up to 1.2. */
+  readonly problems?: readonly FleetProblem[] | undefined;
   readonly groups: readonly GroupStatus[];
   /** Sorted by group. Within a group: hosts with a slot, then waiting hosts in queue order, then the others. */
   readonly hosts: readonly HostStatus[];
@@ -99,12 +94,16 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
       ...fleet.versions.stopOf(version, what.now),
       paused: fleet.pausedVersions.get(version),
     })),
+    problems: fleetProblems(fleet, what),
     groups: explained.map(({ group, reasons }) => {
-      const standstill = standstillOf(group, () => reasons);
-      return { ...groupStatus(fleet, group, what), ...(standstill && { standstill }) };
+      const [standstill] = standstillsOf(group, () => reasons);
+      const problems = groupProblems(fleet, group, what, () => reasons);
+      return { ...groupStatus(fleet, group, what), ...(standstill && { standstill }), problems };
     }),
     hosts: explained.flatMap(({ group, reasons }) =>
-      [...group.hosts.values()].map((host) => hostStatus(group, host, reasons)).sort(byUrgency),
+      [...group.hosts.values()]
+        .map((host) => hostStatus(group, host, reasons, what.now))
+        .sort(byUrgency),
     ),
   };
 }
@@ -138,21 +137,14 @@ function heldBackText({ name, usage }: FleetGroup, { limit }: GroupPolicy): stri
   return `the limit ${count} counts as 1, because the group has only ${hosts}; to confirm it: lockstep reboot groups set ${name} --yes`;
 }
 
-function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons): HostStatus {
-  const { record, alive, paused } = host;
+function hostStatus(group: FleetGroup, host: FleetHost, reasons: Reasons, now: number): HostStatus {
+  const view = viewOf(host, group.policy);
   const position = reasons.positionOf(host);
-  return {
-    ...record,
-    isAlive: record.via !== 'agent' || alive !== undefined,
-    ...(isUnproven(host) ? { isUnproven: true } : {}),
-    ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
-    ...(alive?.hasChecks === false && !group.policy?.checks?.length ? { hasNoChecks: true } : {}),
-    ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
-    ...(paused === undefined ? {} : { paused }),
-    isQuarantined: isQuarantined(record, group.policy?.bootsMax),
+  return Object.assign(view, {
     ...(position === undefined ? {} : { position }),
     ...(host.phase.kind === 'waiting' ? { whyNot: reasons.whyNot(host) } : {}),
-  };
+    problems: hostProblems(view, now),
+  });
 }
 
 function byUrgency(a: HostStatus, b: HostStatus): number {

@@ -1,12 +1,9 @@
 import type { Fleet } from '../../policy/fleet.ts';
-import { isQuarantined } from '../../policy/fleet-host.ts';
+import { type Findings, findingsIn } from '../../policy/problems.ts';
+import { doubtKinds, firstOf, type HostProblem } from '../../policy/problems-of-host.ts';
 import { stateOf } from '../../policy/records/phases.ts';
 import { hostStates } from '../../policy/records/records.ts';
 import { policyDefaults } from '../../policy/records/settings.ts';
-import type { Circumstances } from '../../policy/rules/circumstances.ts';
-import { reasonsIn } from '../../policy/rules/decision.ts';
-import { standstillOf } from '../../policy/standstill.ts';
-import { needsPerson } from '../../policy/steps/unknown-need.ts';
 import type { FleetLockAnswered } from './fleetlock-handler.ts';
 
 /** The values of the metrics. Metrics without a value are omitted. */
@@ -65,8 +62,10 @@ export function fleetMetrics(readings: FleetReadings): string {
   }
   if (fleet !== undefined) {
     for (const group of fleet.groups.values()) fleet.wake(group, now);
-    addFleetMetrics(page, fleet, now);
-    addSilenceMetrics(page, fleet, { now, memberFault, lacksCoordinator });
+    const found = findingsIn(fleet, { now, memberFault, lacksCoordinator });
+    found.sort((a, b) => (a.group.name < b.group.name ? -1 : 1));
+    addFleetMetrics(page, fleet, found, now);
+    addSilenceMetrics(page, found);
   }
   if (answers !== undefined) {
     const help = 'FleetLock responses by call, HTTP status and kind; "ok" permits the reboot.';
@@ -91,22 +90,26 @@ export function fleetMetrics(readings: FleetReadings): string {
   return page.text;
 }
 
-function addFleetMetrics(page: Page, fleet: Fleet, now: number): void {
-  const groups = [...fleet.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+/** Counts the hosts of each group that have such a problem. */
+function hostsWith(found: readonly Findings[], isChosen: (one: HostProblem) => boolean): Sample[] {
+  return found.map(({ group, ofHosts }) => [
+    `group="${escaped(group.name)}"`,
+    ofHosts.filter(isChosen).length,
+  ]);
+}
+
+function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], now: number): void {
+  const groups = found.map(({ group }) => group);
   const ofEach = (value: (group: (typeof groups)[number]) => number): Sample[] =>
     groups.map((group) => [`group="${escaped(group.name)}"`, value(group)]);
   const counts = groups.map((group) => {
     const states = new Map<string, number>();
     let oldest = now;
-    let disconnected = 0;
-    let quarantined = 0;
-    for (const { record, phase, alive } of group.hosts.values()) {
-      if (record.via === 'agent' && alive === undefined) disconnected++;
-      if (isQuarantined(record, group.policy?.bootsMax)) quarantined++;
+    for (const { phase } of group.hosts.values()) {
       states.set(stateOf(phase), (states.get(stateOf(phase)) ?? 0) + 1);
       if (phase.kind === 'waiting') oldest = Math.min(oldest, phase.request.at);
     }
-    return { name: group.name, states, oldest, disconnected, quarantined };
+    return { name: group.name, states, oldest };
   });
   page.gauge(
     'hosts',
@@ -120,18 +123,18 @@ function addFleetMetrics(page: Page, fleet: Fleet, now: number): void {
   page.gauge(
     'hosts_disconnected',
     'Hosts whose agent is not connected, in any state.',
-    counts.map(({ name, disconnected }) => [`group="${escaped(name)}"`, disconnected]),
+    hostsWith(found, ({ kind }) => kind === 'absent'),
   );
   page.gauge(
     'hosts_quarantined',
     'Hosts that get no slot because repeated reboots did not help.',
-    counts.map(({ name, quarantined }) => [`group="${escaped(name)}"`, quarantined]),
+    hostsWith(found, ({ kind }) => kind === 'quarantined'),
   );
   page.gauge('versions_blocked', 'Versions with too many failed reboots.', [
     ['', fleet.blockedVersions.size],
   ]);
   page.gauge('groups_undeclared', 'Groups that hosts name but no operator has declared.', [
-    ['', groups.filter(({ policy, hosts }) => policy === undefined && hosts.size > 0).length],
+    ['', found.filter(({ ofGroup }) => firstOf(ofGroup, 'undeclared')).length],
   ]);
   page.gauge(
     'slots',
@@ -173,25 +176,19 @@ function addFleetMetrics(page: Page, fleet: Fleet, now: number): void {
 }
 
 /** Adds the metrics of hosts that stay unpatched although nothing has failed. */
-function addSilenceMetrics(page: Page, fleet: Fleet, what: Circumstances): void {
-  const groups = [...fleet.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+function addSilenceMetrics(page: Page, found: readonly Findings[]): void {
   page.gauge(
     'hosts_cannot_tell',
     'Hosts that cannot tell whether they need a reboot, or ask for none although they run an older kernel.',
-    groups.map(({ name, hosts }) => [
-      `group="${escaped(name)}"`,
-      [...hosts.values()].filter(
-        ({ record: { unknownNeed: need } }) => need && needsPerson(need, what.now),
-      ).length,
-    ]),
+    hostsWith(found, ({ kind, needsPerson }) => needsPerson && doubtKinds.includes(kind)),
   );
   page.gauge(
     'stands_still',
     'Whether hosts of the group wait, and none can go until somebody acts.',
-    groups.map((group) => {
-      const standstill = standstillOf(group, () => reasonsIn(fleet, group, what));
-      return [`group="${escaped(group.name)}"`, Number(standstill !== undefined)];
-    }),
+    found.map(({ group, ofGroup }) => [
+      `group="${escaped(group.name)}"`,
+      Number(firstOf(ofGroup, 'stands-still') !== undefined),
+    ]),
   );
 }
 

@@ -1,0 +1,241 @@
+/** Says what is wrong with a host. Commands, the console, metrics and webhooks choose from this. */
+import { type FleetHost, isQuarantined, isUnproven, useOf } from './fleet-host.ts';
+import { isHolding, type Phase, requestOf } from './records/phases.ts';
+import type { AliveRecord, HostRecord, Order } from './records/records.ts';
+import { type GroupPolicy, policyDefaults } from './records/settings.ts';
+import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { refusedMachines, replacementHint } from './steps/refusals.ts';
+import { cloneAdvice, isLivingClone } from './steps/registration.ts';
+import { needsPerson } from './steps/unknown-need.ts';
+
+/** Something that is wrong. Its sentences are for people, and do not change as time passes. */
+export interface Problem<Kind extends string = string> {
+  readonly kind: Kind;
+  /** When the problem began, if the records tell. */
+  readonly since?: number | undefined;
+  readonly why: string;
+  /** What ends the problem, unless `why` says so. */
+  readonly cure?: string | undefined;
+  /** False while the problem is ordinary, and can be expected to end by itself. */
+  readonly needsPerson: boolean;
+}
+
+export type HostProblem = Problem<
+  | 'failed'
+  | 'overdue'
+  | 'quarantined'
+  | 'clone'
+  | 'refused'
+  | 'absent'
+  | 'red'
+  | 'starting'
+  | 'old-agent'
+  | 'silent'
+  | 'outdated'
+  | 'no-balancer'
+  | 'cannot-tell'
+  | 'gave-back'
+  | 'long-wait'
+  | 'no-checks'
+>;
+
+/** A host's record, and what its other keys and the policy of its group add. */
+export interface HostView extends HostRecord {
+  /** Whether the agent is connected; always true for a host without an agent. */
+  readonly isAlive: boolean;
+  /** Set while the agent has not proven that the checks are green. The host counts as down. */
+  readonly isUnproven?: true | undefined;
+  /** Set if the agent is too old to record that its sources fail. */
+  readonly hidesFaults?: true | undefined;
+  /** Set if neither the agent nor the group has a check. */
+  readonly hasNoChecks?: true | undefined;
+  /**
+   * Whether the agent can tell the version after a reboot; undefined if the agent is away, or older
+   * than 1.2.
+   */
+  readonly knowsTarget?: boolean | undefined;
+  readonly paused?: Order | undefined;
+  readonly isQuarantined: boolean;
+}
+
+export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostView {
+  const { record, alive, paused } = host;
+  const added: Omit<HostView, keyof HostRecord> = {
+    isAlive: record.via !== 'agent' || alive !== undefined,
+    ...(isUnproven(host) ? { isUnproven: true } : {}),
+    ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
+    ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
+    ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
+    ...(paused === undefined ? {} : { paused }),
+    isQuarantined: isQuarantined(record, policy?.bootsMax),
+  };
+  // Faster than spreading the record, and the metrics view each host.
+  return Object.assign({}, record, added);
+}
+
+/** A view names no session. These stand for an agent that has nothing to prove, and a new one. */
+const provenAgent: AliveRecord = { bootId: '', instance: '' };
+const newAgent: AliveRecord = { ...provenAgent, session: '' };
+
+/** Returns whether the limits count the host as down. */
+export function isDown(host: HostView): boolean {
+  const agent = host.isUnproven ? newAgent : provenAgent;
+  const use = useOf({
+    record: host,
+    revision: 0,
+    phase: decodePhase(host),
+    health: decodeHealth(host),
+    alive: host.isAlive ? agent : undefined,
+    paused: host.paused,
+    ordered: undefined,
+  });
+  return use === 'lost';
+}
+
+/** Returns what is wrong with a host, the most urgent problem first. */
+export function hostProblems(host: HostView, now: number): readonly HostProblem[] {
+  const phase = decodePhase(host);
+  return [
+    setbackOf(host, phase),
+    quarantineOf(host),
+    ...refusalsOf(host, now),
+    absenceOf(host, phase),
+    healthOf(host, phase),
+    blindnessOf(host, phase, now),
+    doubtOf(host, now),
+    ...delaysOf(phase, now),
+    host.hasNoChecks && noChecks,
+  ].filter((one) => one !== undefined);
+}
+
+/** Returns the first problem of one of these kinds. */
+export function firstOf<One extends Problem>(
+  problems: readonly One[] | undefined,
+  ...kinds: readonly One['kind'][]
+): One | undefined {
+  return problems?.find(({ kind }) => kinds.includes(kind));
+}
+
+/** Returns why something is wrong, and then the cure. */
+export function problemText({ why, cure }: Problem): string {
+  return cure === undefined ? why : `${why}; ${cure}`;
+}
+
+function setbackOf(host: HostView, phase: Phase): HostProblem | undefined {
+  if (!('failure' in phase)) return undefined;
+  const kind = phase.kind === 'overdue' ? 'overdue' : 'failed';
+  // Without a slot, the host is in service, but with another version than expected.
+  const cure = isHolding(phase) ? slotCureOf(host, phase) : undefined;
+  return { kind, since: phase.since, why: phase.failure.reason, cure, needsPerson: true };
+}
+
+const repair = 'correct the host or the check';
+
+function slotCureOf({ id, via, isAlive, unfit }: HostView, phase: Phase): string {
+  if (via !== 'agent') return `if it cannot come back: lockstep reboot release ${id} --reason WHY`;
+  // A released slot would be used up by the same host again, as long as it is down.
+  if (!isAlive) return `if it cannot come back: lockstep reboot decommission ${id}`;
+  const isBack = phase.kind === 'overdue' && phase.step === 'verifying' && unfit === undefined;
+  return isBack ? 'it is back, and its checks must stay green' : repair;
+}
+
+function quarantineOf({ id, isQuarantined, loop, since }: HostView): HostProblem | undefined {
+  if (!isQuarantined) return undefined;
+  const why = `${loop?.boots} ${loop?.boots === 1 ? 'reboot' : 'reboots'} for ${loop?.cause} did not help`;
+  const cure = `lockstep reboot resume --host ${id}`;
+  return { kind: 'quarantined', since, why, cure, needsPerson: true };
+}
+
+function refusalsOf(host: HostView, now: number): HostProblem[] {
+  const { id, refusedAt, isAlive } = host;
+  if (refusedAt === undefined) return [];
+  const refusal = (since: number, why: string, option?: string): HostProblem => {
+    return { kind: 'refused', since, why, cure: replacementHint(id, option), needsPerson: true };
+  };
+  const machines = refusedMachines(host);
+  if (machines.length === 0) return [refusal(refusedAt, 'another machine was refused')];
+  const clones = machines
+    .filter((machine) => isLivingClone(machine, now))
+    .map(({ at: since, clone, bootId }): HostProblem => {
+      const why = `the machine ${clone?.name} (boot ${bootId}) has the same id, so nothing reboots or counts it`;
+      const cure = `on that machine, ${cloneAdvice}`;
+      return { kind: 'clone', since, why, cure, needsPerson: true };
+    });
+  // When the host is gone, its clone may be the replacement.
+  const others = machines
+    .filter(({ clone }) => clone === undefined || !isAlive)
+    .map(({ at, why, bootId }) => {
+      const option = machines.length === 1 ? '' : ` --boot-id ${bootId}`;
+      return refusal(at, `another machine (boot ${bootId}) asks to be this host: ${why}`, option);
+    });
+  return [...clones, ...others];
+}
+
+/** A host with a slot is expected to be away, or red, until it is overdue. */
+function absenceOf({ id, isAlive }: HostView, phase: Phase): HostProblem | undefined {
+  if (isAlive) return undefined;
+  const why = 'its agent gives no sign of life';
+  if (isHolding(phase)) return { kind: 'absent', why, needsPerson: false };
+  const cure = `start it, or if it is gone: lockstep reboot decommission ${id}`;
+  return { kind: 'absent', why, cure, needsPerson: true };
+}
+
+function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
+  if (host.isUnproven) {
+    const cure = 'it counts as up when its checks have stayed green';
+    return { kind: 'starting', why: 'its agent has just connected', cure, needsPerson: false };
+  }
+  const health = decodeHealth(host);
+  if (health.kind !== 'red') return undefined;
+  const why = `a check is red: ${health.why}`;
+  return { kind: 'red', since: health.since, why, cure: repair, needsPerson: !isHolding(phase) };
+}
+
+/** The systems that use FleetLock publish an update every two to four weeks. */
+const fleetLockSilenceMs = 60 * 24 * 3_600_000;
+
+/** Returns why a host may need a reboot without saying so. */
+function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | undefined {
+  if (host.hidesFaults) {
+    const why = 'its agent does not report faults of its sources';
+    return { kind: 'old-agent', why, cure: 'upgrade it to 1.1', needsPerson: true };
+  }
+  const { since } = phase;
+  if (host.via !== 'fleetlock' || 'request' in phase || now - since <= fleetLockSilenceMs)
+    return undefined;
+  const why = 'its FleetLock client has asked for no reboot';
+  const cure = `look at its updater, or if the host is gone, lockstep reboot decommission ${host.id}`;
+  return { kind: 'silent', since, why, cure, needsPerson: true };
+}
+
+function doubtOf({ unknownNeed: need }: HostView, now: number): HostProblem | undefined {
+  if (need === undefined) return undefined;
+  const { cause, since, why } = need;
+  const kind = cause === 'outdated' || cause === 'no-balancer' ? cause : 'cannot-tell';
+  return { kind, since, why, needsPerson: needsPerson(need, now) };
+}
+
+/** The kinds of problems that an agent reports about its host's need for a reboot. */
+export const doubtKinds: readonly HostProblem['kind'][] = [
+  'outdated',
+  'no-balancer',
+  'cannot-tell',
+];
+
+function delaysOf(phase: Phase, now: number): HostProblem[] {
+  const { at = now, gaveBack } = requestOf(phase) ?? {};
+  const problems: HostProblem[] = [];
+  if (gaveBack !== undefined)
+    problems.push({ kind: 'gave-back', why: gaveBack, needsPerson: !isHolding(phase) });
+  if (now - at >= policyDefaults.longWaitMs) {
+    const why = 'it has waited too long for its reboot';
+    problems.push({ kind: 'long-wait', since: at, why, needsPerson: true });
+  }
+  return problems;
+}
+
+const noChecks: HostProblem = {
+  kind: 'no-checks',
+  why: 'it counts as up while its agent runs',
+  needsPerson: false,
+};

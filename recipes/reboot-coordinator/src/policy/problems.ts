@@ -1,0 +1,106 @@
+/** Says what is wrong with a group and with a fleet. `problems-of-host.ts` does so for a host. */
+import type { Fleet } from './fleet.ts';
+import type { FleetGroup } from './fleet-group.ts';
+import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
+import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
+import { versionOption } from './records/records.ts';
+import type { Block, BlockKind } from './rules/block.ts';
+import type { Circumstances } from './rules/circumstances.ts';
+import { type Reasons, reasonsIn } from './rules/decision.ts';
+import { openBreaker } from './rules/group-blocks.ts';
+import { fleetBlocks } from './rules/rules.ts';
+import { standstillsOf } from './standstill.ts';
+import type { Usage } from './usage.ts';
+
+export interface GroupProblem extends Problem<'breaker-open' | 'stands-still' | 'undeclared'> {
+  /** The id and the name of the host that has waited longest because of the problem. */
+  readonly host?: string | undefined;
+  readonly name?: string | undefined;
+  /** What holds the hosts back. */
+  readonly block?: BlockKind | undefined;
+}
+
+export interface FleetProblem extends Problem<'version-stopped' | 'stands-still'> {
+  readonly version?: string | undefined;
+}
+
+/** Returns what is wrong with a group, the most urgent problem first. */
+export function groupProblems(
+  fleet: Fleet,
+  group: FleetGroup,
+  what: Circumstances,
+  explain: () => Reasons = () => reasonsIn(fleet, group, what),
+): readonly GroupProblem[] {
+  const standstills = standstillsOf(group, explain).map(({ block, ...first }): GroupProblem => {
+    const needsPerson = !endsSoon(fleet, block, group.usage);
+    return { kind: 'stands-still', ...first, why: block.message, needsPerson, block: block.kind };
+  });
+  return [breakerOf(fleet, group, what), ...standstills, undeclaredOf(group)].filter(
+    (one) => one !== undefined,
+  );
+}
+
+function breakerOf(fleet: Fleet, group: FleetGroup, what: Circumstances): GroupProblem | undefined {
+  const block = openBreaker({ ...what, fleet, group });
+  if (block === undefined) return undefined;
+  const since = group.breaker?.at || undefined;
+  return { kind: 'breaker-open', since, why: block.message, needsPerson: true, block: block.kind };
+}
+
+function undeclaredOf({ name, title, policy, hosts }: FleetGroup): GroupProblem | undefined {
+  if (policy !== undefined || hosts.size === 0) return undefined;
+  let first: FleetHost | undefined;
+  for (const host of hosts.values()) {
+    const { kind, since } = host.phase;
+    if (kind === 'waiting' && since < (first?.phase.since ?? Infinity)) first = host;
+  }
+  return {
+    kind: 'undeclared',
+    ...(first && { since: first.phase.since, host: first.record.id, name: nameOf(first) }),
+    why: `${title} is not declared`,
+    cure: `lockstep reboot groups set ${name} --limit 1`,
+    needsPerson: true,
+  };
+}
+
+/** Returns whether a limit is used up only by hosts whose agents have just started. */
+function endsSoon(fleet: Fleet, { kind }: Block, ofGroup?: Usage): boolean {
+  const usage = kind === 'full' ? ofGroup : kind === 'fleet_full' ? fleet.usage : undefined;
+  const down = usage?.entries('lost').flatMap(([id]) => fleet.hosts.get(id) ?? []);
+  return down?.every(isUnproven) ?? false;
+}
+
+/** Returns what is wrong with a fleet as a whole. */
+export function fleetProblems(fleet: Fleet, what: Circumstances): readonly FleetProblem[] {
+  const stops = [...fleet.blockedVersions].map((version): FleetProblem => {
+    const { at, reason: why, failures } = fleet.versions.stopOf(version, what.now);
+    // The same before and after the stop is recorded.
+    const since = failures?.[0]?.at ?? at;
+    const cure = `lockstep reboot resume ${versionOption(version)}`;
+    return { kind: 'version-stopped', version, since, why, cure, needsPerson: true };
+  });
+  const standstills = fleetBlocks({ ...what, fleet })
+    .filter(({ isLasting }) => isLasting)
+    .map((block): FleetProblem => {
+      return { kind: 'stands-still', why: block.message, needsPerson: !endsSoon(fleet, block) };
+    });
+  return [...stops, ...standstills];
+}
+
+/** What is wrong with a group and with its hosts. */
+export interface Findings {
+  readonly group: FleetGroup;
+  readonly ofGroup: readonly GroupProblem[];
+  readonly ofHosts: readonly (HostProblem & { readonly host: FleetHost })[];
+}
+
+/** Returns the problems of each group, without the cost of a whole status. */
+export function findingsIn(fleet: Fleet, what: Circumstances): Findings[] {
+  return [...fleet.groups.values()].map((group) => ({
+    group,
+    ofGroup: groupProblems(fleet, group, what),
+    ofHosts: [...group.hosts.values()].flatMap((host) =>
+      hostProblems(viewOf(host, group.policy), what.now).map((one) => ({ host, ...one })),
+    ),
+  }));
+}
