@@ -1,13 +1,7 @@
 import { type Client, InvalidError, LockstepError, pause } from '@lockstep/client';
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
-import {
-  type Holder,
-  isHolding,
-  isPastReboot,
-  type RegisteredHost,
-  slotOf,
-} from '../policy/records/phases.ts';
+import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import { leftDrained, undrained } from '../policy/steps/health.ts';
 import { refused } from '../policy/steps/refusals.ts';
 import {
@@ -20,21 +14,18 @@ import {
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
-import { type AgentContext, factsOf, isUnderRepair } from './context.ts';
-import { fallBack, mayFallBack } from './fall-back.ts';
+import { type AgentContext, isUnderRepair } from './context.ts';
 import { Fitness } from './fitness.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
-import { install, isInstalling } from './installation.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { endFulfilledOrder, orderOf } from './order.ts';
 import { Outage } from './outage.ts';
 import { OwnRecord } from './own-record.ts';
-import { RebootSteps } from './reboot-steps.ts';
 import { RequestUpdates } from './request-updates.ts';
 import { RetryPause } from './retry-pause.ts';
+import { runStep } from './steps.ts';
 import { undrainWhenReady } from './undrain.ts';
-import { Verification } from './verification.ts';
 
 const retryMs = 2_000;
 
@@ -129,15 +120,30 @@ export class Agent {
       this.#outage.end();
       // With too few rights, the host would reboot and then keep its slot.
       if (!isHolding(own.phase)) await this.#store.checkRelease(own, { signal: until });
-      const now = { bootId, version, abilities, until, stopped: signal };
+      let isLeaving = false;
+      const context: AgentContext = {
+        record,
+        identity,
+        store: this.#store,
+        settings: this.#settings,
+        retryPause: this.#retryPause,
+        bootId,
+        version,
+        abilities,
+        until,
+        stopped: signal,
+        endSession: () => {
+          isLeaving = true;
+          return identity.close();
+        },
+      };
       const onChange = (): void => {
         if (!this.#isPollDue) record.wake();
         this.#isPollDue = true;
       };
       await host.watchNeed(onChange, over.signal);
-      let isLeaving = false;
       await record.follow(async () => {
-        while (!until.aborted && !isLeaving) isLeaving = await this.#step(record, identity, now);
+        while (!until.aborted && !isLeaving) await this.#step(context);
       });
       signal.throwIfAborted();
       if (identity.lost.aborted && !isLeaving)
@@ -211,55 +217,25 @@ export class Agent {
     this.#member = member ?? (await findMember?.(signal));
   }
 
-  /** @returns true after the reboot command. */
-  async #step(
-    record: OwnRecord,
-    identity: Identity,
-    now: Pick<AgentContext, 'bootId' | 'version' | 'abilities' | 'until' | 'stopped'>,
-  ): Promise<boolean> {
-    const own = await record.read();
-    this.#retryPause.follow(own.phase);
-    const context = {
-      ...now,
-      record,
-      identity,
-      store: this.#store,
-      settings: this.#settings,
-      retryPause: this.#retryPause,
-    };
+  async #step(context: AgentContext): Promise<void> {
+    const own = await context.record.read();
     const { phase } = own;
-    if (isHolding(phase)) return this.#stepWithSlot({ ...own, phase }, context);
+    this.#retryPause.follow(phase);
+    await (isHolding(phase) ? runStep({ ...own, phase }, context) : this.#rest(own, context));
+  }
+
+  /** Keeps the request and the health of a host without a slot up to date, until the next poll. */
+  async #rest(own: RegisteredHost, context: AgentContext): Promise<void> {
     if (own.isDrained === true) await this.#undrain(own, context);
     // The record of a host that holds a slot keeps its group, zone and hardware. Apply the changes now.
     const { group, zone } = this.#settings;
     const hasNewHardware = own.hardware !== hardwareOf(this.#machine, own);
     if (own.group !== group || own.zone !== zone || hasNewHardware) {
-      await this.#register(record, this.#facts(now), false);
+      await this.#register(context.record, this.#facts(context), false);
     }
     this.#isPollDue = false;
     await this.#checkDuring(this.#updateRequest(own, context), context);
     await this.#checkUntilPoll(context);
-    return false;
-  }
-
-  /** @returns true after the reboot command. */
-  async #stepWithSlot(own: Holder, context: AgentContext): Promise<boolean> {
-    const { phase } = own;
-    const { bootId, settings, stopped } = context;
-    if (isInstalling(phase)) {
-      await install(own, context);
-    } else if (phase.kind === 'fallingBack' && (await mayFallBack(context))) {
-      // The new kernel may be the reason why the store does not answer.
-      const isStillWanted = (): Promise<boolean> => mayFallBack(context).catch(() => true);
-      await fallBack(factsOf(own), settings, {
-        clock: this.#client.clock,
-        signal: stopped,
-        isStillWanted,
-      });
-    } else if (bootId !== phase.slot.bootId || isPastReboot(phase)) {
-      await new Verification(context, own).run();
-    } else return new RebootSteps(context, own).run();
-    return false;
   }
 
   /** Runs the checks while a slow source runs, because other hosts may wait for their result. */

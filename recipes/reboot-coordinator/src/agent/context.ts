@@ -21,6 +21,8 @@ export interface AgentContext {
   readonly until: AbortSignal;
   /** Aborts when the agent is stopped. */
   readonly stopped: AbortSignal;
+  /** Closes the session on purpose, because the host goes down. */
+  endSession(): Promise<void>;
 }
 
 export type StoreAccess = Pick<AgentContext, 'store' | 'until'>;

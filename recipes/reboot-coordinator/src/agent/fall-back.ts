@@ -1,6 +1,7 @@
 /** The phase `fallingBack`: a host leaves a kernel that has failed its trial. It holds its slot, so it needs no permission. */
 import { type Clock, pause } from '@lockstep/client';
-import { type AgentContext, isUnderRepair } from './context.ts';
+import type { Holder } from '../policy/records/phases.ts';
+import { type AgentContext, factsOf, isUnderRepair } from './context.ts';
 import type { HookFacts } from './host.ts';
 import type { AgentSettings } from './options.ts';
 
@@ -16,6 +17,16 @@ export async function mayFallBack(context: AgentContext): Promise<boolean> {
   const { id, host } = context.settings;
   if (!(await host.trialBoot?.isOnTrial()) || (await host.trialBoot?.obstacle())) return false;
   return !(await isUnderRepair(id, context));
+}
+
+/** The step of a host whose record says that it falls back. */
+export function leaveTrial(own: Holder, context: AgentContext): Promise<void> {
+  return fallBack(factsOf(own), context.settings, {
+    clock: context.store.client.clock,
+    signal: context.stopped,
+    // The new kernel may be the reason why the store does not answer.
+    isStillWanted: () => mayFallBack(context).catch(() => true),
+  });
 }
 
 /** Resolves if the reboot is called off, or the host has not gone down in time. */

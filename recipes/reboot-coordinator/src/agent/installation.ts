@@ -1,15 +1,9 @@
 /** The phase `installing`: a drained host installs its updates. */
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
-import type { Holder, Holding } from '../policy/records/phases.ts';
-import { drainingAgain, failed, verifying } from '../policy/steps/slots.ts';
+import type { Holder } from '../policy/records/phases.ts';
+import { failed, installed, verifying } from '../policy/steps/slots.ts';
 import { type AgentContext, changeInSlot, factsOf, isUnderRepair } from './context.ts';
 import type { PendingUpdates } from './host.ts';
-
-/** Returns whether an installation may still run. One that takes too long makes its host overdue, but goes on. */
-export function isInstalling(phase: Holding): boolean {
-  const isLate = phase.kind === 'overdue' && phase.step === 'draining';
-  return phase.kind === 'installing' || (isLate && phase.slot.installed !== undefined);
-}
 
 /** Returns the updates of the host, in an order that does not depend on its installer. */
 export async function pendingUpdates({ settings, until }: AgentContext): Promise<PendingUpdates> {
@@ -43,7 +37,7 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   await changeInSlot(grant, context, (now, at) =>
     mayReboot && now.phase.kind === 'installing'
-      ? drainingAgain(now, grant, at)
+      ? installed(now, grant, at)
       : verifying(now, { grant, at, bootId, version }),
   );
 }

@@ -59,7 +59,7 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
   if (absence !== undefined) return `${absence.why}: start it`;
   if (phase.kind === 'drained') return 'it has drained, and waits for the second decision';
   if (phase.kind === 'granted') return obstacleOf(host)?.why ?? red;
-  if (phase.kind !== 'draining' || phase.wait === undefined) return red;
+  if (!('wait' in phase) || phase.wait === undefined) return red;
   const { what, until } = phase.wait;
   const left =
     now === undefined ? '' : `, for at most ${roundedDuration(Math.max(0, until - now))} more`;

@@ -8,11 +8,7 @@ export function oneLine(text: string, max: number): string {
   return characters.length <= max ? line : `${characters.slice(0, max - 1).join('')}…`;
 }
 
-/** Formats a duration for messages: `50 ms`, `10 s`, `10 min`. */
-export function durationText(ms: number): string {
-  if (ms >= 60_000 && ms % 60_000 === 0) return `${ms / 60_000} min`;
-  return ms >= 1_000 && ms % 100 === 0 ? `${ms / 1_000} s` : `${ms} ms`;
-}
+export { durationText } from '../../policy/duration-text.ts';
 
 /** Lists the first five names: `a, b, c, d, e and 2 more`. */
 export function namesText(names: readonly string[]): string {

@@ -20,7 +20,7 @@ type Resting =
   /** The reboot has failed, but the host is in service, for example after a rollback. */
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-export type OverdueStep = 'draining' | 'rebooting' | 'verifying';
+export type OverdueStep = 'draining' | 'installing' | 'rebooting' | 'verifying';
 
 /** The phases of a host with a slot, in their order. */
 export type SlotStep =
@@ -29,8 +29,9 @@ export type SlotStep =
   /** The host waits for the coordinator's verdict. */
   | { readonly kind: 'drained'; readonly drain: Drain }
   | { readonly kind: 'judged'; readonly drain: Drain; readonly verdict: Verdict }
-  /** If the update asks for a reboot, the host then drains again, for another verdict. */
   | { readonly kind: 'installing' }
+  /** The installation asks for a reboot. The host drains again, and is then `drained` and `judged` again. */
+  | { readonly kind: 'installed'; readonly wait: Grant['wait'] }
   | { readonly kind: 'rebooting' }
   | { readonly kind: 'verifying' }
   | { readonly kind: 'overdue'; readonly step: OverdueStep; readonly failure: Failure }
@@ -76,6 +77,11 @@ export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthFiel
 
 export type Holder = RegisteredHost & { readonly phase: Holding };
 
+/** Returns the phase of a drain: the first of a slot, or the one after its installation. */
+export function drainOf({ installed }: Slot, wait?: Grant['wait']): SlotStep {
+  return { kind: installed === undefined ? 'draining' : 'installed', wait };
+}
+
 export function isHolding(phase: Phase): phase is Holding {
   return 'slot' in phase;
 }
@@ -95,8 +101,9 @@ export function failureOf(phase: Phase): Failure | undefined {
 }
 
 /** Returns the name that records, commands and metrics have for a phase. */
-export function stateOf({ kind }: Phase): HostState {
-  if (kind === 'drained' || kind === 'judged' || kind === 'installing') return 'draining';
+export function stateOf({ kind }: Pick<Phase, 'kind'>): HostState {
+  if (kind === 'drained' || kind === 'judged' || kind === 'installing' || kind === 'installed')
+    return 'draining';
   return kind === 'broken' || kind === 'fallingBack' ? 'failed' : kind;
 }
 

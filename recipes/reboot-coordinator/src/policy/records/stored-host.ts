@@ -5,11 +5,13 @@
  * record with an unknown state, and would then grant no slot in the whole fleet.
  */
 import {
+  drainOf,
   failureOf,
   type Health,
   type HealthField,
   type Holding,
   isHolding,
+  type OverdueStep,
   type Phase,
   type PhaseField,
   type Proof,
@@ -58,19 +60,17 @@ export function decodePhase(record: StoredPhase): Phase {
 
 function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
   const { wait, drained: drain, verdict, isInstalling, isFallingBack } = grant;
-  const { state, overdueIn } = record;
+  const { state } = record;
   switch (state) {
     case 'granted':
     case 'verifying':
       return { kind: state };
     case 'draining':
       if (isInstalling === true) return { kind: 'installing' };
-      if (drain === undefined) return { kind: state, wait };
+      if (drain === undefined) return drainOf(grant, wait);
       return verdict ? { kind: 'judged', drain, verdict } : { kind: 'drained', drain };
-    case 'overdue': {
-      const step = overdueIn === 'draining' || overdueIn === 'verifying' ? overdueIn : 'rebooting';
-      return { kind: state, step, failure: decodeFailure(record) };
-    }
+    case 'overdue':
+      return { kind: state, step: decodeOverdue(record, grant), failure: decodeFailure(record) };
     case 'failed':
       return {
         kind: isFallingBack === true ? 'fallingBack' : 'broken',
@@ -79,6 +79,11 @@ function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
     default:
       return { kind: 'rebooting' };
   }
+}
+
+function decodeOverdue({ overdueIn }: StoredPhase, { installed }: Grant): OverdueStep {
+  if (overdueIn === 'draining') return installed === undefined ? overdueIn : 'installing';
+  return overdueIn === 'verifying' ? overdueIn : 'rebooting';
 }
 
 function decodeFailure({ failure, since }: StoredPhase): Failure {
@@ -92,7 +97,7 @@ function encodePhase(phase: Phase): StoredPhase {
     since: phase.since,
     request: request && encodeRequest(request),
     grant: isHolding(phase) ? encodeGrant(phase) : undefined,
-    overdueIn: phase.kind === 'overdue' ? phase.step : undefined,
+    overdueIn: phase.kind === 'overdue' ? stateOf({ kind: phase.step }) : undefined,
     failure: failureOf(phase),
   };
 }
@@ -100,6 +105,7 @@ function encodePhase(phase: Phase): StoredPhase {
 function encodeGrant(phase: Holding): Grant {
   switch (phase.kind) {
     case 'draining':
+    case 'installed':
       return { ...phase.slot, wait: phase.wait };
     case 'drained':
       return { ...phase.slot, drained: phase.drain };

@@ -7,6 +7,7 @@ import { PolicyError } from '../fault.ts';
 import { updateName } from '../records/packages.ts';
 import {
   type Drain,
+  drainOf,
   failureOf,
   type Holding,
   isHolding,
@@ -19,16 +20,21 @@ import {
   type SlotStep,
   stateOf,
 } from '../records/phases.ts';
-import type { Grant, HostState, Verdict } from '../records/records.ts';
+import type { Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
 import { unasked, withProof } from './health.ts';
 import { repeatsAfter } from './requests.ts';
 import type { Step } from './step.ts';
 
+type Kind = Phase['kind'];
+
+/** The phases in which a drain runs. An agent that was restarted repeats the drain. */
+const inDrain: readonly Kind[] = ['draining', 'installed', 'drained', 'judged'];
+
 export function granted(host: RegisteredHost, grant: Slot): Step {
   const { phase, bootId, version } = host;
-  if (phase.kind !== 'waiting') throw wrongState(host, ['waiting']);
+  if (phase.kind !== 'waiting') throw wrongPhase(host, ['waiting']);
   const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'red' || undefined };
   const next = { kind: 'granted', since: grant.at, request: phase.request, slot } as const;
   return { host: { ...host, phase: next, health: unasked(host.health) }, kind: 'granted' };
@@ -48,9 +54,9 @@ export interface ReturnedSlot {
 export function givenBack(host: RegisteredHost, back: ReturnedSlot): Step {
   const { slot, request: was } = held(host, back.grant, [
     'granted',
-    'draining',
+    ...inDrain,
     'rebooting',
-    'failed',
+    'broken',
   ]);
   const { at, reason, notBefore, isAsking, suspects } = back;
   const request = { ...was, place: undefined, isAsking, notBefore, gaveBack: reason, suspects };
@@ -75,8 +81,8 @@ export function draining(
 
 /** Shows for what the drain waits. */
 export function withWait(host: RegisteredHost, grant: string, wait: Grant['wait']): Step {
-  const phase = held(host, grant, ['draining']);
-  return { host: { ...host, phase: moved(phase, { kind: 'draining', wait }) } };
+  const phase = held(host, grant, inDrain);
+  return { host: { ...host, phase: moved(phase, drainOf(phase.slot, wait)) } };
 }
 
 /**
@@ -93,7 +99,7 @@ export function drained(
     ...drain
   }: Drain & Pick<Request, 'target' | 'targetFault' | 'packages'>,
 ): Step {
-  const phase = held(host, grant, ['draining']);
+  const phase = held(host, grant, inDrain);
   const request = {
     ...phase.request,
     target: target ?? phase.request.target,
@@ -116,7 +122,7 @@ export function judged(host: RegisteredHost, verdict: Verdict): Step {
 
 /** @throws PolicyError if the host may no longer begin what cannot be undone. */
 function permitted(host: RegisteredHost, grant: string, at: number): Holding {
-  const phase = held(host, grant, ['granted', 'draining']);
+  const phase = held(host, grant, ['granted', ...inDrain]);
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
   if (by !== undefined && at > by)
     throw new PolicyError('the deadline to begin the reboot has passed');
@@ -129,9 +135,9 @@ function permitted(host: RegisteredHost, grant: string, at: number): Holding {
 /** Moves the packages from the request to the slot. Must be written before the installation begins. */
 export function installing(host: RegisteredHost, grant: string, at: number): Step {
   const phase = permitted(host, grant, at);
-  const { packages: installed, ...request } = phase.request;
+  const { packages, ...request } = phase.request;
   const next = moved(
-    { ...phase, request, slot: { ...phase.slot, installed } },
+    { ...phase, request, slot: { ...phase.slot, installed: packages } },
     { kind: 'installing' },
     at,
   );
@@ -139,9 +145,9 @@ export function installing(host: RegisteredHost, grant: string, at: number): Ste
 }
 
 /** Lets a host whose installation asks for a reboot drain again. */
-export function drainingAgain(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = held(host, grant, ['draining']);
-  return { host: { ...host, phase: moved(phase, { kind: 'draining', wait: undefined }, at) } };
+export function installed(host: RegisteredHost, grant: string, at: number): Step {
+  const phase = held(host, grant, ['installing']);
+  return { host: { ...host, phase: moved(phase, drainOf(phase.slot), at) } };
 }
 
 function withAttempt(host: RegisteredHost): RegisteredHost {
@@ -166,7 +172,7 @@ export interface NewBoot {
 
 /** Begins the checks after a reboot, or after an installation without one. */
 export function verifying(host: RegisteredHost, { grant, at, bootId, version }: NewBoot): Step {
-  const was = held(host, grant, ['granted', 'draining', 'rebooting', 'overdue']);
+  const was = held(host, grant, ['granted', ...inDrain, 'installing', 'rebooting', 'overdue']);
   const hasInstalled = was.slot.installed !== undefined;
   const isSameBoot = bootId === was.slot.bootId;
   if (isSameBoot && !hasInstalled)
@@ -191,8 +197,8 @@ export function finished(host: RegisteredHost, grant: string, at: number): Step 
   const isInPlace = slot.installed !== undefined && host.bootId === slot.bootId;
   const updatedAt = isUpdated && !isInPlace ? at : host.updatedAt;
   const packages = phase.lastFailure === undefined ? slot.installed : undefined;
-  const installed = packages === undefined ? host.installed : { at, packages };
-  const next = { ...host, phase, updatedAt, installed, repeats: repeatsAfter(host, was, at) };
+  const last = packages === undefined ? host.installed : { at, packages };
+  const next = { ...host, phase, updatedAt, installed: last, repeats: repeatsAfter(host, was, at) };
   // An installation without a reboot leaves the green time of the running kernel as it is.
   const done = isInPlace ? next : greenSince(next, at);
   return { host: done, kind: 'done', releases: was.slot, endsOrder: host.via !== 'agent' };
@@ -301,16 +307,17 @@ function holding({ id, phase }: RegisteredHost): Holding {
   throw new PolicyError(`${id} holds no slot: it is ${stateOf(phase)}`);
 }
 
-/** @param states by default all states with a slot. */
-function held(host: RegisteredHost, grant: string, states?: readonly HostState[]): Holding {
+/** @param kinds by default all phases with a slot. */
+function held(host: RegisteredHost, grant: string, kinds?: readonly Kind[]): Holding {
   const phase = holding(host);
   if (phase.slot.id !== grant) {
     throw new PolicyError(`${host.id} holds the slot ${phase.slot.id}, not ${grant}`);
   }
-  if (states?.includes(stateOf(phase)) === false) throw wrongState(host, states);
+  if (kinds?.includes(phase.kind) === false) throw wrongPhase(host, kinds);
   return phase;
 }
 
-function wrongState({ id, phase }: RegisteredHost, states: readonly HostState[]): PolicyError {
-  return new PolicyError(`${id} is ${stateOf(phase)}, not ${states.join(' or ')}`);
+function wrongPhase({ id, phase }: RegisteredHost, kinds: readonly Kind[]): PolicyError {
+  const states = new Set(kinds.map((kind) => stateOf({ kind })));
+  return new PolicyError(`${id} is ${phase.kind}, not ${[...states].join(' or ')}`);
 }

@@ -1,0 +1,173 @@
+/** The steps from the grant to the permission to install or to reboot. */
+import { compare } from '@lockstep/client';
+import { durationText } from '../policy/duration-text.ts';
+import { type Holder, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import type { Order, Verdict } from '../policy/records/records.ts';
+import { orderedReason } from '../policy/records/stored-host.ts';
+import { unused } from '../policy/steps/deadlines.ts';
+import { drained, draining, installing, rebooting, withWait } from '../policy/steps/slots.ts';
+import { memberFaultOf } from '../store/member-health.ts';
+import { advance, isAtStepOf } from './advance.ts';
+import { type AgentContext, checksOf, factsOf } from './context.ts';
+import { giveUp } from './give-up.ts';
+import type { OnWait } from './host.ts';
+import { pendingUpdates } from './installation.ts';
+import { orderOf } from './order.ts';
+import { noteDoubt, obstacleFor } from './request-updates.ts';
+
+/** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
+const verdictMsMax = 2 * 60_000;
+
+const notPermitted = 'after draining, the reboot was no longer permitted';
+
+type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
+
+/** Notes which services run, and takes up the slot. */
+export async function begin(own: Holder, context: AgentContext): Promise<void> {
+  const { record, store, settings, until } = context;
+  const { id: grant, startBy } = own.phase.slot;
+  // The coordinator does the same, unless its clock is wrong.
+  if (store.clock.now() > startBy) {
+    await advance(own, context, unused);
+    return;
+  }
+  // An installation may have begun since the last poll. Most of them end before the slot expires.
+  const obstacle = await obstacleFor(own, context);
+  if (until.aborted) return;
+  if (obstacle !== undefined || own.unknownNeed !== undefined) await noteDoubt(obstacle, context);
+  if (obstacle !== undefined) {
+    await record.nextChange(settings.checkEveryMs);
+    return;
+  }
+  const policy = await store.readPolicy(own.group, { signal: until });
+  const hasChecks = checksOf(policy, own.id).length > 0;
+  const services = hasChecks ? { names: [] } : await settings.host.services(until);
+  if (until.aborted) return;
+  if ('fault' in services) {
+    const reason = `cannot tell which services run: ${services.fault}`;
+    return giveUp(own, { cause: 'fault', reason }, context);
+  }
+  settings.onEvent(`slot ${grant} granted; draining`);
+  // The slot may have come before the agent's poll has seen the order.
+  const order = await orderOf(own.id, context);
+  await advance(own, context, (host, at) =>
+    draining(order === undefined ? host : withoutPackages(host, order), grant, at, services.names),
+  );
+}
+
+/** An order asks only for a reboot. */
+function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
+  const { phase } = host;
+  if (phase.kind !== 'granted' || phase.request.packages === undefined) return host;
+  const request = {
+    ...phase.request,
+    packages: undefined,
+    origin: 'order',
+    reason: orderedReason(order),
+  } as const;
+  return { ...host, phase: { ...phase, request } };
+}
+
+/** Drains the host, and asks for the verdict. An agent that was restarted repeats the drain. */
+export async function drain(own: Holder, context: AgentContext): Promise<void> {
+  const { settings, until, record } = context;
+  let objection: Objection = { whyNot: await ownObjection(own, context) };
+  if (objection.whyNot === undefined) {
+    const result = await settings.host.drain(factsOf(own), until, showWait(own, context));
+    if (until.aborted) return;
+    if (!result.isDone)
+      return giveUp(own, { cause: 'fault', reason: `draining failed: ${result.why}` }, context);
+    objection = await decideAgain(own, context);
+  }
+  if (until.aborted) return;
+  if (objection.whyNot === undefined && (await takePermission(own, context))) return;
+  if (!isAtStepOf(own, await record.read(), context)) return;
+  const stopped = 'paused, order cancelled, breaker open, window closed, or the decision too old';
+  const { whyNot: reason = `${notPermitted}: ${stopped}`, suspects } = objection;
+  await giveUp(own, { cause: 'objection', reason, suspects }, context);
+}
+
+/** Returns the function by which a drain shows for what it waits. */
+function showWait(own: Holder, context: AgentContext): OnWait {
+  const { store, settings } = context;
+  return async (wait) => {
+    if (wait !== undefined)
+      settings.onEvent(`waiting up to ${durationText(wait.ms)} for ${wait.what}`);
+    const shown = wait && { what: wait.what, until: store.clock.now() + wait.ms };
+    // The drain goes on if the store is away.
+    await advance(own, context, (host) => withWait(host, own.phase.slot.id, shown)).catch(() => {});
+  };
+}
+
+/**
+ * Writes that the host installs or reboots now. Returns false if the host, its group or the fleet
+ * was paused or stopped since the verdict. Rejects if the store is unreachable.
+ */
+function takePermission(own: Holder, context: AgentContext): Promise<boolean> {
+  const { keys } = context.store;
+  const { request, slot } = own.phase;
+  const stops = keys.stops(own.group, own.id, request.target).map((key) => compare.missing(key));
+  const order = request.origin === 'order' ? [compare.exists(keys.now(own.id))] : [];
+  const next = request.packages === undefined ? rebooting : installing;
+  return advance(own, context, (host, at) => next(host, slot.id, at), [...stops, ...order]);
+}
+
+/** Returns what speaks against the reboot after the drain, which may have taken long. */
+async function decideAgain(own: Holder, context: AgentContext): Promise<Objection> {
+  const { store, until, record } = context;
+  let whyNot = await ownObjection(own, context);
+  if (own.member !== undefined)
+    whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
+  if (whyNot !== undefined) return { whyNot };
+  // The coordinator may have been upgraded since the grant.
+  const held = slotOf((await record.read()).phase);
+  if (held?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
+  const verdict = await askForVerdict(own, context);
+  if (verdict.whyNot === undefined) return {};
+  return { ...verdict, whyNot: `${notPermitted}: ${verdict.whyNot}` };
+}
+
+async function askForVerdict(own: Holder, context: AgentContext): Promise<Objection> {
+  const { settings, until, store, record } = context;
+  const { clock } = store.client;
+  const grant = own.phase.slot.id;
+  const policy = await store.readPolicy(own.group, { signal: until });
+  const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
+  const installs = own.phase.request.packages !== undefined;
+  const { packages } = installs ? await pendingUpdates(context) : {};
+  if (packages?.length === 0) return { whyNot: 'no updates are pending any more' };
+  const next = installs ? { packages } : await settings.host.nextVersion(until);
+  const end = { at: store.clock.now(), isRed: !isGreen, ...next };
+  await advance(own, context, (host) => drained(host, grant, end));
+  const timeoutAt = clock.now() + verdictMsMax;
+  while (clock.now() < timeoutAt && !until.aborted) {
+    const { phase } = await record.read();
+    if (slotOf(phase)?.id !== grant) return { whyNot: 'the slot was released' };
+    if (phase.kind === 'judged') return phase.verdict;
+    await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
+  }
+  return { whyNot: `no coordinator has decided within ${durationText(verdictMsMax)}` };
+}
+
+/** Returns what speaks against the reboot, as far as the agent knows it without the coordinator. */
+async function ownObjection(own: Holder, context: AgentContext): Promise<string | undefined> {
+  const { store, until } = context;
+  if (own.phase.request.origin === 'order') {
+    const order = await store.client.get(store.keys.now(own.id), { signal: until });
+    if (order === undefined) return 'the order to reboot was cancelled';
+  }
+  return (await obstacleFor(own, context))?.why ?? becameLast(own, context);
+}
+
+/**
+ * Returns why the host must not reboot yet if it was not the last of its group when it got the
+ * slot, and is now. An ordered host does not wait for the others.
+ */
+async function becameLast(
+  { id, phase }: Holder,
+  context: AgentContext,
+): Promise<string | undefined> {
+  const { settings, until } = context;
+  if (phase.request.isLast === true || !(await settings.host.isLast(until))) return undefined;
+  return (await orderOf(id, context)) === undefined ? 'it must reboot last by now' : undefined;
+}

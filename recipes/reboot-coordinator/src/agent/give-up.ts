@@ -1,0 +1,89 @@
+/** The one way in which a host ends its slot without the reboot that it was granted for. */
+
+import { pause } from '@lockstep/client';
+import { durationText } from '../policy/duration-text.ts';
+import type { Holder } from '../policy/records/phases.ts';
+import type { Verdict } from '../policy/records/records.ts';
+import { policyDefaults } from '../policy/records/settings.ts';
+import { asked } from '../policy/steps/health.ts';
+import { failed, givenBack, verifying } from '../policy/steps/slots.ts';
+import { advance } from './advance.ts';
+import type { AgentContext } from './context.ts';
+import { orderOf } from './order.ts';
+import { undrainWhenReady } from './undrain.ts';
+
+export interface GivingUp {
+  /**
+   * | cause | meaning | checks after the undrain | then the host |
+   * | --- | --- | --- | --- |
+   * | `objection` | the host may not reboot now | the services | waits, and proves its health anew |
+   * | `fault` | a command has failed | all | waits, after a pause |
+   * | `overdue` | the host has not gone down in time | all | has failed |
+   */
+  readonly cause: 'objection' | 'fault' | 'overdue';
+  readonly reason: string;
+  readonly suspects?: Verdict['suspects'];
+}
+
+/** Undrains the host, and returns its slot. A host that is not back in service keeps the slot. */
+export async function giveUp(own: Holder, what: GivingUp, context: AgentContext): Promise<void> {
+  const { cause, reason, suspects } = what;
+  const { settings, until, store, identity, retryPause, bootId, version } = context;
+  const { slot, request } = own.phase;
+  const grant = slot.id;
+  if (slot.installed !== undefined) {
+    // The new packages need their checks. The host asks for the reboot with another slot.
+    settings.onEvent(`no reboot for now: ${reason}`);
+    await advance(own, context, (host, at) => ({
+      ...verifying(host, { grant, at, bootId, version }),
+      reason,
+    }));
+    return;
+  }
+  settings.onEvent(cause === 'overdue' ? reason : `returning the slot: ${reason}`);
+  const fault = await faultAfterUndrain(own, cause, context);
+  if (until.aborted) return;
+  const order = await orderOf(own.id, context);
+  // An objection itself holds the host back. Only one that comes and goes needs a pause.
+  const isFree = cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
+  const pauseMs = isFree ? 0 : retryPause.next(order?.at);
+  if (fault !== undefined || cause === 'overdue') {
+    const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
+    const isInService = fault === undefined;
+    await advance(own, context, (host, at) =>
+      failed(host, { grant, at, reason: why, blames: 'nothing', isInService }),
+    );
+    return;
+  }
+  if (cause === 'fault') settings.onEvent(`next try in ${durationText(pauseMs)}`);
+  // An order that seemed newer would start the next attempt at once.
+  const at = Math.max(store.clock.now(), (order?.at ?? 0) + 1);
+  const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
+  await advance(own, context, (host) => {
+    const step = givenBack(host, back);
+    return cause === 'fault' ? step : { ...step, ...asked(step.host, identity.session.leaseId) };
+  });
+}
+
+/** Undrains the host. Returns why it is not back in service. */
+async function faultAfterUndrain(
+  own: Holder,
+  cause: GivingUp['cause'],
+  context: AgentContext,
+): Promise<string | undefined> {
+  const { settings, until, store } = context;
+  const undrained = await undrainWhenReady(own, context);
+  if (!undrained.isDone) return `undraining failed: ${undrained.why}`;
+  if (cause !== 'objection') {
+    const checked = await settings.host.check([], until);
+    if (!checked.isGreen) return `a check failed: ${checked.why}`;
+  }
+  // The undrain may have started a service that the update has broken. The next drain would not
+  // note that service.
+  const { services } = own.phase.slot;
+  if (services === undefined) return undefined;
+  const policy = await store.readPolicy(own.group, { signal: until });
+  await pause(store.client.clock, policy?.soakMs ?? policyDefaults.soakMs, until);
+  const checked = await settings.host.checkServices(services, until);
+  return checked.isGreen ? undefined : checked.why;
+}
