@@ -188,20 +188,18 @@ async function* policyFindings(
   const checks = await host.check(extra, never);
   const hasChecks =
     extra.length + (options.checks ?? []).length > 0 || options.serves !== undefined;
-  if (!checks.isGreen || hasChecks) {
-    yield finding('checks', checks, checks.isGreen ? 'green' : `red: ${checks.why}`);
-    return checks.isGreen ? undefined : checks.why;
-  }
   const services = await host.services(never);
-  yield finding('checks', { ...checks, services }, servicesText(services));
-  return undefined;
+  const ofChecks = checks.isGreen ? (hasChecks ? ['green'] : []) : [`red: ${checks.why}`];
+  const lines = [...ofChecks, ...servicesLines(services)];
+  const none = 'no checks: nothing notices if an update breaks this host; add one with --check';
+  yield finding('checks', { ...checks, services }, ...(lines.length === 0 ? [none] : lines));
+  return checks.isGreen ? undefined : checks.why;
 }
 
-function servicesText(services: Services): string {
-  if ('fault' in services) return `cannot tell which services run: ${services.fault}`;
-  return services.names.length === 0
-    ? 'no checks: nothing notices if an update breaks this host; add one with --check'
-    : `after a reboot, these services must run again: ${services.names.join(', ')}`;
+function servicesLines(services: Services): string[] {
+  if ('fault' in services) return [`cannot tell which services run: ${services.fault}`];
+  if (services.names.length === 0) return [];
+  return [`after a reboot, these services must run again: ${services.names.join(', ')}`];
 }
 
 function slotFinding(status: HostStatus, isNeeded: boolean): Finding {

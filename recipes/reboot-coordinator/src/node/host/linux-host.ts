@@ -51,7 +51,13 @@ import {
 } from './shell-command.ts';
 import { readSmallFile, writeSmallFile } from './small-file.ts';
 import { askAll, autoSources, type Source } from './sources.ts';
-import { hasSystemd, isStopping, type SystemContext, whyBooting } from './systemd.ts';
+import {
+  hasSystemd,
+  isStopping,
+  reachesSystemd,
+  type SystemContext,
+  whyBooting,
+} from './systemd.ts';
 import { awaitUsers, loggedIn } from './users.ts';
 import { watchFiles } from './watch-files.ts';
 
@@ -87,7 +93,7 @@ export interface LinuxHostOptions {
   readonly hookTimeoutMs?: number | undefined;
   /** The time from SIGTERM to SIGKILL. Default 5 s. */
   readonly hookGraceMs?: number | undefined;
-  /** Health checks, in the format of `parseCheck`. Without any, the services that ran before a reboot must run after it. */
+  /** Health checks, in the format of `parseCheck`. Beside them, the services that ran before must run again. */
   readonly checks?: readonly string[] | undefined;
   /** Checks that must be green after a boot, before the undrain. */
   readonly readyChecks?: readonly string[] | undefined;
@@ -325,19 +331,17 @@ export class LinuxHost implements Host {
     const hasOwnChecks = this.#checks.length > 0;
     return {
       knowsTarget: (this.#options.targetCommand ?? (await this.#nextKernel())) !== undefined,
-      hasChecks: hasOwnChecks || (await hasSystemd(this.#system(never))),
+      hasChecks: hasOwnChecks || (await reachesSystemd(this.#system(never))),
     };
   }
 
   async services(signal: AbortSignal): Promise<Services> {
     const system = this.#system(signal);
-    if (this.#checks.length > 0 || !(await hasSystemd(system))) return { names: [] };
-    return runningServices(system);
+    return (await reachesSystemd(system)) ? runningServices(system) : { names: [] };
   }
 
   async checkServices(names: readonly string[], signal: AbortSignal): Promise<CheckResult> {
-    // The agent may have got checks since the drain.
-    return this.#checks.length > 0 ? { isGreen: true } : checkServices(names, this.#system(signal));
+    return checkServices(names, this.#system(signal));
   }
 
   async nextVersion(signal: AbortSignal): Promise<NextVersion> {

@@ -1,4 +1,4 @@
-/** The check of a host that has no other: the services that ran before the reboot run after it. */
+/** The check of each host with systemd: the services that ran before an update run after it. */
 import type { CheckResult, Services } from '../../agent/host.ts';
 import { namesText } from './sentence.ts';
 import { type SystemContext, showUnits, type Unit } from './systemd.ts';
@@ -26,12 +26,12 @@ const settleMs = 15_000;
 /** The value of `ExecMainCode` for a process that has exited by itself. */
 const exited = '1';
 
-/** Returns the services that run, and that systemd starts at each boot. */
+/** Returns the services that systemd starts at each boot, and that work now. */
 export async function runningServices(context: SystemContext): Promise<Services> {
   const units = await showUnits(['*.service'], properties, context);
   if ('fault' in units) return units;
   if (units.value.length === 0) return { fault: 'systemctl show: it lists no service' };
-  const running = units.value.filter((unit) => unit.SubState === 'running' && startsAtBoot(unit));
+  const running = units.value.filter((unit) => startsAtBoot(unit) && works(unit));
   return { names: running.flatMap((unit) => unit.Id ?? []).sort() };
 }
 
@@ -50,7 +50,7 @@ export async function checkServices(
   const advice = 'start it, or disable it if it need not run';
   return {
     isGreen: false,
-    why: `what ran before the reboot does not run: ${namesText(faults)}; ${advice}`,
+    why: `what ran before does not run: ${namesText(faults)}; ${advice}`,
   };
 }
 
@@ -63,8 +63,17 @@ function startsAtBoot(unit: Unit): boolean {
   return isEnabled(unit) && Boolean(unit.WantedBy || unit.RequiredBy);
 }
 
+function works(unit: Unit): boolean {
+  if (unit.LoadState !== 'loaded') return false;
+  if (unit.Type === 'oneshot') return unit.ActiveState === 'active';
+  return unit.SubState === 'running' && !hasJustRestarted(unit);
+}
+
 function faultOf(unit: Unit): string | undefined {
   const { Id: name, ActiveState: state, SubState: step } = unit;
+  // A one-shot may take long, and a condition may skip it once its work is done.
+  if (unit.Type === 'oneshot')
+    return state === 'failed' || step === 'auto-restart' ? `${name} (failed)` : undefined;
   if (step === 'running' || state === 'reloading') {
     return hasJustRestarted(unit) ? `${name} (restarted ${unit.NRestarts} times)` : undefined;
   }

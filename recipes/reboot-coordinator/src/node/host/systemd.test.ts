@@ -46,15 +46,20 @@ test('a host notes the services that run and start at boot, however many there a
     { Id: 'by-hand.service', UnitFileState: 'disabled' },
     { Id: 'on-demand.service', WantedBy: '' },
     { Id: 'once.service', SubState: 'exited' },
+    { Id: 'firewall.service', Type: 'oneshot', SubState: 'exited' },
+    { Id: 'skipped.service', Type: 'oneshot', ActiveState: 'inactive', SubState: 'dead' },
+    { Id: 'crashing.service', NRestarts: '9', ActiveEnterTimestampMonotonic: '9e15' },
+    { Id: 'mistyped.service', LoadState: 'bad-setting' },
     { Id: 'broken.service', ActiveState: 'failed', SubState: 'failed' },
   );
   assert.deepEqual(await host.services(signal), {
-    names: ['postgresql@15-main.service', 'web.service'],
+    names: ['firewall.service', 'postgresql@15-main.service', 'web.service'],
   });
 });
 
 const dead = { ActiveState: 'inactive', SubState: 'dead' };
 const ended = { ...dead, ExecMainCode: '1' };
+const oneShot = { Type: 'oneshot', SubState: 'exited' };
 for (const [what, unit, isGreen] of [
   ['runs', {}, true],
   ['has failed', { ActiveState: 'failed', SubState: 'failed', Result: 'exit-code' }, false],
@@ -66,6 +71,23 @@ for (const [what, unit, isGreen] of [
   ['is a daemon that has exited with 0', { ...ended, Type: 'forking' }, false],
   ['should restart, and has exited with 0', { ...ended, Restart: 'on-failure' }, false],
   ['is idle, and has a socket', { ...ended, Type: 'notify', TriggeredBy: 'web.socket' }, true],
+  ['is a one-shot, and active', oneShot, true],
+  ['is a one-shot, and was skipped by its condition', { ...oneShot, ...dead }, true],
+  [
+    'is a one-shot, and still starts',
+    { ...oneShot, ActiveState: 'activating', SubState: 'start' },
+    true,
+  ],
+  [
+    'is a one-shot, and has failed',
+    { ...oneShot, ActiveState: 'failed', SubState: 'failed' },
+    false,
+  ],
+  [
+    'is a one-shot, and waits for another attempt',
+    { ...oneShot, ActiveState: 'activating', SubState: 'auto-restart' },
+    false,
+  ],
   ['was removed', { ...dead, LoadState: 'not-found', UnitFileState: '' }, true],
   ['was masked by its removal', { ...dead, LoadState: 'masked', UnitFileState: 'masked' }, true],
   ['was disabled', { ...dead, UnitFileState: 'disabled' }, true],
@@ -91,10 +113,23 @@ test('a systemd that fails or lists nothing proves nothing', async (t) => {
   }
 });
 
-test('a host with checks of its own notes no services, and a host without systemd has no checks', async (t) => {
-  const { root, show, host } = systemd(t, { checks: ['command:true'] });
+test('a host with checks of its own also requires its services', async (t) => {
+  const { show, host } = systemd(t, { checks: ['command:true'] });
   show({});
+  assert.deepEqual(await host.services(signal), { names: ['web.service'] });
+  show({ ActiveState: 'failed', SubState: 'failed' });
+  assert.equal((await host.checkServices(['web.service'], signal)).isGreen, false);
+});
+
+test('a systemctl that ignores its commands, as in a container, leaves it to the checks', async (t) => {
+  const { root, host } = systemd(t);
+  root.program('systemctl', 'if [ $1 = is-system-running ]; then echo offline; exit 1; fi');
   assert.deepEqual(await host.services(signal), { names: [] });
+  assert.equal((await host.abilities()).hasChecks, false);
+});
+
+test('a host without systemd has no checks', async (t) => {
+  const { root } = systemd(t);
   assert.equal(
     (await new LinuxHost({ root: root.path, env: root.env }).abilities()).hasChecks,
     true,

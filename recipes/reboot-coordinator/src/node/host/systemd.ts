@@ -66,12 +66,21 @@ export async function whyBooting(context: SystemContext): Promise<string | undef
   return `the boot has not finished: systemd still starts ${namesText(running) || target.unit}`;
 }
 
+/** Returns whether systemd can be asked. `systemctl` ignores commands in what it takes for a chroot. */
+export async function reachesSystemd(context: SystemContext): Promise<boolean> {
+  return (await hasSystemd(context)) && !/^offline$/m.test(await systemState(context));
+}
+
 /** Returns true also if systemd does not answer. */
-export async function isStopping({ env, signal }: SystemContext): Promise<boolean> {
+export async function isStopping(context: SystemContext): Promise<boolean> {
+  return !/^(running|degraded|starting)$/m.test(await systemState(context));
+}
+
+async function systemState({ env, signal }: SystemContext): Promise<string> {
   const { output } = await runProgram(['systemctl', 'is-system-running'], {
     env,
     signal,
     timeoutMs: 5_000,
   });
-  return !/^(running|degraded|starting)$/m.test(output);
+  return output;
 }
