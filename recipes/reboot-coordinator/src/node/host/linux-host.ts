@@ -34,10 +34,11 @@ import {
 } from './checks.ts';
 import { hasPath } from './host-files.ts';
 import { whyInhibited } from './inhibitors.ts';
-import { type Kernels, olderKernelText, readKernels, runningKernel } from './kernels.ts';
+import { runningKernel } from './kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { disabledService } from './own-service.ts';
 import { packageFiles, packageObstacle } from './packages.ts';
+import { RebootNeed } from './reboot-need.ts';
 import { findRivals } from './rivals.ts';
 import { durationText, namesText, oneLine } from './sentence.ts';
 import { checkServices, runningServices } from './services.ts';
@@ -50,7 +51,7 @@ import {
   runShell,
 } from './shell-command.ts';
 import { readSmallFile, writeSmallFile } from './small-file.ts';
-import { askAll, autoSources, type Source } from './sources.ts';
+import type { Source } from './sources.ts';
 import {
   hasSystemd,
   isStopping,
@@ -155,6 +156,7 @@ export class LinuxHost implements Host {
   readonly #root: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #log: (line: string) => void;
+  readonly #need: RebootNeed;
   #service: Service | undefined;
   #onNeedChange = (): void => {};
   #bootId: string | undefined;
@@ -179,6 +181,18 @@ export class LinuxHost implements Host {
     }
     this.installer = options.install === undefined ? undefined : this.#installerOf(options.install);
     this.trialBoot = options.trialBoot === true ? new GrubTrials(this.#root) : undefined;
+    this.#need = new RebootNeed({
+      root: this.#root,
+      env: this.#env,
+      timeoutMs: this.#times.sourceTimeoutMs,
+      sources: options.sources,
+      trials: this.trialBoot,
+      isRehearsal: this.#isRehearsal,
+    });
+  }
+
+  get #isRehearsal(): boolean {
+    return this.#options.bootIdFile !== undefined && this.#root === '/';
   }
 
   #installerOf(text: string): Installer {
@@ -270,23 +284,12 @@ export class LinuxHost implements Host {
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
-    const context = this.#system(signal);
-    const sources = this.#options.sources ?? (await autoSources(context));
-    const timeoutMs = this.#times.sourceTimeoutMs;
-    const need = await askAll(sources, { ...context, timeoutMs });
-    if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
-    if (need.needed === 'yes') return { ...need, ...(await this.nextVersion(signal)) };
-    // Nothing else would ever start it.
-    const target = await this.trialBoot?.untried();
-    if (target !== undefined)
-      return { needed: 'yes', reason: `the kernel ${target} is installed`, target };
-    const kernels = need.needed === 'no' ? await this.#kernels() : undefined;
-    const outdated = kernels && olderKernelText(kernels);
-    return outdated === undefined ? need : { needed: 'no', outdated };
+    const need = await this.#need.ask(signal);
+    return need.needed === 'yes' ? { ...need, ...(await this.nextVersion(signal)) } : need;
   }
 
   async watchNeed(onChange: () => void, signal: AbortSignal): Promise<void> {
-    const sources = this.#options.sources ?? (await autoSources(this.#system(signal)));
+    const sources = await this.#need.sources();
     const paths = [...sources.flatMap(({ files = [] }) => files), ...packageFiles];
     this.#onNeedChange = onChange;
     await watchFiles(this.#root, paths, onChange, signal);
@@ -316,15 +319,10 @@ export class LinuxHost implements Host {
     return why;
   }
 
-  async #kernels(): Promise<Kernels | undefined> {
-    // Such a boot id changes without a reboot of this machine's kernel, as in a rehearsal.
-    if (this.#options.bootIdFile !== undefined && this.#root === '/') return undefined;
-    const kernels = await readKernels(this.#root);
-    return kernels && { ...kernels, next: (await this.trialBoot?.untried()) ?? kernels.next };
-  }
-
   async #nextKernel(): Promise<string | undefined> {
-    return this.#options.versionCommand === undefined ? (await this.#kernels())?.next : undefined;
+    return this.#options.versionCommand === undefined
+      ? (await this.#need.kernels())?.next
+      : undefined;
   }
 
   async abilities(): Promise<Abilities> {
