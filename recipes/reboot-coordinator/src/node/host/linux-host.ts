@@ -14,6 +14,7 @@ import {
   type Obstacle,
   type OnWait,
   type Services,
+  type Stopped,
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
@@ -156,6 +157,7 @@ export class LinuxHost implements Host {
   readonly #root: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #log: (line: string) => void;
+  readonly #installer: LinuxInstaller | undefined;
   readonly #need: RebootNeed;
   #service: Service | undefined;
   #onNeedChange = (): void => {};
@@ -179,7 +181,9 @@ export class LinuxHost implements Host {
       if (options[name]?.trim() === '')
         throw new PolicyError(`${name} is empty; omit the option instead`);
     }
-    this.installer = options.install === undefined ? undefined : this.#installerOf(options.install);
+    this.#installer =
+      options.install === undefined ? undefined : this.#installerOf(options.install);
+    this.installer = this.#installer;
     this.trialBoot = options.trialBoot === true ? new GrubTrials(this.#root) : undefined;
     this.#need = new RebootNeed({
       root: this.#root,
@@ -195,14 +199,15 @@ export class LinuxHost implements Host {
     return this.#options.bootIdFile !== undefined && this.#root === '/';
   }
 
-  #installerOf(text: string): Installer {
+  #installerOf(text: string): LinuxInstaller {
     const { stateDirectory } = this.#options;
     // The scripts of packages have no use for the agent's password.
     const { LOCKSTEP_USER: _, LOCKSTEP_PASSWORD: __, NOTIFY_SOCKET: ___, ...env } = this.#env;
-    const system = parseSystem(text, env);
+    const folder = resolve(stateDirectory ?? '', 'installation');
+    const system = parseSystem(text, env, folder);
     if (stateDirectory === undefined) throw new PolicyError('install needs a stateDirectory');
     const job = new DetachedJob({
-      folder: resolve(stateDirectory, 'installation'),
+      folder,
       bootId: () => this.bootId(),
       hasSystemd: () => hasSystemd(this.#system(never)),
     });
@@ -281,6 +286,11 @@ export class LinuxHost implements Host {
     return (
       (await this.#runVersionCommand('version', versionCommand, never)).version ?? unknownVersion
     );
+  }
+
+  holdBack({ versions, packages }: Stopped): void {
+    this.trialBoot?.holdBack(versions);
+    this.#installer?.holdBack(packages);
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {

@@ -2,7 +2,14 @@
 import type { Need } from '../../agent/host.ts';
 import type { GrubTrials } from '../trial-boot/grub-trials.ts';
 import { type Kernels, olderKernelText, readKernels } from './kernels.ts';
-import { askAll, autoSources, type Source, type SourceContext } from './sources.ts';
+import {
+  askAll,
+  autoSources,
+  debianPackages,
+  debianSource,
+  type Source,
+  type SourceContext,
+} from './sources.ts';
 
 export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   /** Default: see `autoSources`. */
@@ -11,6 +18,8 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   /** Whether the boot id changes without a reboot of this machine. */
   readonly isRehearsal: boolean;
 }
+
+const silent: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
 
 export class RebootNeed {
   readonly #options: NeedOptions;
@@ -26,16 +35,36 @@ export class RebootNeed {
   /** Returns the need, without its target. */
   async ask(signal: AbortSignal): Promise<Need> {
     const { root, env, timeoutMs, trials } = this.#options;
-    const need = await askAll(await this.sources(), { root, env, timeoutMs, signal });
+    const heldBack = await trials?.heldBack();
+    const sources = await this.sources();
+    const isAnswered = heldBack !== undefined && (await this.#asksOnlyForStoppedKernels());
+    const asked = sources.map((one) =>
+      isAnswered && one.name === debianSource.name ? silent : one,
+    );
+    const need = await askAll(asked, { root, env, timeoutMs, signal });
     if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
     if (need.needed === 'yes') return need;
     // Nothing else would ever start it.
     const untried = await trials?.untried();
     if (untried !== undefined)
       return { needed: 'yes', reason: `the kernel ${untried} is installed` };
-    const kernels = need.needed === 'no' ? await this.kernels() : undefined;
-    const outdated = kernels && olderKernelText(kernels);
+    if (need.needed === 'unknown') return need;
+    const kernels = await this.kernels();
+    const outdated =
+      heldBack === undefined
+        ? kernels && olderKernelText(kernels)
+        : `the kernel ${heldBack} is installed, but stopped or paused: the host waits for a newer one`;
     return outdated === undefined ? need : { needed: 'no', outdated };
+  }
+
+  /** Returns whether `/run/reboot-required` exists for kernels that a reboot would not start. */
+  async #asksOnlyForStoppedKernels(): Promise<boolean> {
+    const { root, trials } = this.#options;
+    // Ubuntu lists this package beside each kernel.
+    const names = (await debianPackages(root)).filter((name) => name !== 'linux-base');
+    const isStopped = (name: string): boolean =>
+      trials?.isStopped(/^linux-\D+-(\d.*?)(?:-unsigned)?$/.exec(name)?.[1]) === true;
+    return names.length > 0 && names.every(isStopped);
   }
 
   async kernels(): Promise<Kernels | undefined> {

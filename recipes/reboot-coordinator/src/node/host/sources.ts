@@ -44,6 +44,8 @@ export const sourceForms = [
   'file:</path>',
 ] as const;
 
+const debianPaths = ['/run/reboot-required', '/var/run/reboot-required'];
+
 const no: Need = { needed: 'no' };
 const unknown = (why: string): Need => ({ needed: 'unknown', why });
 
@@ -55,10 +57,9 @@ export const debianSource: Source = {
   name: 'debian',
   files: ['/run/reboot-required'],
   async ask({ root }) {
-    const path = '/run/reboot-required';
-    const found = await firstExisting(root, [path, `/var${path}`]);
+    const found = await firstExisting(root, debianPaths);
     if (found.path === undefined) return found.need;
-    const packages = await packagesOf(root, `${found.path}.pkgs`);
+    const packages = packagesText(await debianPackages(root));
     return { needed: 'yes', reason: packages === '' ? found.path : `${found.path}: ${packages}` };
   },
 };
@@ -218,13 +219,16 @@ async function firstExisting(root: string, paths: readonly string[]): Promise<Fo
   return { need: existsSync(root) ? no : unknown(`there is no directory ${root}`) };
 }
 
+/** Returns the names of the packages for which Debian or Ubuntu asks for a reboot. */
+export async function debianPackages(root: string): Promise<string[]> {
+  const { path } = await firstExisting(root, debianPaths);
+  const text = path === undefined ? '' : await textOf(root, `${path}.pkgs`);
+  return [...new Set(text.match(/\S+/g))];
+}
+
 const packagesShown = 10;
 
-async function packagesOf(root: string, path: string): Promise<string> {
-  const text = await belowRoot(root, path)
-    .then(readSmallFile)
-    .catch(() => undefined);
-  const names = [...new Set((text ?? '').split(/\s+/).filter((name) => name !== ''))];
+function packagesText(names: readonly string[]): string {
   const more = names.length - packagesShown;
   const shown = oneLine(names.slice(0, packagesShown).join(', '), 400);
   return more > 0 ? `${shown} and ${more} more` : shown;

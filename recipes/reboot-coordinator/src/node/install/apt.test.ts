@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
+import { LinuxHost } from '../host/linux-host.ts';
 import { apt } from './apt.ts';
 
 const policy = 'for name; do printf "$name:\\n  Installed: 1\\n  Candidate: 1:2~b\\n"; done';
+
+const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 const dryRuns: Record<string, [output: string, code: number, expected: RegExp]> = {
   'lists packages': [
@@ -46,6 +49,45 @@ for (const [what, [output, code, expected]] of Object.entries(dryRuns)) {
     const root = new FakeRoot(t);
     root.program('unattended-upgrade', `echo '${output}' >&2; exit ${code}`);
     root.program('apt-cache', `shift; ${policy}`);
-    assert.match(JSON.stringify(await apt(root.env).list(t.signal)), expected);
+    assert.match(JSON.stringify(await apt(root.env, root.path).list([], t.signal)), expected);
   });
 }
+
+test(
+  'a stopped package is left out of the list and the installation, and its successor is not',
+  onLinux,
+  async (t) => {
+    const root = new FakeRoot(t);
+    const offer = (version: string) =>
+      root.program(
+        'apt-cache',
+        `while [ $1 != policy ]; do shift; done; shift; ${policy.replace('1:2~b', version)}`,
+      );
+    root.write('boot-id', 'boot-1');
+    for (const name of ['apt-get', 'dpkg']) root.program(name, '');
+    root.program(
+      'unattended-upgrade',
+      `names='curl g++'
+    if grep -qsF 'Package-Blacklist { "g[+][+]$"; };' "$APT_CONFIG"; then names=curl; fi
+    echo "Packages that will be upgraded: $names"
+    [ $1 = --dry-run ] || echo $names >${root.path}/installed`,
+    );
+    const host = new LinuxHost({
+      root: root.path,
+      env: root.env,
+      bootIdFile: `${root.path}/boot-id`,
+      stateDirectory: `${root.path}/state`,
+      install: 'apt',
+    });
+    const pending = async () => JSON.stringify(await host.installer?.pending(t.signal));
+    offer('2');
+    assert.equal(await pending(), '{"packages":["curl=2","g++=2"]}');
+    host.holdBack({ versions: [], packages: ['g++=2', 'curl=1.5', '-o=x'] });
+    assert.match(await pending(), /"heldBack":"the update to g\+\+=2 is stopped.*\["curl=2"\]/);
+    const facts = { id: 'a', group: 'web', grant: '7', reason: '', packages: ['curl=2'] };
+    await host.installer?.install(facts, t.signal);
+    assert.equal(root.read('installed'), 'curl\n');
+    offer('3');
+    assert.equal(await pending(), '{"packages":["curl=3","g++=3"]}');
+  },
+);

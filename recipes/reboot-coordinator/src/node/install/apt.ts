@@ -1,9 +1,22 @@
 /** Updates through `unattended-upgrade`, whose settings choose the packages. */
-import { stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { PendingUpdates } from '../../agent/host.ts';
 import { namesText } from '../host/sentence.ts';
 import { type CommandEnd, failureOf, runProgram } from '../host/shell-command.ts';
+import { writeSmallFile } from '../host/small-file.ts';
 import { endText, listBytesMax, listMsMax, type PackageSystem } from './package-system.ts';
+
+interface Versions {
+  readonly name: string;
+  readonly installed: string;
+  readonly candidate: string;
+}
+
+interface LeftOut {
+  readonly packages: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
 
 const database = '/var/lib/dpkg/status';
 const inputs = [database, '/var/lib/apt/lists', '/etc/apt/apt.conf.d'];
@@ -16,16 +29,43 @@ const installation = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --a
 fi
 exec unattended-upgrade --verbose`;
 
-export function apt(given: NodeJS.ProcessEnv): PackageSystem {
+/** @param folder keeps the settings that leave out stopped packages. */
+export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   // The hooks of apt also run in a dry run, and needrestart would restart services there.
   const env = { ...given, ...plain, NEEDRESTART_SUSPEND: '1' };
-  const run = (line: string, names: readonly string[], signal: AbortSignal): Promise<CommandEnd> =>
+  const run = (
+    line: string,
+    names: readonly string[],
+    signal: AbortSignal,
+    more: NodeJS.ProcessEnv = {},
+  ): Promise<CommandEnd> =>
     runProgram(['sh', '-c', `umask 022; exec ${line} "$@" 2>&1`, 'sh', ...names], {
-      env,
+      env: { ...env, ...more },
       signal,
       timeoutMs: listMsMax,
       outputBytesMax: listBytesMax,
     });
+
+  /** Returns the stopped packages that apt would install now, and the variables that prevent it. */
+  const leaveOut = async (stopped: readonly string[], signal: AbortSignal): Promise<LeftOut> => {
+    const names = stopped.flatMap((one) => /^([a-z\d][a-z\d+.:-]*)=/.exec(one)?.[1] ?? []);
+    if (names.length === 0) return { packages: [], env: {} };
+    // Unless it is told otherwise, apt takes a name that it does not know for a pattern.
+    const line = 'apt-cache -o APT::Cmd::Pattern-Only=true policy';
+    const policy = await run(line, [...new Set(names)], signal);
+    if (policy.code !== 0) throw new Error(`apt-cache policy: ${failureOf(policy)}`);
+    const offered = versionsIn(policy.output).filter(
+      ({ name, installed, candidate }) =>
+        ![candidate, '(none)'].includes(installed) && stopped.includes(`${name}=${candidate}`),
+    );
+    if (offered.length === 0) return { packages: [], env: {} };
+    const path = join(folder, 'apt.conf');
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await writeSmallFile(path, blacklistOf(offered, given.APT_CONFIG));
+    const packages = offered.map(({ name, candidate }) => `${name}=${candidate}`);
+    return { packages, env: { APT_CONFIG: path } };
+  };
+
   return {
     async refresh(signal) {
       // By default, a repository that is away is only a warning.
@@ -33,13 +73,16 @@ export function apt(given: NodeJS.ProcessEnv): PackageSystem {
       return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
     },
     stamp: async () => String(await Promise.all(inputs.map(changedAt))),
-    async list(signal) {
+    async list(stopped, signal) {
+      const leftOut = await leaveOut(stopped, signal).catch((error: Error) => error);
+      if (leftOut instanceof Error) return { packages: [], fault: leftOut.message };
       const end = await run(
         'unattended-upgrade --dry-run --debug --no-minimal-upgrade-steps',
         [],
         signal,
+        leftOut.env,
       );
-      const { names, ...found } = dryRunResult(end);
+      const { names, ...found } = dryRunResult(end, leftOut.packages);
       if (names.length === 0) return { ...found, packages: [] };
       const policy = await run('apt-cache policy', names, signal);
       // apt's candidate may come from an origin that is not allowed.
@@ -52,20 +95,30 @@ export function apt(given: NodeJS.ProcessEnv): PackageSystem {
         ? { ...found, packages }
         : { packages: [], fault: `apt-cache policy: ${failureOf(policy)}` };
     },
-    installation: { words: ['sh', '-c', installation], env: plain },
-    async resultOf(end, packages, signal) {
+    installation: async (stopped, signal) => ({
+      words: ['sh', '-c', installation],
+      env: { ...plain, ...(await leaveOut(stopped, signal)).env },
+    }),
+    async resultOf(end, { packages, stopped }, signal) {
       const hasBegun = (await changedAt(database)) >= end.startedAt;
       // The program also exits with 1 for packages that it keeps back, and with 0 if its settings say "not now".
       const audit = await run('dpkg --audit', [], signal);
       // Even a dry run would repair half-installed packages.
       if (hasBegun && audit.code === 0 && audit.output.trim() === '') {
-        const left = await this.list(signal);
+        const left = await this.list(stopped, signal);
         const isLeft = left.packages.some((one) => packages.includes(one));
         if (!isLeft && (end.code === 0 || left.heldBack !== undefined)) return { isDone: true };
       }
       return { isDone: false, hasBegun, why: `unattended-upgrade: ${endText(end)}` };
     },
   };
+}
+
+/** apt reads the file of `APT_CONFIG` first, and its own files add to the list. */
+function blacklistOf(packages: readonly Versions[], usersFile: string | undefined): string {
+  const patterns = packages.map(({ name }) => `"${name.replace(/[+.]/g, '[$&]')}$";`);
+  const include = usersFile ? `#include "${usersFile}";\n` : '';
+  return `${include}Unattended-Upgrade::Package-Blacklist { ${patterns.join(' ')} };\n`;
 }
 
 function changedAt(path: string): Promise<number> {
@@ -78,6 +131,7 @@ function changedAt(path: string): Promise<number> {
 /** Reads the output of a dry run. An output that says neither what is upgraded nor that nothing is, proves nothing. */
 function dryRunResult(
   end: CommandEnd,
+  stopped: readonly string[],
 ): Omit<PendingUpdates, 'packages'> & { readonly names: readonly string[] } {
   const { output } = end;
   const [, listed] = /^Packages that will be upgraded: ?(.*)$/m.exec(output) ?? [];
@@ -96,11 +150,23 @@ function dryRunResult(
   const kept = [...new Set([...Array.from(prompts, ([, name = '']) => name), ...refused])].filter(
     (name) => !names.includes(name),
   );
-  const heldBack = `unattended-upgrade keeps back the update of ${namesText(kept)}: install it by hand`;
-  return { names, ...(kept.length > 0 && { heldBack }) };
+  const heldBack = heldBackText(kept, stopped);
+  return { names, ...(heldBack !== undefined && { heldBack }) };
 }
 
-function versionsIn(policy: string): { readonly name: string; readonly candidate: string }[] {
-  const found = policy.matchAll(/^(\S+):\n +Installed: .*\n +Candidate: (\S+)$/gm);
-  return Array.from(found, ([, name = '', candidate = '']) => ({ name, candidate }));
+function heldBackText(kept: readonly string[], stopped: readonly string[]): string | undefined {
+  const ofKept = `unattended-upgrade keeps back the update of ${namesText(kept)}`;
+  if (stopped.length === 0) return kept.length === 0 ? undefined : `${ofKept}: install it by hand`;
+  const ofStopped = `the update to ${namesText(stopped)} is stopped: the host waits for a newer one`;
+  // The others may depend on the stopped packages, so an installation by hand would bring those.
+  return kept.length === 0 ? ofStopped : `${ofStopped}; ${ofKept}`;
+}
+
+function versionsIn(policy: string): Versions[] {
+  const found = policy.matchAll(/^(\S+):\n +Installed: (.*)\n +Candidate: (\S+)$/gm);
+  return Array.from(found, ([, name = '', installed = '', candidate = '']) => ({
+    name,
+    installed,
+    candidate,
+  }));
 }

@@ -15,6 +15,11 @@ export interface JobOptions {
   readonly hasSystemd: () => Promise<boolean>;
 }
 
+export interface Job {
+  readonly words: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
 export interface JobEnd {
   /** Undefined if the job was killed. */
   readonly code: number | undefined;
@@ -48,11 +53,7 @@ export class DetachedJob {
    * Runs the program once for this name, or again if a boot has interrupted it.
    * @returns undefined if the signal aborts first. @throws Error if the job cannot be started.
    */
-  async run(
-    name: string,
-    { words, env }: { readonly words: readonly string[]; readonly env: NodeJS.ProcessEnv },
-    signal: AbortSignal,
-  ): Promise<JobEnd | undefined> {
+  async run(name: string, { words, env }: Job, signal: AbortSignal): Promise<JobEnd | undefined> {
     const earlier = await this.#started();
     if (!(await this.#ends(signal))) return undefined;
     const bootId = await this.#options.bootId();

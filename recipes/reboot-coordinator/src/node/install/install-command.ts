@@ -7,7 +7,7 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
   return {
     refresh: async () => undefined,
     stamp: async () => '',
-    async list(signal) {
+    async list(_stopped, signal) {
       const limits = { timeoutMs: listMsMax, outputBytesMax: listBytesMax };
       const end = await runShell(line, {
         ...limits,
@@ -26,10 +26,10 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
       return { packages: [], fault };
     },
     // systemd-run would expand the variables in an argument.
-    installation: {
+    installation: async () => ({
       words: ['sh', '-c', 'eval "`printenv LOCKSTEP_INSTALL`"'],
       env: { LOCKSTEP_PHASE: 'install', LOCKSTEP_INSTALL: line },
-    },
+    }),
     resultOf: async (end) =>
       end.code === 0 ? { isDone: true } : { isDone: false, hasBegun: true, why: endText(end) },
   };

@@ -19,8 +19,8 @@ const refreshEveryMs = 3_600_000;
 const retryMs = 5 * 60_000;
 
 /** Parses `apt` or `command:LINE`. @throws PolicyError */
-export function parseSystem(text: string, env: NodeJS.ProcessEnv): PackageSystem {
-  if (text === 'apt') return apt(env);
+export function parseSystem(text: string, env: NodeJS.ProcessEnv, folder: string): PackageSystem {
+  if (text === 'apt') return apt(env, folder);
   const [, line = ''] = /^command:(.*)$/s.exec(text) ?? [];
   if (line.trim() !== '') return installCommand(line, env);
   throw new PolicyError(`"${text}" is no way to install updates; use apt or command:LINE`);
@@ -34,9 +34,15 @@ export class LinuxInstaller implements Installer {
   /** Why the last refresh has failed. A single failure after a success is ordinary, and is not kept. */
   #fault: string | undefined;
   #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
+  #stopped: readonly string[] = [];
 
   constructor(options: InstallerOptions) {
     this.#options = options;
+  }
+
+  /** Leaves out these packages, each as `name=version`, if the system can. */
+  holdBack(packages: readonly string[]): void {
+    this.#stopped = packages;
   }
 
   async pending(signal: AbortSignal): Promise<PendingUpdates> {
@@ -52,9 +58,12 @@ export class LinuxInstaller implements Installer {
       this.#refreshAt = now() + (fault === undefined ? refreshEveryMs : retryMs);
       this.#listed = undefined;
     }
-    const stamp = await system.stamp();
+    const stopped = this.#stopped;
+    const stamp = `${await system.stamp()} ${stopped.toSorted()}`;
     const listed =
-      this.#listed?.stamp === stamp ? this.#listed : { stamp, pending: await system.list(signal) };
+      this.#listed?.stamp === stamp
+        ? this.#listed
+        : { stamp, pending: await system.list(stopped, signal) };
     this.#listed = signal.aborted ? undefined : listed;
     const { pending } = listed;
     if (pending.fault !== undefined) this.#refreshAt = Math.min(this.#refreshAt, now() + retryMs);
@@ -63,13 +72,14 @@ export class LinuxInstaller implements Installer {
 
   async install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
     const { system, job, env } = this.#options;
-    const { words, env: own } = system.installation;
     this.#listed = undefined;
     try {
+      const stopped = this.#stopped;
+      const { words, env: own } = await system.installation(stopped, signal);
       // After a restore of the store, the number of a slot can come again.
       const end = await job.run(`${grant} ${packages}`, { words, env: { ...env, ...own } }, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
-      return await system.resultOf(end, packages, signal);
+      return await system.resultOf(end, { packages, stopped }, signal);
     } catch (error) {
       return { isDone: false, why: (error as Error).message, hasBegun: false };
     }

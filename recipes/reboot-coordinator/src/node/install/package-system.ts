@@ -1,5 +1,11 @@
 import type { InstallResult, PendingUpdates } from '../../agent/host.ts';
-import type { JobEnd } from './detached-job.ts';
+import type { Job, JobEnd } from './detached-job.ts';
+
+/** What an installation was to bring, and what to leave out, each as `name=version`. */
+export interface Selection {
+  readonly packages: readonly string[];
+  readonly stopped: readonly string[];
+}
 
 /** The part of an installer that differs between systems. */
 export interface PackageSystem {
@@ -7,11 +13,11 @@ export interface PackageSystem {
   refresh(signal: AbortSignal): Promise<string | undefined>;
   /** Returns a text that changes when `list` may have another answer without a refresh. */
   stamp(): Promise<string>;
-  /** Downloads the updates. */
-  list(signal: AbortSignal): Promise<PendingUpdates>;
-  /** The program that installs them, and its additional variables. */
-  readonly installation: { readonly words: readonly string[]; readonly env: NodeJS.ProcessEnv };
-  resultOf(end: JobEnd, packages: readonly string[], signal: AbortSignal): Promise<InstallResult>;
+  /** Downloads the updates. Leaves out the stopped packages, each as `name=version`, if it can. */
+  list(stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
+  /** Returns the program that installs them, and its additional variables. @throws Error */
+  installation(stopped: readonly string[], signal: AbortSignal): Promise<Job>;
+  resultOf(end: JobEnd, selection: Selection, signal: AbortSignal): Promise<InstallResult>;
 }
 
 /** A download may take long. */

@@ -19,10 +19,16 @@ const noTrial = { next_entry: undefined, lockstep_trial: undefined };
 export class GrubTrials implements TrialBoot {
   readonly #root: string;
   readonly #path: string;
+  #stopped: readonly string[] = [];
 
   constructor(root: string) {
     this.#root = root;
     this.#path = join(root, environmentPath);
+  }
+
+  /** Gives these kernels no trial. */
+  holdBack(versions: readonly string[]): void {
+    this.#stopped = versions;
   }
 
   async isOnTrial(): Promise<boolean> {
@@ -34,8 +40,24 @@ export class GrubTrials implements TrialBoot {
     return !trial || next || trial === (await runningKernel(this.#root)) ? undefined : trial;
   }
 
-  /** Returns the installed kernel that waits for its trial. One that an operator has left for an older one does not. */
+  /** Returns the installed kernel that waits for its trial. */
   async untried(): Promise<string | undefined> {
+    const kernel = await this.#newKernel();
+    return this.isStopped(kernel) ? undefined : kernel;
+  }
+
+  /** Returns the installed kernel that would wait for its trial if it were not stopped. */
+  async heldBack(): Promise<string | undefined> {
+    const kernel = await this.#newKernel();
+    return this.isStopped(kernel) ? kernel : undefined;
+  }
+
+  isStopped(kernel: string | undefined): boolean {
+    return kernel !== undefined && this.#stopped.includes(kernel);
+  }
+
+  /** A kernel that an operator has left for an older one is not new. */
+  async #newKernel(): Promise<string | undefined> {
     const [kernels, { lockstep_newest: kept }] = [
       await readKernels(this.#root),
       await this.#variables(),
@@ -73,8 +95,9 @@ export class GrubTrials implements TrialBoot {
         return { next_entry: undefined };
       }
       const newest = await this.untried();
-      // An operator may have chosen the default, or the next entry.
-      if (newest === undefined) return {};
+      // Without a trial, an operator may have chosen the default, or the next entry.
+      if (newest === undefined)
+        return this.isStopped((await this.#variables()).lockstep_trial) ? noTrial : {};
       const [running, config] = [await runningKernel(this.#root), await readConfig(this.#root)];
       const [saved, next] = [entryOf(config, running), entryOf(config, newest)];
       if (next === undefined) throw new Error(`the menu of GRUB lacks ${newest}: run update-grub`);

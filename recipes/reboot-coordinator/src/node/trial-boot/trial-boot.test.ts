@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { grubKernel } from '../host/grub.ts';
 import { LinuxHost } from '../host/linux-host.ts';
-import { commandSource } from '../host/sources.ts';
+import { commandSource, debianSource } from '../host/sources.ts';
 import { changeEnvironment } from './grub-environment.ts';
 import { switchTrialsOff, switchTrialsOn, whyNoTrials } from './grub-settings.ts';
 
@@ -118,6 +118,46 @@ test('a newer kernel of another flavour gets a trial if it heads the menu', onLi
   const failed = () => host.trialBoot?.failedKernel();
   assert.deepEqual([await failed(), await boot(), await failed()], [undefined, cloud, undefined]);
   assert.deepEqual([await boot(), await failed()], [old, cloud]);
+});
+
+const stopped = { versions: [next], packages: [] };
+
+test('a host stays on the kernel that works while the new one is stopped', onLinux, async (t) => {
+  const { root, system, boot } = debian(t);
+  const options = { trialBoot: true, sources: [debianSource], rebootCommand: 'true' };
+  const host = new LinuxHost({ ...system, ...options });
+  const need = async () => JSON.stringify(await host.needsReboot(t.signal));
+  await switchTrialsOn(system);
+  host.holdBack(stopped);
+  const outdated = new RegExp(`"no","outdated":"the kernel ${next} is .*stopped`);
+  assert.match(await need(), outdated);
+  root.write('run/reboot-required');
+  assert.match(await need(), new RegExp(`"yes".*"target":"${old}"`), 'a file without a list');
+  root.write('run/reboot-required.pkgs', `linux-image-${next}\nlinux-base\n`);
+  assert.match(await need(), outdated);
+  root.write('run/reboot-required.pkgs', `linux-image-${next}\ndbus\n`);
+  assert.match(await need(), new RegExp(`"yes".*"target":"${old}"`));
+  await host.reboot(facts, t.signal);
+  assert.equal(await boot(), old);
+  host.holdBack({ versions: [], packages: [] });
+  assert.match(await need(), new RegExp(`"yes".*"target":"${next}"`), 'after the stop');
+});
+
+test('a stop takes back a trial that was prepared', onLinux, async (t) => {
+  const { system, host, boot } = debian(t);
+  await switchTrialsOn(system);
+  await host.reboot(facts, t.signal);
+  host.holdBack(stopped);
+  await host.reboot(facts, t.signal);
+  assert.equal(await boot(), old);
+});
+
+test('a kernel after the stopped one gets its trial', onLinux, async (t) => {
+  const { system, host, boot } = debian(t);
+  await switchTrialsOn(system);
+  host.holdBack({ versions: ['6.1.0-58.1-amd64'], packages: [] });
+  await host.reboot(facts, t.signal);
+  assert.deepEqual([await boot(), await host.trialBoot?.isOnTrial()], [next, true]);
 });
 
 test('a host whose running kernel was removed gets no slot', onLinux, async (t) => {
