@@ -37,6 +37,7 @@ import { hasPath } from './host-files.ts';
 import { whyInhibited } from './inhibitors.ts';
 import { runningKernel } from './kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
+import { hasNeedrestart } from './needrestart.ts';
 import { disabledService } from './own-service.ts';
 import { packageFiles, packageObstacle } from './packages.ts';
 import { RebootNeed } from './reboot-need.ts';
@@ -211,7 +212,9 @@ export class LinuxHost implements Host {
       bootId: () => this.bootId(),
       hasSystemd: () => hasSystemd(this.#system(never)),
     });
-    return new LinuxInstaller({ system, job, root: this.#root, env });
+    const restartsServices = async (): Promise<boolean> =>
+      !this.#isRehearsal && hasNeedrestart(this.#system(never));
+    return new LinuxInstaller({ system, job, root: this.#root, env, restartsServices });
   }
 
   /**

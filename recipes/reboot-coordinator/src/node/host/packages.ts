@@ -4,6 +4,7 @@ import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
 import { belowRoot } from './below-root.ts';
 import { namesIn, textOf } from './host-files.ts';
+import { readUptimeMs } from './machine-id.ts';
 import { namesText, oneLine } from './sentence.ts';
 
 /** The files that these programs lock while they change packages. apt holds the first one between its runs of dpkg, too. */
@@ -15,17 +16,25 @@ const lockFiles = [
   { program: 'rpm', path: '/usr/lib/sysimage/rpm/.rpm.lock' },
 ] as const;
 
+const databases = ['/var/lib/dpkg/status', '/var/lib/rpm/Packages', '/var/lib/rpm/rpmdb.sqlite'];
+
 /** The files that an installation changes, but no query. */
-export const packageFiles: readonly string[] = [
-  '/boot/',
-  '/var/lib/dpkg/status',
-  '/var/lib/rpm/Packages',
-  '/var/lib/rpm/rpmdb.sqlite',
-];
+export const packageFiles: readonly string[] = ['/boot/', ...databases];
 
 /** The states of dpkg(1) between "not installed" and "installed". */
 const unfinishedPackage =
   /^Package: (.*)\n(?:.+\n)*?Status: \S+ \S+ (?:half-installed|unpacked|half-configured|triggers-\w+)$/gm;
+
+/** Returns when packages were last installed or removed, in milliseconds since 1970; 0 if never. */
+export async function packagesChangedAt(root: string): Promise<number> {
+  const files = await Promise.all(databases.map((path) => statOf(root, path)));
+  return Math.max(...files.map((file) => Number(file?.mtimeMs ?? 0)));
+}
+
+/** Returns whether a time of the wall clock lies in this boot, as far as the host can tell. */
+export async function isSinceBoot(root: string, at: number): Promise<boolean> {
+  return at > Date.now() - ((await readUptimeMs(root)) ?? Date.now());
+}
 
 export async function packageObstacle(root: string): Promise<Obstacle | undefined> {
   const installing = await installation(root);

@@ -2,6 +2,7 @@
 import type { Need } from '../../agent/host.ts';
 import type { GrubTrials } from '../trial-boot/grub-trials.ts';
 import { type Kernels, olderKernelText, readKernels } from './kernels.ts';
+import { needrestartName, needrestartSource } from './needrestart.ts';
 import {
   askAll,
   autoSources,
@@ -23,13 +24,17 @@ const silent: Source = { name: debianSource.name, ask: async () => ({ needed: 'n
 
 export class RebootNeed {
   readonly #options: NeedOptions;
+  /** Keeps its last answer, so it must outlast a poll. */
+  readonly #needrestart: Source = needrestartSource();
 
   constructor(options: NeedOptions) {
     this.#options = options;
   }
 
   async sources(): Promise<readonly Source[]> {
-    return this.#options.sources ?? autoSources(this.#options);
+    if (this.#options.sources !== undefined) return this.#options.sources;
+    const found = await autoSources(this.#options);
+    return found.map((source) => (source.name === needrestartName ? this.#needrestart : source));
   }
 
   /** Returns the need, without its target. */

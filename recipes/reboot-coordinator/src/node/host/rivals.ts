@@ -80,7 +80,7 @@ async function needrestart({ root }: RivalContext): Promise<string | undefined> 
   const hook = await textOf(root, 'etc/apt/apt.conf.d/99needrestart');
   const mode = [...modes].at(-1)?.[1] ?? (/^[^#\n]*apt-pinvoke -m u/m.test(hook) ? 'a' : 'i');
   return mode === 'a'
-    ? `needrestart restarts services after updates, on all hosts at once and without a slot: write $nrconf{restart} = 'l'; to /etc/needrestart/conf.d/lockstep.conf`
+    ? `needrestart restarts services after updates, on all hosts at once and without a slot: give the agent --install apt, which restarts them in a slot; or write $nrconf{restart} = 'l'; to /etc/needrestart/conf.d/lockstep.conf, so that the default sources ask for a reboot instead`
     : undefined;
 }
 

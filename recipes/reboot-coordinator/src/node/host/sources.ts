@@ -4,6 +4,7 @@ import type { Need } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { belowRoot } from './below-root.ts';
 import { hasPath, textOf } from './host-files.ts';
+import { hasNeedrestart, needrestartSource } from './needrestart.ts';
 import { oneLine } from './sentence.ts';
 import {
   type CommandEnd,
@@ -14,25 +15,9 @@ import {
   runShell,
 } from './shell-command.ts';
 import { readSmallFile } from './small-file.ts';
+import type { Source, SourceContext } from './source.ts';
 
-export interface SourceContext {
-  /** The directory below which system files are read. */
-  readonly root: string;
-  readonly env: NodeJS.ProcessEnv;
-  /** The timeout of a command, in milliseconds. */
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal;
-}
-
-/** Detects whether a host needs a reboot. */
-export interface Source {
-  /** The source in the format of `parseSource`. */
-  readonly name: string;
-  /** The files on which the answer depends, besides those of the package manager. */
-  readonly files?: readonly string[] | undefined;
-  /** Never rejects: returns `unknown` on errors. */
-  ask(context: SourceContext): Promise<Need>;
-}
+export type { Source, SourceContext };
 
 /** The formats that `parseSource` accepts, for error messages. */
 export const sourceForms = [
@@ -155,8 +140,8 @@ export function parseSource(text: string): Source {
 }
 
 /**
- * Returns the default sources: the files of Debian and SUSE, which are cheap to check on any host, and the
- * tool of the package manager.
+ * Returns the default sources: the files of Debian and SUSE, which are cheap to check on any host, the
+ * tool of the package manager, and needrestart.
  */
 export async function autoSources({
   root,
@@ -169,7 +154,11 @@ export async function autoSources({
     await textOf(root, '/etc/os-release'),
   );
   const isUsed = isLikeRhel || (await isOnPath('needs-restarting', env));
-  return isUsed ? [...files, needsRestartingSource] : files;
+  return [
+    ...files,
+    ...(isUsed ? [needsRestartingSource] : []),
+    ...((await hasNeedrestart({ root, env })) ? [needrestartSource()] : []),
+  ];
 }
 
 /** Runs all sources concurrently. `yes` takes precedence over `unknown`, and `unknown` over `no`. */

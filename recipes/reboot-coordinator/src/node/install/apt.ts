@@ -20,7 +20,13 @@ interface LeftOut {
 
 const database = '/var/lib/dpkg/status';
 const inputs = [database, '/var/lib/apt/lists', '/etc/apt/apt.conf.d'];
-const plain = { LC_ALL: 'C.UTF-8', LANGUAGE: '', DEBIAN_FRONTEND: 'noninteractive' };
+const plain = {
+  LC_ALL: 'C.UTF-8',
+  LANGUAGE: '',
+  DEBIAN_FRONTEND: 'noninteractive',
+  // Its hook would restart services after each step of an installation, and even in a dry run.
+  NEEDRESTART_SUSPEND: '1',
+};
 
 /** After a power failure, apt refuses to work until dpkg has finished its steps, and the dependencies fit again. */
 const installation = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --audit | grep -q .; then
@@ -31,8 +37,7 @@ exec unattended-upgrade --verbose`;
 
 /** @param folder keeps the settings that leave out stopped packages. */
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
-  // The hooks of apt also run in a dry run, and needrestart would restart services there.
-  const env = { ...given, ...plain, NEEDRESTART_SUSPEND: '1' };
+  const env = { ...given, ...plain };
   const run = (
     line: string,
     names: readonly string[],

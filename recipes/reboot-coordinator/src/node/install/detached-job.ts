@@ -18,6 +18,8 @@ export interface JobOptions {
 export interface Job {
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** A line of the shell that runs if the program exits with 0. Its own exit code is ignored. */
+  readonly afterSuccess?: string | undefined;
 }
 
 export interface JobEnd {
@@ -38,9 +40,19 @@ interface Started {
 const lookMs = 500;
 const logBytes = 600;
 const logLines = 3;
+
 /** The agent's own mask would hide the files of packages from other users. */
-const script =
-  'umask 022\nfolder=$1\nshift\necho $$ >"$folder/pid"\n"$@"\necho $? >"$folder/code"\n';
+function scriptOf({ afterSuccess = ':' }: Job): string {
+  return `umask 022
+folder=$1
+shift
+echo $$ >"$folder/pid"
+"$@"
+code=$?
+if [ $code = 0 ]; then ${afterSuccess}; fi
+echo $code >"$folder/code"
+`;
+}
 
 export class DetachedJob {
   readonly #options: JobOptions;
@@ -53,7 +65,7 @@ export class DetachedJob {
    * Runs the program once for this name, or again if a boot has interrupted it.
    * @returns undefined if the signal aborts first. @throws Error if the job cannot be started.
    */
-  async run(name: string, { words, env }: Job, signal: AbortSignal): Promise<JobEnd | undefined> {
+  async run(name: string, job: Job, signal: AbortSignal): Promise<JobEnd | undefined> {
     const earlier = await this.#started();
     if (!(await this.#ends(signal))) return undefined;
     const bootId = await this.#options.bootId();
@@ -63,7 +75,7 @@ export class DetachedJob {
       ((await this.#number('code')) !== undefined ||
         (own.bootId === bootId && (await this.#number('pid')) !== undefined));
     const startedAt = own?.startedAt ?? Date.now();
-    if (!hasRun) await this.#start({ name, bootId, startedAt }, words, env);
+    if (!hasRun) await this.#start({ name, bootId, startedAt }, job);
     if (!(await this.#ends(signal))) return undefined;
     return { code: await this.#number('code'), lastWords: await this.#lastWords(), startedAt };
   }
@@ -84,13 +96,14 @@ export class DetachedJob {
     return true;
   }
 
-  async #start(started: Started, words: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
+  async #start(started: Started, job: Job): Promise<void> {
+    const { words, env } = job;
     const { folder, hasSystemd } = this.#options;
     await mkdir(folder, { recursive: true, mode: 0o700 });
     for (const name of ['code', 'pid']) await rm(join(folder, name), { force: true });
     await writeSmallFile(join(folder, 'started'), JSON.stringify(started));
     // On the command line, systemd-run would expand the variables of the script.
-    await writeSmallFile(join(folder, 'run'), script);
+    await writeSmallFile(join(folder, 'run'), scriptOf(job));
     const scope = [
       'systemd-run',
       '--scope',

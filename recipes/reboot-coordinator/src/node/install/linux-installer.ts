@@ -1,5 +1,6 @@
 import type { HookFacts, Installer, InstallResult, PendingUpdates } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
+import { restartServices } from '../host/needrestart.ts';
 import { packageObstacle } from '../host/packages.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
@@ -11,6 +12,8 @@ export interface InstallerOptions {
   readonly job: Pick<DetachedJob, 'run' | 'isRunning'>;
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
+  /** Returns whether needrestart is to restart the services after an installation. */
+  readonly restartsServices?: (() => Promise<boolean>) | undefined;
   /** Returns a time in milliseconds. Default: a monotonic clock. */
   readonly now?: (() => number) | undefined;
 }
@@ -71,13 +74,16 @@ export class LinuxInstaller implements Installer {
   }
 
   async install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
-    const { system, job, env } = this.#options;
+    const { system, job, env, restartsServices } = this.#options;
     this.#listed = undefined;
     try {
       const stopped = this.#stopped;
       const { words, env: own } = await system.installation(stopped, signal);
+      // The restart is part of the job, because it may end the agent.
+      const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
+      const program = { words, env: { ...env, ...own }, afterSuccess };
       // After a restore of the store, the number of a slot can come again.
-      const end = await job.run(`${grant} ${packages}`, { words, env: { ...env, ...own } }, signal);
+      const end = await job.run(`${grant} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       return await system.resultOf(end, { packages, stopped }, signal);
     } catch (error) {

@@ -1,0 +1,59 @@
+/** needrestart finds the services that still run a program or a library that an update has replaced. */
+import type { Need } from '../../agent/host.ts';
+import { hasPath } from './host-files.ts';
+import { isSinceBoot, packageObstacle, packagesChangedAt } from './packages.ts';
+import { namesText } from './sentence.ts';
+import { failureOf, isOnPath, runProgram } from './shell-command.ts';
+import type { Source, SourceContext } from './source.ts';
+
+export const needrestartName = 'needrestart';
+
+/** Restarts those services, except the ones that the settings of needrestart spare, such as D-Bus. */
+export const restartServices = 'needrestart -l -r a';
+
+/** An upgrade of Lockstep has its own order of restarts, and must not reboot the fleet. */
+const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service'];
+/** An operator may restart the services by hand, and a failure may pass. */
+const askAgainMs = 10 * 60_000;
+const outputBytesMax = 1024 * 1024;
+
+export async function hasNeedrestart({
+  root,
+  env,
+}: Pick<SourceContext, 'root' | 'env'>): Promise<boolean> {
+  return (await hasPath(root, '/etc/needrestart/needrestart.conf')) && isOnPath('needrestart', env);
+}
+
+/**
+ * Returns a source that asks for a reboot while services run replaced code. A run of needrestart
+ * reads all processes, so the source keeps its answer until packages change.
+ */
+export function needrestartSource(now: () => number = () => performance.now()): Source {
+  let last: { readonly changedAt: number; readonly until: number; readonly need: Need } | undefined;
+  return {
+    name: needrestartName,
+    async ask(context) {
+      const changedAt = await packagesChangedAt(context.root);
+      // What needrestart finds without an update, it would find again after each reboot.
+      if (!(await isSinceBoot(context.root, changedAt))) return { needed: 'no' };
+      if (last?.changedAt === changedAt && now() < last.until) return last.need;
+      const obstacle = await packageObstacle(context.root);
+      if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
+      const need = await askNeedrestart(context);
+      const until = need.needed === 'no' ? Number.POSITIVE_INFINITY : now() + askAgainMs;
+      if (!context.signal.aborted) last = { changedAt, until, need };
+      return need;
+    },
+  };
+}
+
+async function askNeedrestart(context: SourceContext): Promise<Need> {
+  const words = ['needrestart', '-b', '-l', '-r', 'l'];
+  const end = await runProgram(words, { ...context, outputBytesMax });
+  if (end.code !== 0 || !/^NEEDRESTART-VER:/m.test(end.output))
+    return { needed: 'unknown', why: `needrestart: ${failureOf(end)}` };
+  const listed = end.output.match(/(?<=^NEEDRESTART-SVC: )\S+/gm) ?? [];
+  const names = listed.filter((name) => !ownUnits.includes(name));
+  if (names.length === 0) return { needed: 'no' };
+  return { needed: 'yes', reason: `services run replaced code: ${namesText(names)}` };
+}
