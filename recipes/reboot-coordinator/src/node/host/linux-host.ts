@@ -311,17 +311,12 @@ export class LinuxHost implements Host {
   async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
     // A running installation comes first, because it also holds back a reboot that falls back.
     const ofService = await this.#service?.obstacle(signal);
-    const ofPackages = await this.#packageObstacle();
+    const ofPackages = await (this.#installer?.obstacle() ?? packageObstacle(this.#root));
     const found =
       (ofPackages?.cause === 'installing' ? ofPackages : (ofService ?? ofPackages)) ??
       (await this.trialBoot?.obstacle());
     const why = found === undefined ? await this.#whyBooting(signal) : undefined;
     return why === undefined ? found : { cause: 'booting', why };
-  }
-
-  async #packageObstacle(): Promise<Obstacle | undefined> {
-    if (!(await this.installer?.isRunning())) return packageObstacle(this.#root);
-    return { cause: 'installing', why: 'the installation of an earlier slot still runs' };
   }
 
   async #whyBooting(signal: AbortSignal): Promise<string | undefined> {

@@ -64,6 +64,8 @@ test(
         `while [ $1 != policy ]; do shift; done; shift; ${policy.replace('1:2~b', version)}`,
       );
     root.write('boot-id', 'boot-1');
+    // Earlier work of this machine's own apt must not make the installer wait.
+    root.write('proc/uptime', '0.01 0.00\n');
     for (const name of ['apt-get', 'dpkg']) root.program(name, '');
     root.program(
       'unattended-upgrade',

@@ -77,7 +77,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       const end = await run('apt-get -qq -o APT::Update::Error-Mode=any update', [], signal);
       return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
     },
-    stamp: async () => String(await Promise.all(inputs.map(changedAt))),
+    changedAt: async () => Math.max(...(await Promise.all(inputs.map(changedAt)))),
     async list(stopped, signal) {
       const leftOut = await leaveOut(stopped, signal).catch((error: Error) => error);
       if (leftOut instanceof Error) return { packages: [], fault: leftOut.message };

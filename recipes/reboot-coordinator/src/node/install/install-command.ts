@@ -6,7 +6,7 @@ import { endText, listBytesMax, listMsMax, type PackageSystem } from './package-
 export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSystem {
   return {
     refresh: async () => undefined,
-    stamp: async () => '',
+    changedAt: async () => 0,
     async list(_stopped, signal) {
       const limits = { timeoutMs: listMsMax, outputBytesMax: listBytesMax };
       const end = await runShell(line, {

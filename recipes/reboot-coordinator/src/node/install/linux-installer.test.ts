@@ -88,3 +88,40 @@ test('a repository that stays away is a fault, and a single failure after a succ
   }
   assert.deepEqual(seen, ['away', undefined, undefined, undefined, 'still away']);
 });
+
+test('the installer waits until others have left the package manager alone, but not after its own work', async (t) => {
+  const root = new FakeRoot(t);
+  root.write('proc/uptime', '3600.00 0.00\n');
+  let changedAt = Date.now();
+  let looks = 0;
+  const installer = new LinuxInstaller({
+    system: {
+      ...installCommand('echo nginx=2', process.env),
+      changedAt: async () => changedAt,
+      async refresh() {
+        looks++;
+        changedAt = Date.now() - 2;
+        return undefined;
+      },
+    },
+    job: {
+      async run() {
+        changedAt = Date.now() - 1;
+        return { code: 0, lastWords: '', startedAt: 0 };
+      },
+      isRunning: async () => false,
+    },
+    root: root.path,
+    env: {},
+  });
+  assert.match((await installer.pending(t.signal)).fault ?? '', /less than 2 min ago/);
+  assert.deepEqual([looks, (await installer.obstacle())?.cause], [0, 'installing']);
+  changedAt -= 2 * 60_000;
+  assert.deepEqual((await installer.pending(t.signal)).packages, ['nginx=2']);
+  assert.deepEqual([looks, await installer.obstacle()], [1, undefined]);
+  await installer.install(facts, t.signal);
+  assert.equal(await installer.obstacle(), undefined);
+  changedAt = Date.now() - 60_000;
+  root.write('proc/uptime', '30.00 0.00\n');
+  assert.equal(await installer.obstacle(), undefined, 'no script outlasts a boot');
+});

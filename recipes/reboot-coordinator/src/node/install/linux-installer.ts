@@ -1,7 +1,14 @@
-import type { HookFacts, Installer, InstallResult, PendingUpdates } from '../../agent/host.ts';
+import type {
+  HookFacts,
+  Installer,
+  InstallResult,
+  Obstacle,
+  PendingUpdates,
+} from '../../agent/host.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { restartServices } from '../host/needrestart.ts';
-import { packageObstacle } from '../host/packages.ts';
+import { isSinceBoot, packageObstacle } from '../host/packages.ts';
+import { durationText } from '../host/sentence.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
 import { installCommand } from './install-command.ts';
@@ -20,6 +27,8 @@ export interface InstallerOptions {
 
 const refreshEveryMs = 3_600_000;
 const retryMs = 5 * 60_000;
+/** A look for updates takes the lock of dpkg, which would fail the next command of a script. */
+const quietMs = 2 * 60_000;
 
 /** Parses `apt` or `command:LINE`. @throws PolicyError */
 export function parseSystem(text: string, env: NodeJS.ProcessEnv, folder: string): PackageSystem {
@@ -29,7 +38,7 @@ export function parseSystem(text: string, env: NodeJS.ProcessEnv, folder: string
   throw new PolicyError(`"${text}" is no way to install updates; use apt or command:LINE`);
 }
 
-/** Looks for updates once an hour, and whenever the packages of the host have changed. */
+/** Looks for updates once an hour, and soon after the packages of the host have changed. */
 export class LinuxInstaller implements Installer {
   readonly #options: InstallerOptions;
   #refreshAt = Number.NEGATIVE_INFINITY;
@@ -38,6 +47,8 @@ export class LinuxInstaller implements Installer {
   #fault: string | undefined;
   #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
   #stopped: readonly string[] = [];
+  /** When this installer itself last changed the files of the package manager. */
+  #ownChangeAt = 0;
 
   constructor(options: InstallerOptions) {
     this.#options = options;
@@ -53,8 +64,11 @@ export class LinuxInstaller implements Installer {
     const obstacle = await packageObstacle(root);
     if (obstacle !== undefined)
       return this.#listed?.pending ?? { packages: [], fault: obstacle.why };
+    const unquiet = await this.#unquiet();
+    if (unquiet !== undefined) return { packages: [], fault: unquiet.why };
     if (now() >= this.#refreshAt) {
       const fault = await system.refresh(signal);
+      this.#ownChangeAt = await system.changedAt();
       if (signal.aborted) return { packages: [], fault: 'aborted' };
       this.#fault = this.#wasRefreshOk ? undefined : fault;
       this.#wasRefreshOk = fault === undefined;
@@ -62,7 +76,7 @@ export class LinuxInstaller implements Installer {
       this.#listed = undefined;
     }
     const stopped = this.#stopped;
-    const stamp = `${await system.stamp()} ${stopped.toSorted()}`;
+    const stamp = `${await system.changedAt()} ${stopped.toSorted()}`;
     const listed =
       this.#listed?.stamp === stamp
         ? this.#listed
@@ -85,10 +99,29 @@ export class LinuxInstaller implements Installer {
       // After a restore of the store, the number of a slot can come again.
       const end = await job.run(`${grant} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
+      this.#ownChangeAt = await system.changedAt();
       return await system.resultOf(end, { packages, stopped }, signal);
     } catch (error) {
       return { isDone: false, why: (error as Error).message, hasBegun: false };
     }
+  }
+
+  /** Returns why the host must neither install nor reboot now. */
+  async obstacle(): Promise<Obstacle | undefined> {
+    if (await this.isRunning())
+      return { cause: 'installing', why: 'the installation of an earlier slot still runs' };
+    return (await packageObstacle(this.#options.root)) ?? this.#unquiet();
+  }
+
+  async #unquiet(): Promise<Obstacle | undefined> {
+    const { system, root } = this.#options;
+    const changedAt = await system.changedAt();
+    // A clock that was set back must not make the wait endless.
+    const isRecent = Math.abs(Date.now() - changedAt) < quietMs;
+    if (!isRecent || changedAt === this.#ownChangeAt || !(await isSinceBoot(root, changedAt)))
+      return undefined;
+    const why = `the package manager was at work less than ${durationText(quietMs)} ago, and may go on`;
+    return { cause: 'installing', why };
   }
 
   isRunning(): Promise<boolean> {

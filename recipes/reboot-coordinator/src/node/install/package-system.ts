@@ -11,8 +11,8 @@ export interface Selection {
 export interface PackageSystem {
   /** Asks the repositories for updates. @returns why that has failed. */
   refresh(signal: AbortSignal): Promise<string | undefined>;
-  /** Returns a text that changes when `list` may have another answer without a refresh. */
-  stamp(): Promise<string>;
+  /** Returns when the files behind `list` last changed, in milliseconds since 1970; 0 if unknown. */
+  changedAt(): Promise<number>;
   /** Downloads the updates. Leaves out the stopped packages, each as `name=version`, if it can. */
   list(stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
   /** Returns the program that installs them, and its additional variables. @throws Error */
