@@ -1,4 +1,4 @@
-import { verb } from '../../shell/index.ts';
+import { verb, warn } from '../../shell/index.ts';
 import { agentOptions } from './agent-options.ts';
 
 export const agent = verb({
@@ -39,15 +39,22 @@ export const endTrialBoots = verb({
   usage: 'end-trial-boots',
   summary: 'restore the settings of GRUB that --trial-boot has changed',
   description:
-    'Lets GRUB start the newest kernel again. Use it on a host whose agent no longer runs. An ' +
-    'agent that starts without --trial-boot does the same, and so does the removal of the package.',
+    'Lets GRUB start the newest kernel again, unless that one has failed its trial or was ' +
+    'stopped. Use it on a host whose agent no longer runs. An agent that starts without ' +
+    '--trial-boot does the same, and so does the removal of the package.',
   examples: `
 lockstep reboot end-trial-boots`,
   async run({ io }) {
     const { switchTrialsOff } = await import('@lockstep/reboot-coordinator/node');
-    const { trialsEndedText } = await import('./trial-boots.ts');
+    const { idleTimerText, trialsEndedText } = await import(
+      '@lockstep/reboot-coordinator/internal/node'
+    );
     const { signal } = new AbortController();
-    const wasOn = await switchTrialsOff({ root: '/', env: { ...io.env }, signal });
-    return { json: { wasOn }, text: [wasOn ? trialsEndedText : 'trial boots were not on'] };
+    const system = { root: '/', env: { ...io.env }, signal };
+    const wasOn = await switchTrialsOff(system);
+    if (!wasOn) return { json: { wasOn }, text: ['trial boots were not on'] };
+    const timer = await idleTimerText(system);
+    if (timer !== undefined) warn(io, timer);
+    return { json: { wasOn }, text: [await trialsEndedText('/')] };
   },
 });

@@ -3,11 +3,13 @@ import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { areTrialsOn } from '@lockstep/reboot-coordinator/internal/node';
+import {
+  areTrialsOn,
+  idleTimerText,
+  trialsEndedText,
+} from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coordinator/node';
 import type { Io } from '../../shell/index.ts';
-
-export const trialsEndedText = 'trial boots are off: from now on, GRUB starts the newest kernel';
 
 /** @returns a sentence for the log if the settings were changed. @throws Error */
 export async function followTrialOption(
@@ -33,5 +35,6 @@ export async function followTrialOption(
   }
   const wasOn = await switchTrialsOff(system);
   await rm(mark);
-  return wasOn ? trialsEndedText : undefined;
+  if (!wasOn) return undefined;
+  return [await trialsEndedText('/'), await idleTimerText(system)].filter(Boolean).join('; ');
 }

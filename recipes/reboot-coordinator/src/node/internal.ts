@@ -14,6 +14,7 @@ export {
   importedHolder,
   readMachineId,
 } from './host/machine-id.ts';
+export { idleTimerText } from './host/rivals.ts';
 export * from './http-request.ts';
 export {
   RebootServer,
@@ -21,4 +22,5 @@ export {
   type RebootServerTls,
 } from './server/reboot-server.ts';
 export { sendTrialMessage } from './server/trial-message.ts';
+export { trialsEndedText } from './trial-boot/failed-kernel.ts';
 export { areTrialsOn, whyNoTrials } from './trial-boot/grub-settings.ts';

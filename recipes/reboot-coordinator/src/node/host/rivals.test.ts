@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { findRivals } from './rivals.ts';
+import { findRivals, idleTimerText } from './rivals.ts';
 
 const apt = 'etc/apt/apt.conf.d';
 const signal = new AbortController().signal;
@@ -147,4 +147,14 @@ test('an agent that installs updates warns of the timer, and no longer of needre
     (await findRivals({ ...context, installs: true })).join('\n'),
     /^a timer installs [^\n]*$/,
   );
+});
+
+test('a timer that is still switched off is named', async (t) => {
+  const root = new FakeRoot(t);
+  const context = { root: root.path, env: root.bareEnv, signal: t.signal };
+  assert.equal(await idleTimerText(context), undefined);
+  root.write('etc/apt/apt.conf.d/20auto-upgrades', 'APT::Periodic::Unattended-Upgrade "1";');
+  assert.match((await idleTimerText(context)) ?? '', /enable --now apt-daily-upgrade\.timer/);
+  root.write('etc/systemd/system/timers.target.wants/apt-daily-upgrade.timer');
+  assert.equal(await idleTimerText(context), undefined);
 });

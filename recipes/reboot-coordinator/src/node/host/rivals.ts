@@ -39,6 +39,13 @@ async function aptTimer(context: RivalContext): Promise<string | undefined> {
   return `a timer installs updates without a slot (/${path}): run "systemctl disable --now apt-daily-upgrade.timer"`;
 }
 
+/** Returns a warning if apt's timer is still switched off, as an agent that installs needs it. */
+export async function idleTimerText(context: SystemContext): Promise<string | undefined> {
+  const { value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
+  if (value === '0' || (await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
+  return 'apt-daily-upgrade.timer is off, so only an agent with --install updates this host; otherwise run "systemctl enable --now apt-daily-upgrade.timer"';
+}
+
 async function dnfTimer(context: RivalContext): Promise<string | undefined> {
   const applies = /^\s*apply_updates\s*=\s*(yes|true|1)/im.test(
     await textOf(context.root, 'etc/dnf/automatic.conf'),

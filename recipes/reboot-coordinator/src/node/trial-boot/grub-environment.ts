@@ -3,6 +3,8 @@ import { open, readFile } from 'node:fs/promises';
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
+export const environmentPath = '/boot/grub/grubenv';
+
 const header = '# GRUB Environment Block\n';
 
 /** @throws Error if the file is missing or no such block. */

@@ -8,10 +8,10 @@ import { runningKernel } from '../host/kernels.ts';
 import { failureOf, runProgram } from '../host/shell-command.ts';
 import { writeSmallFile } from '../host/small-file.ts';
 import type { SystemContext } from '../host/systemd.ts';
-import { changeEnvironment, readEnvironment } from './grub-environment.ts';
+import { avoidKernel, badFirstKernel, isOwnChoice } from './failed-kernel.ts';
+import { changeEnvironment, environmentPath, readEnvironment } from './grub-environment.ts';
 
 const configPath = '/boot/grub/grub.cfg';
-export const environmentPath = '/boot/grub/grubenv';
 const settingsPath = '/etc/default/grub.d/zz-lockstep.cfg';
 
 const settings = `# Written by the Lockstep agent for --trial-boot. "lockstep reboot end-trial-boots" removes this file.
@@ -45,7 +45,7 @@ export async function whyNoTrials(context: SystemContext): Promise<string | unde
     if (obstacle !== '')
       return `GRUB cannot write ${environmentPath} on ${obstacle}, so it would start a bad kernel again and again`;
     const chosen = defaultIn(await textOf(root, configPath, configBytesMax));
-    if (!isOwn && chosen !== '0')
+    if (!isOwn && chosen !== '0' && !(await isOwnChoice(root, chosen)))
       return `GRUB_DEFAULT chooses its kernel (${chosen}), and trials would override that: set it to 0, and run update-grub`;
     return undefined;
   } catch (error) {
@@ -92,17 +92,23 @@ export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
   }
 }
 
-/** Restores the settings, so that GRUB starts the newest kernel. @returns whether trials were on. @throws Error */
+/**
+ * Restores the settings, so that GRUB starts the newest kernel, unless that one has failed or was
+ * stopped. @returns whether trials were on. @throws Error
+ */
 export async function switchTrialsOff(context: SystemContext): Promise<boolean> {
   const { root } = context;
   const [path, environment] = [join(root, settingsPath), join(root, environmentPath)];
   const was = await readEnvironment(environment).catch(() => undefined);
   if (was?.lockstep_newest === undefined && !existsSync(path)) return false;
+  const bad = await badFirstKernel(root);
+  await avoidKernel(root, bad);
   await rm(path, { force: true });
   await replaceConfig(await newConfig(context), context);
   if (was === undefined) return true;
   const names = ['saved_entry', 'next_entry', 'lockstep_trial', 'lockstep_newest'];
-  await changeEnvironment(environment, Object.fromEntries(names.map((name) => [name, undefined])));
+  const cleared = Object.fromEntries(names.map((name) => [name, undefined]));
+  await changeEnvironment(environment, { ...cleared, lockstep_bad: bad });
   return true;
 }
 

@@ -4,6 +4,7 @@
  * - `next_entry`: the kernel of the next boot. GRUB clears the variable before it starts that kernel.
  * - `lockstep_trial`: the kernel that is on trial.
  * - `lockstep_newest`: the newest kernel that was ever kept.
+ * - `lockstep_bad`: the last kernel that has failed or was stopped. Only the end of trials reads it.
  */
 import { join } from 'node:path';
 import type { HookResult, Obstacle, TrialBoot } from '../../agent/host.ts';
@@ -11,8 +12,13 @@ import { entryOf, kernelIn, kernelOfEntry, readConfig } from '../host/grub.ts';
 import { namesIn } from '../host/host-files.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
 import { readKernels, runningKernel } from '../host/kernels.ts';
-import { changeEnvironment, readEnvironment, type Variables } from './grub-environment.ts';
-import { environmentPath } from './grub-settings.ts';
+import { endedTrial } from './failed-kernel.ts';
+import {
+  changeEnvironment,
+  environmentPath,
+  readEnvironment,
+  type Variables,
+} from './grub-environment.ts';
 
 const noTrial = { next_entry: undefined, lockstep_trial: undefined };
 
@@ -36,8 +42,7 @@ export class GrubTrials implements TrialBoot {
   }
 
   async failedKernel(): Promise<string | undefined> {
-    const { lockstep_trial: trial, next_entry: next } = await this.#variables();
-    return !trial || next || trial === (await runningKernel(this.#root)) ? undefined : trial;
+    return endedTrial(await this.#variables(), await runningKernel(this.#root));
   }
 
   /** Returns the installed kernel that waits for its trial. */
@@ -46,10 +51,12 @@ export class GrubTrials implements TrialBoot {
     return this.isStopped(kernel) ? undefined : kernel;
   }
 
-  /** Returns the installed kernel that would wait for its trial if it were not stopped. */
+  /** Returns the installed kernel that would wait for its trial if it were not stopped, and notes it. */
   async heldBack(): Promise<string | undefined> {
     const kernel = await this.#newKernel();
-    return this.isStopped(kernel) ? kernel : undefined;
+    if (!this.isStopped(kernel)) return undefined;
+    await this.#change(async () => ({ lockstep_bad: kernel }));
+    return kernel;
   }
 
   isStopped(kernel: string | undefined): boolean {
@@ -147,7 +154,11 @@ export class GrubTrials implements TrialBoot {
 
   async #change(make: () => Promise<Variables>): Promise<HookResult> {
     try {
-      await changeEnvironment(this.#path, await make());
+      const failed = await this.failedKernel();
+      await changeEnvironment(this.#path, {
+        ...(failed && { lockstep_bad: failed }),
+        ...(await make()),
+      });
       return { isDone: true };
     } catch (error) {
       return { isDone: false, why: (error as Error).message };

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { grubKernel } from '../host/grub.ts';
 import { LinuxHost } from '../host/linux-host.ts';
 import { commandSource, debianSource } from '../host/sources.ts';
+import { trialsEndedText } from './failed-kernel.ts';
 import { changeEnvironment } from './grub-environment.ts';
 import { switchTrialsOff, switchTrialsOn, whyNoTrials } from './grub-settings.ts';
 
@@ -31,7 +33,8 @@ function debian(t: TestContext) {
   root.program('sync', '');
   root.program(
     'grub-mkconfig',
-    `cd ${root.path}; default=0; test -e etc/default/grub.d/zz-lockstep.cfg && default='$saved_entry'
+    `cd ${root.path}; for file in etc/default/grub.d/*.cfg; do [ ! -e $file ] || . $file; done
+    default=\${GRUB_DEFAULT:-0}; [ $default != saved ] || default='$saved_entry'
     echo "set default=\\"$default\\""; cat menu`,
   );
   const system = { root: root.path, env: root.env, signal: t.signal };
@@ -196,6 +199,29 @@ test(
     assert.deepEqual(state(), before);
   },
 );
+
+for (const cause of ['has failed', 'has failed unnoticed', 'is stopped']) {
+  test(`after the end of trials, GRUB avoids a kernel that ${cause}`, onLinux, async (t) => {
+    const { root, system, host, boot } = debian(t);
+    await switchTrialsOn(system);
+    if (cause === 'is stopped') {
+      host.holdBack(stopped);
+      await host.needsReboot(t.signal);
+    } else {
+      await host.reboot(facts, t.signal);
+      assert.deepEqual([await boot(), await boot()], [next, old]);
+      if (cause === 'has failed') await host.undrain(facts, t.signal);
+    }
+    for (const _ of ['once', 'and after more trials']) {
+      await switchTrialsOn(system);
+      await switchTrialsOff(system);
+      assert.equal(await boot(), old);
+      assert.match(await trialsEndedText(root.path), new RegExp(`${next} has .* starts ${old}`));
+    }
+    root.write('boot/vmlinuz-6.1.0-100-amd64');
+    assert.match(String(execFileSync('grub-mkconfig', { env: root.env })), /^set default="0"/);
+  });
+}
 
 const refusals: Record<string, [(root: FakeRoot) => void, RegExp]> = {
   LVM: [(root) => root.program('grub-probe', 'echo lvm'), /cannot write .* on lvm/],

@@ -1,0 +1,67 @@
+/** Keeps GRUB away from a kernel that has failed or is stopped, after trial boots have ended. */
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { entryOf, grubKernel, kernelOfEntry, readConfig } from '../host/grub.ts';
+import { textOf } from '../host/host-files.ts';
+import { compareKernels } from '../host/kernel-versions.ts';
+import { runningKernel } from '../host/kernels.ts';
+import { writeSmallFile } from '../host/small-file.ts';
+import { environmentPath, readEnvironment, type Variables } from './grub-environment.ts';
+
+/** GRUB reads this file before the settings of trials, which override it. */
+const pinPath = '/etc/default/grub.d/zz-before-lockstep.cfg';
+
+/** Returns the kernel whose trial has ended in a boot of another one. */
+export function endedTrial(variables: Variables, running: string): string | undefined {
+  const { lockstep_trial: trial, next_entry: next } = variables;
+  return !trial || next || trial === running ? undefined : trial;
+}
+
+/** Returns the bad kernel that heads the menu, so that GRUB would start it without trials. */
+export async function badFirstKernel(root: string): Promise<string | undefined> {
+  const path = join(root, environmentPath);
+  const variables = await readEnvironment(path).catch((): Variables => ({}));
+  const running = await runningKernel(root);
+  const bad = endedTrial(variables, running) ?? variables.lockstep_bad;
+  if (!bad || compareKernels(bad, variables.lockstep_newest ?? running) <= 0) return undefined;
+  return kernelOfEntry(await readConfig(root), '0') === bad ? bad : undefined;
+}
+
+/** Makes the kept kernel the default for as long as the bad one is the newest. @throws Error */
+export async function avoidKernel(root: string, bad: string | undefined): Promise<void> {
+  const path = join(root, pinPath);
+  if (bad === undefined) return rm(path, { force: true });
+  const { saved_entry: saved } = await readEnvironment(join(root, environmentPath));
+  const config = await readConfig(root);
+  const good = (saved && kernelOfEntry(config, saved)) || (await runningKernel(root));
+  const entry = entryOf(config, good);
+  if (entry === undefined) return rm(path, { force: true });
+  const boot = join(root, 'boot');
+  // The package of each later kernel runs this script, so the choice ends without an agent.
+  const script = `# Written by Lockstep when trial boots ended. It has no effect once a newer kernel is installed.
+if [ "$(ls ${quoted(boot)}/vmlinuz-* | sort -V | tail -n 1)" = ${quoted(`${boot}/vmlinuz-${bad}`)} ] &&
+  [ -e ${quoted(`${boot}/vmlinuz-${good}`)} ]; then
+  GRUB_DEFAULT=${quoted(entry)}
+fi
+`;
+  await writeSmallFile(path, script, 0o644);
+}
+
+/** Returns whether `avoidKernel` has chosen this entry of the menu, and not an operator. */
+export async function isOwnChoice(root: string, entry: string): Promise<boolean> {
+  return (await textOf(root, pinPath)).includes(`GRUB_DEFAULT=${quoted(entry)}`);
+}
+
+/** Says which kernel GRUB starts after trials have ended. */
+export async function trialsEndedText(root: string): Promise<string> {
+  const [bad, next] = [await badFirstKernel(root), await grubKernel(root)];
+  if (bad === undefined) return 'trial boots are off: from now on, GRUB starts the newest kernel';
+  const fact = `trial boots are off, and the kernel ${bad} has failed its trial or was stopped`;
+  return next === undefined || next === bad
+    ? `${fact}. GRUB starts it all the same: choose another with GRUB_DEFAULT before the next boot`
+    : `${fact}. GRUB starts ${next} until a newer kernel is installed, or you remove ${pinPath} and run update-grub`;
+}
+
+function quoted(text: string): string {
+  return `'${text.replaceAll("'", `'\\''`)}'`;
+}
