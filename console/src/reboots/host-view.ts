@@ -11,7 +11,7 @@ import {
   signText,
   unknownNeedText,
 } from '@lockstep/reboot-coordinator/internal/description';
-import { firstOf } from '@lockstep/reboot-coordinator/internal/policy';
+import { firstOf, problemText } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
@@ -85,7 +85,12 @@ export function hostDetail(
 
 function trouble(console: Console, host: HostStatus, now: number): TemplateResult | typeof nothing {
   const concern = hostConcern(host, now);
-  const delay = delayText(host, now) ?? firstOf(host.problems, 'red')?.why ?? unknownNeedText(host);
+  const departure = firstOf(host.problems, 'left');
+  const delay =
+    (departure && problemText(departure)) ??
+    delayText(host, now) ??
+    firstOf(host.problems, 'red')?.why ??
+    unknownNeedText(host);
   const text = concern?.detail ?? (delay && failureText(delay));
   if (!text) return nothing;
   // For a host whose agent is gone, the advice is the command for the first button.

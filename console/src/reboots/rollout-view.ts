@@ -19,7 +19,7 @@ const parts = [
 
 function partOf({ state, problems }: HostStatus): (typeof parts)[number][0] {
   if (state === 'idle' || state === 'done')
-    return firstOf(problems, 'absent', 'red', ...doubtKinds) ? 'absent' : 'done';
+    return firstOf(problems, 'left', 'absent', 'red', ...doubtKinds) ? 'absent' : 'done';
   if (firstOf(problems, 'failed', 'overdue')) return 'failed';
   return state === 'waiting' ? 'waiting' : 'rebooting';
 }

@@ -68,7 +68,7 @@ function nextStepLines(host: HostStatus, now: number): string[] {
   const problems = hostProblems(host, now);
   const lines: string[] = [];
   if (grant === undefined) {
-    const problem = firstOf(problems, 'absent', 'starting');
+    const problem = firstOf(problems, 'left', 'absent', 'starting');
     if (problem?.kind === 'absent')
       lines.push(`${problem.why}, so nobody knows whether it needs a reboot`, problem.cure ?? '');
     else if (problem !== undefined) lines.push(problemText(problem));

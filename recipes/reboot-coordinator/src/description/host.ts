@@ -95,7 +95,7 @@ export function refusalTexts(host: HostStatus, now: number): string[] {
 /** Returns the problem for which a host is down. */
 function downProblemOf(host: HostStatus): HostProblem | undefined {
   return host.grant === undefined
-    ? problemOf(host, 'absent', 'red', 'starting')
+    ? problemOf(host, 'left', 'absent', 'red', 'starting')
     : problemOf(host, 'failed', 'overdue');
 }
 

@@ -33,7 +33,9 @@ export interface PatchReport {
   readonly faults: readonly string[];
 }
 
-export function patchReport({ at, hosts, groups, blocks }: FleetStatus): PatchReport {
+export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): PatchReport {
+  // A host that has left is about to be removed, patched or not.
+  const hosts = all.filter((host) => !firstOf(hostProblems(host, at), 'left'));
   const waiting: ReportedHost[] = [];
   const outdated: ReportedHost[] = [];
   const unknown: ReportedHost[] = [];

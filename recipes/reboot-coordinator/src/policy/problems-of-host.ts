@@ -1,4 +1,6 @@
 /** Says what is wrong with a host. Commands, the console, metrics and webhooks choose from this. */
+import { localTimeText } from './calendar/shown-time.ts';
+import { removalTimeOf } from './departure.ts';
 import { type FleetHost, isQuarantined, isUnproven, useOf } from './fleet-host.ts';
 import { isHolding, type Phase, requestOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
@@ -21,6 +23,7 @@ export interface Problem<Kind extends string = string> {
 }
 
 export type HostProblem = Problem<
+  | 'left'
   | 'failed'
   | 'overdue'
   | 'quarantined'
@@ -56,10 +59,13 @@ export interface HostView extends HostRecord {
   readonly knowsTarget?: boolean | undefined;
   readonly paused?: Order | undefined;
   readonly isQuarantined: boolean;
+  /** Set if the agent was stopped for good: when the coordinator removes the host. */
+  readonly removalAt?: number | undefined;
 }
 
 export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostView {
   const { record, alive, paused } = host;
+  const removalAt = removalTimeOf(host, policy);
   const added: Omit<HostView, keyof HostRecord> = {
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
@@ -68,6 +74,7 @@ export function viewOf(host: FleetHost, policy: GroupPolicy | undefined): HostVi
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, policy?.bootsMax),
+    ...(removalAt === undefined ? {} : { removalAt }),
   };
   // Faster than spreading the record, and the metrics view each host.
   return Object.assign({}, record, added);
@@ -94,6 +101,9 @@ export function isDown(host: HostView): boolean {
 
 /** Returns what is wrong with a host, the most urgent problem first. */
 export function hostProblems(host: HostView, now: number): readonly HostProblem[] {
+  const departure = departureOf(host);
+  // The removal ends all other problems.
+  if (departure !== undefined) return [departure];
   const phase = decodePhase(host);
   return [
     setbackOf(host, phase),
@@ -119,6 +129,12 @@ export function firstOf<One extends Problem>(
 /** Returns why something is wrong, and then the cure. */
 export function problemText({ why, cure }: Problem): string {
   return cure === undefined ? why : `${why}; ${cure}`;
+}
+
+function departureOf({ leftAt: since, removalAt }: HostView): HostProblem | undefined {
+  if (removalAt === undefined) return undefined;
+  const cure = `the host is removed at ${localTimeText(removalAt, 'UTC')}`;
+  return { kind: 'left', since, why: 'its agent has stopped', cure, needsPerson: false };
 }
 
 function setbackOf(host: HostView, phase: Phase): HostProblem | undefined {

@@ -16,6 +16,8 @@ const waiting = { state: 'waiting', request };
 const holding = { request, grant: { id: '1', at: now, startBy: now } };
 const failure = { at: now, reason: 'no network' };
 const away = { alive: null };
+const left = { ...away, leftAt: now };
+const starting = { alive: { session: 'new' } };
 
 /** The fields of a host's record, and under `alive` those of its agent's, or null for no agent. */
 type Host = Readonly<Record<string, unknown>> & { readonly alive?: object | null };
@@ -62,8 +64,11 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['failed at an earlier reboot', { state: 'done', failure }, ''],
   ['is overdue', { ...holding, ...away, state: 'overdue', failure }, 'overdue! absent', 'down'],
   ['has lost its agent', away, 'absent!', 'down'],
+  ['has left', left, 'left', 'down'],
+  ['has left with a red check', { ...left, ...waiting, unfit: 'x' }, 'left', 'down'],
+  ['is about to leave', { leftAt: now }, ''],
   ['has a red check', { unfit: 'x' }, 'red!', 'down'],
-  ['has a new agent', { alive: { session: 'new' } }, 'starting', 'down'],
+  ['has a new agent', starting, 'starting', 'down'],
   ['has an agent of 0.1', { alive: { session: undefined, tellsFaults: undefined } }, 'old-agent!'],
   ['has no checks', { alive: { hasChecks: false } }, 'no-checks'],
   ['reboots in a loop', { loop: { cause: 'kernel', boots: 3 } }, 'quarantined!'],
@@ -97,7 +102,15 @@ const ofGroups: readonly (readonly [string, Fleet, kinds: string])[] = [
   ['moves', fleetOf([waiting, {}]), ''],
   ['has a host down, and none that waits', fleetOf([away, {}]), ''],
   ['waits for a host that is down', fleetOf([away, waiting]), 'stands-still!'],
-  ['waits for a new agent', fleetOf([{ alive: { session: 'new' } }, waiting]), 'stands-still'],
+  ['waits for a new agent', fleetOf([starting, waiting]), 'stands-still'],
+  ['waits for a host that has left', fleetOf([left, waiting]), ''],
+  ['has lost the only host that waited', fleetOf([{ ...left, ...waiting, unfit: 'x' }]), ''],
+  [
+    'has one host left and one down',
+    fleetOf([{ ...left, ...waiting }, away, waiting]),
+    'stands-still!',
+  ],
+  ['has one host left and one new', fleetOf([left, starting, waiting]), 'stands-still'],
   ['has an open breaker', fleetOf([{}], { [keys.breaker('web')]: {} }), 'breaker-open!'],
   ['is not declared', fleetOf([{ group: 'db' }]), 'undeclared!'],
 ];

@@ -1,4 +1,5 @@
 /** Says what is wrong with a group and with a fleet. `problems-of-host.ts` does so for a host. */
+import { hasLeft } from './departure.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
@@ -63,11 +64,11 @@ function undeclaredOf({ name, title, policy, hosts }: FleetGroup): GroupProblem 
   };
 }
 
-/** Returns whether a limit is used up only by hosts whose agents have just started. */
+/** Returns whether a limit is used up only by hosts whose agents have just started, or left. */
 function endsSoon(fleet: Fleet, { kind }: Block, ofGroup?: Usage): boolean {
   const usage = kind === 'full' ? ofGroup : kind === 'fleet_full' ? fleet.usage : undefined;
   const down = usage?.entries('lost').flatMap(([id]) => fleet.hosts.get(id) ?? []);
-  return down?.every(isUnproven) ?? false;
+  return down?.every((host) => isUnproven(host) || hasLeft(host)) ?? false;
 }
 
 /** Returns what is wrong with a fleet as a whole. */

@@ -1,3 +1,4 @@
+import { hasLeft } from './departure.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { Block, BlockKind } from './rules/block.ts';
 import type { Reasons } from './rules/decision.ts';
@@ -22,7 +23,7 @@ export function standstillsOf(group: FleetGroup, explain: () => Reasons): Stands
   const firsts = new Map<BlockKind, Standstill>();
   for (const host of group.hosts.values()) {
     const { id, name = id } = host.record;
-    if (host.phase.kind !== 'waiting') continue;
+    if (host.phase.kind !== 'waiting' || hasLeft(host)) continue;
     const { since, request } = host.phase;
     const blocks = reasons.whyNot(host);
     if (blocks.some(({ kind }) => kind === 'paused')) continue;

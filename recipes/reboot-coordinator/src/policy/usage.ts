@@ -32,8 +32,12 @@ export class Usage {
     asked: new Map<string, string>(),
     silent: new Map<string, string>(),
   };
+  /** The lost hosts whose agents were stopped for good, so that they will be removed. */
+  readonly #leaving = new Set<string>();
 
-  add({ id, name = id, via }: HostRecord, use: HostUse, by: 1 | -1): void {
+  add({ id, name = id, via, leftAt, grant }: HostRecord, use: HostUse, by: 1 | -1): void {
+    if (by === -1) this.#leaving.delete(id);
+    else if (use === 'lost' && leftAt !== undefined && grant === undefined) this.#leaving.add(id);
     this.hosts += by;
     if (via === 'agent') this.agents += by;
     if (by === 1) this.#names[use].set(id, name);
@@ -52,6 +56,11 @@ export class Usage {
     if (allDown && use !== 'busy') return 0;
     const names = this.#names[use];
     return names.size - ids.filter((id) => names.has(id)).length;
+  }
+
+  /** Returns how many of the lost hosts will be removed without a person. */
+  leaving({ ids = [] }: Ignored = {}): number {
+    return this.#leaving.size - ids.filter((id) => this.#leaving.has(id)).length;
   }
 
   /** Returns the ids and names of these hosts, in no certain order. */

@@ -122,7 +122,7 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
   );
   page.gauge(
     'hosts_disconnected',
-    'Hosts whose agent is not connected, in any state.',
+    'Hosts whose agent is not connected, in any state, unless it was stopped for good.',
     hostsWith(found, ({ kind }) => kind === 'absent'),
   );
   page.gauge(

@@ -1,6 +1,7 @@
 /** The rules about a single host. Each function is a row of the table in `rules.ts`. */
 
-import { shownTimeZone } from '../calendar/shown-time.ts';
+import { localTimeText, shownTimeZone } from '../calendar/shown-time.ts';
+import { removalTimeOf } from '../departure.ts';
 import {
   type FleetHost,
   isConnected,
@@ -82,10 +83,16 @@ export function unknownTarget({ fleet, host }: OwnCase): Block | undefined {
   return lasting('condition', message);
 }
 
-export function disconnected({ host }: OwnCase): Block | undefined {
+export function disconnected({ host, group }: OwnCase): Block | undefined {
   const { id, via } = host.record;
   if (isConnected(host)) return undefined;
   if (via !== 'agent') return { kind: 'absent', message: 'it does not ask at the moment' };
+  const removalAt = removalTimeOf(host, group.policy);
+  if (removalAt !== undefined) {
+    // With `until`, the host would be queued at that time.
+    const time = localTimeText(removalAt, 'UTC');
+    return { kind: 'absent', message: `its agent has stopped; the host is removed at ${time}` };
+  }
   const cure = `start it, or if the host is gone, lockstep reboot decommission ${id}`;
   return lasting('absent', `its agent is not connected: ${cure}`);
 }

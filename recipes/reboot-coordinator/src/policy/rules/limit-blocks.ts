@@ -81,7 +81,8 @@ export function fullBlock(budget: Budget | undefined, ignored?: Ignored): Block 
       ? ', which "lockstep reboot status" lists'
       : `: ${namesText(usage.entries('lost', ignored))}`;
   const message = `${full}, ${down} of them by hosts that are down${which}`;
-  return { kind, message, ...(down >= slots ? { isLasting: true } : {}) };
+  const isLasting = down - usage.leaving(ignored) >= slots;
+  return { kind, message, ...(isLasting ? { isLasting } : {}) };
 }
 
 /** Returns the first budget that would be used up if its asked hosts were down. */

@@ -1,0 +1,17 @@
+import type { FleetHost } from './fleet-host.ts';
+import { isHolding } from './records/phases.ts';
+import { type GroupPolicy, policyDefaults } from './records/settings.ts';
+
+/** Returns whether the host's agent has stopped with `--decommission-on-stop`, and stays away. */
+export function hasLeft({ record, phase, alive }: FleetHost): boolean {
+  return record.leftAt !== undefined && alive === undefined && !isHolding(phase);
+}
+
+/** Returns when the coordinator removes a host that has left; undefined for other hosts. */
+export function removalTimeOf(
+  host: FleetHost,
+  policy: GroupPolicy | undefined,
+): number | undefined {
+  if (!hasLeft(host)) return undefined;
+  return (host.record.leftAt ?? 0) + (policy?.overdueAfterMs ?? policyDefaults.overdueAfterMs);
+}
