@@ -25,13 +25,16 @@ export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
   const problems = status.problems?.filter(({ needsPerson }) => needsPerson) ?? [];
   const standstill = firstOf(problems, 'stands-still');
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
-  const detail = 'Hosts have failed with it, so no host reboots into it.';
   return [
     ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
-    ...problems.flatMap(({ version }) =>
+    ...problems.flatMap(({ version, why, cure }) =>
       version === undefined
         ? []
-        : ofFleet(`Version ${version} is blocked`, detail, versionActions(version, status)),
+        : ofFleet(
+            `Version ${version} is blocked`,
+            failureText(`it is stopped after ${why}; ${cure}`),
+            versionActions(version, status),
+          ),
     ),
     ...(standstill ? [ofFleet('The fleet stands still', failureText(standstill.why))] : []),
     ...(paused === undefined

@@ -59,7 +59,7 @@ test('a version that failed in the canary group reaches no other group until an 
   await fleet.pass(minuteMs);
   assert.equal(
     (await fleet.host('web-1')).whyNot?.[0]?.message,
-    'the version v2 is stopped after 1 failure (early-1: no network); lockstep reboot resume --os-version v2',
+    'the version v2 is stopped after 1 failure (early-1: no network); hosts take a newer update by themselves; to try this one again: lockstep reboot resume --os-version v2',
   );
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   await fleet.inState('web-1', 'done');

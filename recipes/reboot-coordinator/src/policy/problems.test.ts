@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet } from './fleet.ts';
 import { useOf } from './fleet-host.ts';
-import { isDown, type Problem } from './problems-of-host.ts';
+import { isDown, type Problem, problemText } from './problems-of-host.ts';
 import { FleetKeys } from './records/keys.ts';
 import { statusOf } from './status.ts';
 
@@ -125,6 +125,25 @@ test('a fleet has a problem for a stopped version, and for a record that cannot 
   const fallback = { ...failure, host: 'h0', group: 'web', version: 'v2', isFallback: true };
   const fleet = fleetOf([{}], { [keys.failure('web', '1')]: fallback, [keys.host('odd')]: {} });
   assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-stopped! stands-still!');
+});
+
+test('a stop names its hosts by their names, and advises a newer update before resume', () => {
+  const failed = { ...failure, host: 'h0', group: 'web', version: 'v2', packages: ['ssl=2'] };
+  const stop = { at: now, reason: '1 failure (h0: no network)', failures: [failed] };
+  const hold = { by: 'coordinator', at: now, reason: stop.reason, stop };
+  const installing = { ...waiting, request: { ...request, packages: failed.packages } };
+  const fleet = fleetOf([{ name: 'web-1' }, installing], {
+    [keys.versionPause('v2')]: hold,
+    [keys.breaker('web')]: stop,
+  });
+  const { problems = [], versionBlocks, groups, hosts } = statusOf(fleet, { now });
+  const text =
+    '1 failure (web-1: no network); hosts take a newer update by themselves; ' +
+    'to try this one again: lockstep reboot resume --os-version v2';
+  assert.deepEqual(problems.map(problemText), [text]);
+  assert.equal(versionBlocks?.[0]?.message, `the version v2 is stopped after ${text}`);
+  assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is stopped after ${text}`);
+  assert.match(groups[0]?.problems?.[0]?.why ?? '', /open after 1 failure \(web-1: no network\)/);
 });
 
 test('the problems of a host read the same a minute later', () => {

@@ -4,13 +4,13 @@ import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
-import { versionOption } from './records/records.ts';
 import type { Block, BlockKind } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
 import { openBreaker } from './rules/group-blocks.ts';
 import { fleetBlocks } from './rules/rules.ts';
 import { standstillsOf } from './standstill.ts';
+import { stopCure, stopReason } from './stop-text.ts';
 import type { Usage } from './usage.ts';
 
 export interface GroupProblem extends Problem<'breaker-open' | 'stands-still' | 'undeclared'> {
@@ -74,10 +74,10 @@ function endsSoon(fleet: Fleet, { kind }: Block, ofGroup?: Usage): boolean {
 /** Returns what is wrong with a fleet as a whole. */
 export function fleetProblems(fleet: Fleet, what: Circumstances): readonly FleetProblem[] {
   const stops = [...fleet.blockedVersions].map((version): FleetProblem => {
-    const { at, reason: why, failures } = fleet.versions.stopOf(version, what.now);
+    const stop = fleet.versions.stopOf(version, what.now);
     // The same before and after the stop is recorded.
-    const since = failures?.[0]?.at ?? at;
-    const cure = `lockstep reboot resume ${versionOption(version)}`;
+    const since = stop.failures?.[0]?.at ?? stop.at;
+    const [why, cure] = [stopReason(fleet, stop), stopCure(version)];
     return { kind: 'version-stopped', version, since, why, cure, needsPerson: true };
   });
   const standstills = fleetBlocks({ ...what, fleet })

@@ -7,6 +7,7 @@ import { stateOf } from '../records/phases.ts';
 import type { PaceRecord, UnmetCondition } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { stopFor } from '../records/stops.ts';
+import { stopReason } from '../stop-text.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
 import type { FleetCase, GroupCase } from './cases.ts';
 
@@ -62,9 +63,9 @@ export function wrongClock({ fleet, group, now, clockFault }: GroupCase): Block 
   return hasCalendar ? lasting('clock', `its windows cannot open: ${clockFault}`) : undefined;
 }
 
-export function openBreaker({ group, now }: GroupCase): Block | undefined {
+export function openBreaker({ fleet, group, now }: GroupCase): Block | undefined {
   if (group.policy === undefined || !group.isBreakerOpen) return undefined;
-  const { reason } = group.breaker ?? stopFor(group.failures.values(), now);
+  const reason = stopReason(fleet, group.breaker ?? stopFor(group.failures.values(), now));
   const message = `the breaker is open after ${reason}; lockstep reboot resume --group ${group.name}`;
   return lasting('breaker_open', message);
 }

@@ -17,6 +17,7 @@ import { requestOf } from '../records/phases.ts';
 import { versionOption } from '../records/records.ts';
 import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
 import { obstacleOf } from '../steps/unknown-need.ts';
+import { stopCure, stopReason } from '../stop-text.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
 import type { HostCase, OwnCase } from './cases.ts';
 
@@ -46,11 +47,11 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
   const { packages } = requestOf(host.phase) ?? {};
   if (packages === undefined) return undefined;
   for (const version of fleet.blockedVersions) {
-    const { reason, failures = [] } = fleet.versions.stopOf(version, 0);
-    const stopped = new Set(failures.flatMap((failure) => failure.packages ?? []));
+    const stop = fleet.versions.stopOf(version, 0);
+    const stopped = new Set(stop.failures?.flatMap((failure) => failure.packages ?? []));
     const held = packages.filter((one) => stopped.has(one));
     if (held.length === 0) continue;
-    const message = `the update to ${packagesText(held)} is stopped after ${reason}; lockstep reboot resume ${versionOption(version)}`;
+    const message = `the update to ${packagesText(held)} is stopped after ${stopReason(fleet, stop)}; ${stopCure(version)}`;
     return lasting('version_blocked', message);
   }
   return undefined;
@@ -66,7 +67,8 @@ export function versionBlocks(fleet: FleetState, version: string, timeZone: stri
     blocks.push({ ...block, kind: 'version_blocked' });
   }
   if (fleet.blockedVersions.has(version)) {
-    const message = `the version ${version} is stopped after ${fleet.versions.stopOf(version, 0).reason}; lockstep reboot resume ${scope}`;
+    const reason = stopReason(fleet, fleet.versions.stopOf(version, 0));
+    const message = `the version ${version} is stopped after ${reason}; ${stopCure(version)}`;
     blocks.push(lasting('version_blocked', message));
   }
   return blocks;
