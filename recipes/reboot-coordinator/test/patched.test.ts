@@ -34,6 +34,8 @@ test('a broken source shows in the status, the history, a metric and the report,
   const { fleet, machines } = await startWeb(t);
   assert.deepEqual(patchLines(patchReport(await fleet.status()), 10), [
     'patched: 3 hosts need no reboot',
+    'not checked: whether updates wait to be installed, unless the agent has --install',
+    'not checked: whether services still run replaced libraries, unless the host has needrestart',
   ]);
   machines[0].need({ needed: 'unknown', why: 'exit code 127' });
   await fleet.pass(300_000);

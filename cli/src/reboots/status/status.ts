@@ -41,12 +41,13 @@ lockstep reboot status --watch`,
   }),
   verb({
     usage: 'patched',
-    summary: 'tell whether all hosts have rebooted for their updates',
+    summary: 'tell whether any host still needs a reboot',
     description:
       'Prints the hosts that wait for a reboot and since when, the hosts that cannot tell ' +
       'whether they need one, and the groups that stand still. Exits with 0 if there are none, ' +
       'and otherwise with 5. Each agent asks its sources once in --poll, so after an update, ' +
-      'wait that long first.',
+      'wait that long first. It sees updates that are not installed yet only if the agent has ' +
+      '--install, and services that run replaced libraries only if the host has needrestart.',
     options: {
       '--group <name>': { help: 'look only at this group, and print all its hosts', collect: once },
     },

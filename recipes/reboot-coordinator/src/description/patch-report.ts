@@ -82,11 +82,19 @@ function waitText(host: HostStatus, now: number): string {
   return failure === undefined ? stateText(host) : `${stateText(host)}: ${failure.reason}`;
 }
 
+/** The records do not tell which agents install updates, or ask needrestart. */
+const notChecked: readonly string[] = [
+  'not checked: whether updates wait to be installed, unless the agent has --install',
+  'not checked: whether services still run replaced libraries, unless the host has needrestart',
+];
+
 /** @param shownMax the number of hosts to show in each list. */
 export function patchLines(report: PatchReport, shownMax: number): string[] {
   const { at, isPatched, hosts, waiting, outdated = [], unknown, standstills, faults } = report;
-  if (isPatched)
-    return [`patched: ${hosts === 1 ? '1 host needs' : `${hosts} hosts need`} no reboot`];
+  if (isPatched) {
+    const count = hosts === 1 ? '1 host needs' : `${hosts} hosts need`;
+    return [`patched: ${count} no reboot`, ...notChecked];
+  }
   const time = (since: number | undefined): string =>
     since === undefined ? '' : ` for ${roundedDuration(at - since)}`;
   const list = (title: string, all: readonly ReportedHost[]): string[] => [
