@@ -1,9 +1,5 @@
 import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/internal/description';
-import {
-  doubtKinds,
-  firstOf,
-  type HostProblem,
-} from '@lockstep/reboot-coordinator/internal/policy';
+import { firstOf, type HostProblem } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
@@ -104,17 +100,19 @@ function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Conc
 interface Warning {
   /** Completes "Host web-1", and "4 hosts". */
   readonly what: readonly [one: string, several: string];
-  readonly kinds: readonly HostProblem['kind'][];
+  readonly kind: HostProblem['kind'];
 }
 
 const warnings: readonly Warning[] = [
-  { what: ['is not connected', 'are not connected'], kinds: ['absent'] },
-  { what: ['is down', 'are down'], kinds: ['red'] },
+  { what: ['is not connected', 'are not connected'], kind: 'absent' },
+  { what: ['is down', 'are down'], kind: 'red' },
   {
     what: ['cannot tell whether it needs a reboot', 'cannot tell whether they need a reboot'],
-    kinds: doubtKinds,
+    kind: 'cannot-tell',
   },
-  { what: ['gave its slot back', 'gave their slots back'], kinds: ['gave-back'] },
+  { what: ['is not patched', 'are not patched'], kind: 'outdated' },
+  { what: ['cannot be drained', 'cannot be drained'], kind: 'no-balancer' },
+  { what: ['gave its slot back', 'gave their slots back'], kind: 'gave-back' },
 ];
 
 /** More hosts with the same warning share a line. */
@@ -125,8 +123,9 @@ function warningsOf({ hosts }: FleetStatus): Concern[] {
   let left = hosts.filter(
     ({ grant, paused, problems }) => !grant && !paused && !firstOf(problems, ...graveKinds),
   );
-  return warnings.flatMap(({ what: [one, several], kinds }): Concern[] => {
-    const why = ({ problems }: HostStatus): string | undefined => firstOf(problems, ...kinds)?.why;
+  return warnings.flatMap(({ what: [one, several], kind }): Concern[] => {
+    const why = ({ problems }: HostStatus): string | undefined =>
+      problems?.find((one) => one.kind === kind && one.needsPerson)?.why;
     const found = left.filter((host) => why(host) !== undefined);
     left = left.filter((host) => why(host) === undefined);
     const concerns = found.slice(0, linesMax).map(
