@@ -84,7 +84,7 @@ export function noChecksText(host: HostStatus): string | undefined {
 /** Describes each machine that was refused for this host, and names the commands that end this. */
 export function refusalTexts(host: HostStatus, now: number): string[] {
   return hostProblems(host, now)
-    .filter(({ kind }) => kind === 'refused' || (kind === 'clone' && host.isAlive))
+    .filter(({ kind }) => kind === 'refused' || kind === 'clone')
     .map((problem) => {
       const { kind, since = now, why } = problem;
       const age = kind === 'clone' ? '' : ` (first seen ${roundedDuration(now - since)} ago)`;

@@ -171,7 +171,7 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
   const machines = refusedMachines(host);
   if (machines.length === 0) return [refusal(refusedAt, 'another machine was refused')];
   const clones = machines
-    .filter((machine) => isLivingClone(machine, now))
+    .filter((machine) => isAlive && isLivingClone(machine, now))
     .map(({ at: since, clone, bootId }): HostProblem => {
       const why = `the machine ${clone?.name} (boot ${bootId}) has the same id, so nothing reboots or counts it`;
       const cure = `on that machine, ${cloneAdvice}`;

@@ -76,7 +76,7 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['has refused a machine', refused(), 'refused!'],
   ['has a clone', refused(twin), 'clone!'],
   ['had a clone', refused({ ...twin, seenAt: now - dayMs }), ''],
-  ['is gone and has a clone', { ...refused(twin), ...away }, 'clone! refused! absent!', 'down'],
+  ['is gone and has a clone', { ...refused(twin), ...away }, 'refused! absent!', 'down'],
   ['has a broken source', doubt(undefined), 'cannot-tell!'],
   ['has begun to install', doubt('installing', 59 * minuteMs), 'cannot-tell'],
   ['installs for an hour', doubt('installing', 60 * minuteMs), 'cannot-tell!'],
