@@ -1,31 +1,28 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FleetLock, Operator } from '@lockstep/reboot-coordinator';
+import { FleetLock } from '@lockstep/reboot-coordinator';
 import { skipTime } from '../../../test/support/skip-time.ts';
 import { startFleet } from './support/fleet.ts';
 
 const { signal } = new AbortController();
 const ids = Array.from({ length: 16 }, (_, at) => `host-${at}`);
 
-test('a percentage counts only the FleetLock hosts that have sent a request within a day', async (t) => {
+test('a percentage counts only the FleetLock hosts that ask for a slot', async (t) => {
   const fleet = await startFleet(t);
-  await fleet.group('web', { limit: { percent: 25 } });
-  const slotsAfter = async (hours: number, present: string[]): Promise<unknown> => {
-    skipTime(fleet.cluster, hours * 3_600_000);
-    const operator = new Operator(fleet.client, { by: 'ann' });
-    const lock = new FleetLock(fleet.client);
-    for (const id of present) await fleet.run(lock.steadyState({ id, group: 'web', signal }));
-    await fleet.pass(61_000);
-    return (await fleet.run(operator.status())).groups[0]?.slots;
-  };
-  assert.equal(await slotsAfter(0, ids), 4);
-  assert.equal(await slotsAfter(25, ids.slice(0, 8)), 2);
-  await slotsAfter(25, []);
+  await fleet.group('web', { limit: { percent: 50 } });
   const lock = new FleetLock(fleet.client);
-  const answers = await fleet.run(
-    Promise.all(ids.slice(0, 4).map((id) => lock.preReboot({ id, group: 'web', signal }))),
-  );
-  assert.deepEqual(answers.map(({ status }) => status).sort(), [200, 423, 423, 423]);
+  const grantsFor = async (some: string[]): Promise<number> => {
+    const asks = some.map((id) => lock.preReboot({ id, group: 'web', signal }));
+    return (await fleet.run(Promise.all(asks))).filter(({ status }) => status === 200).length;
+  };
+  for (const id of ids) await fleet.run(lock.steadyState({ id, group: 'web', signal }));
+  assert.equal(await grantsFor(ids.slice(0, 4)), 2);
+  // These hosts are replaced, two of them while they wait.
+  for (const host of (await fleet.status()).hosts.filter(({ grant }) => grant !== undefined))
+    await fleet.run(lock.steadyState({ id: host.id, group: 'web', signal }));
+  skipTime(fleet.cluster, 20 * 60_000);
+  await fleet.pass(61_000);
+  assert.equal(await grantsFor(ids.slice(4, 6)), 1);
 });
 
 test('a FleetLock host that has a slot and asks again during a pause must wait, and keeps the slot', async (t) => {

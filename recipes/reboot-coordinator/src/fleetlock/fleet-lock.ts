@@ -339,8 +339,8 @@ export class FleetLock {
     const grant = slotOf(host.phase);
     if (grant === undefined) {
       // A host without a slot moves to the requested group.
-      if (host.group !== group) return registered({ ...host, seenAt: at }, facts, at);
-      return withdrawnIfWaiting(host, at) ?? seen(host, at);
+      if (host.group !== group) return registered(host, facts, at);
+      return withdrawnIfWaiting(host, at);
     }
     if (grant.id !== held) return undefined;
     if (host.phase.kind !== 'granted') return finished(host, grant.id, at);
@@ -399,13 +399,6 @@ const clientGone: FleetLockAnswer = {
 
 function withdrawnIfWaiting(host: RegisteredHost, at: number): Step | undefined {
   return host.phase.kind === 'waiting' ? withdrawn(host, at) : undefined;
-}
-
-const seenEveryMs = 3_600_000;
-
-function seen(host: RegisteredHost, at: number): Step | undefined {
-  const isRecent = at < Math.max(host.seenAt ?? 0, host.phase.since) + seenEveryMs;
-  return isRecent ? undefined : { host: { ...host, seenAt: at } };
 }
 
 function wrongName(kind: string, check: () => string): FleetLockAnswer | undefined {

@@ -64,11 +64,15 @@ export function isConnected({ record, phase, alive }: FleetHost): boolean {
   return requestOf(phase)?.isAsking === true;
 }
 
-/** Returns from when a FleetLock host is silent unless its client sends another request. Infinite for other hosts. */
+/**
+ * Returns from when a FleetLock host is silent. Only a host that asks for a slot is known to exist,
+ * because nothing tells that a host was replaced. Infinite for other hosts.
+ */
 export function silentFrom(host: FleetHost): number {
   const { record, phase } = host;
   if (record.via === 'agent' || isHolding(phase) || isConnected(host))
     return Number.POSITIVE_INFINITY;
+  if (phase.kind !== 'waiting') return Number.NEGATIVE_INFINITY;
   return Math.max(record.seenAt ?? 0, phase.since) + policyDefaults.seenWithinMs;
 }
 

@@ -7,7 +7,7 @@ import type { Limit } from './records/settings.ts';
  * - `busy`: it holds a slot, and is neither failed nor overdue.
  * - `lost`: it is failed or overdue, or it has no slot and is disconnected, just started or red.
  * - `asked`: it was up, and has not yet answered the request to run its checks once more.
- * - `silent`: it has no agent, and has sent no request lately. It may be gone, so a percentage leaves it out.
+ * - `silent`: it has no agent, and has not asked for a slot lately. It may be gone, so a percentage leaves it out.
  */
 export type HostUse = 'up' | 'busy' | 'lost' | 'asked' | 'silent';
 

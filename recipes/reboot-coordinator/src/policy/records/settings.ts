@@ -109,15 +109,15 @@ export const policyDefaults = {
   conditionRetryMs: 60_000,
   /** An older result is ignored: no host has waited for the conditions since. */
   conditionAgeMs: 5 * 60_000,
-  /** A FleetLock host that has sent no request for this time does not count for a percentage. */
-  seenWithinMs: 24 * 3_600_000,
+  /** A FleetLock host that has not asked for a slot for this time does not count for a percentage. */
+  seenWithinMs: 15 * 60_000,
   /** A host that has waited for a reboot for this time is reported, whatever the reason. */
   longWaitMs: 7 * 24 * 3_600_000,
   /** Later, a failure no longer counts. A stop that it has caused stays. */
   failureAgeMs: 7 * 24 * 3_600_000,
 } as const;
 
-/** In a group that is its own canary, the host that tries an update must be able to stop it. */
+/** In a group that is its own canary, one failure also stops an update that has no version. */
 export function breakAfterOf(group: string, policy: GroupPolicy | undefined): number {
   return policy?.breakAfter ?? (policy?.canary === group ? 1 : policyDefaults.breakAfter);
 }
