@@ -1,7 +1,9 @@
 /** What has stopped a rollout stays until a person ends that very thing, and only a bad update stops one. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { noHistory } from '../../../test/released/history.ts';
+import { latestRelease } from '../../../test/released/releases.ts';
 import { versionOf } from '../../../test/released/version.ts';
 import { skipTime } from '../../../test/support/skip-time.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
@@ -139,3 +141,16 @@ test('a soak that is longer than the other deadlines fails no host, even with a 
   web.turnRed(undefined);
   assert.equal((await fleet.inState('web-1', 'done')).failure, undefined);
 });
+
+for (const release of ['085b682', latestRelease] as const) {
+  test(`a coordinator of ${release} gives way to this version`, { skip: noHistory }, async (t) => {
+    const fleet = await startFleet(t, { hostsCoordinate: true });
+    await fleet.group('web', { limit: { count: 1 } });
+    fleet.add('old', { group: 'web' }, await versionOf(release));
+    await fleet.pass(5_000);
+    assert.equal((await fleet.coordinatingMachine())?.id, 'old');
+    fleet.add('new', { group: 'web' });
+    await fleet.pass(20_000);
+    assert.equal((await fleet.coordinatingMachine())?.id, 'new');
+  });
+}

@@ -12,6 +12,8 @@ import {
 import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
+/** Added to each priority, so that a coordinator of 1.2 or earlier, which lacks rules, gives way. */
+export const versionPriority = 1;
 /** A process stands if fewer candidates have at least its priority. */
 const candidatesMax = 5;
 /** With more candidates, which agents before 1.1 cause, their records are not read. */
@@ -65,7 +67,7 @@ async function hasRoom(
 ): Promise<boolean> {
   const { count, priority, signal } = what;
   if (count < candidatesMax) return true;
-  if (count > readMax) return priority > 0;
+  if (count > readMax) return priority > versionPriority;
   const candidates = await new Election(client, name).candidates({ signal });
   return candidates.filter((other) => other.priority >= priority).length < candidatesMax;
 }

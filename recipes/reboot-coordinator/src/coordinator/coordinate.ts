@@ -4,7 +4,7 @@ import { Election, type ElectionCandidate } from '@lockstep/election';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import { waitForBetter, waitForRoom } from './candidates.ts';
+import { versionPriority, waitForBetter, waitForRoom } from './candidates.ts';
 import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 import { type ElectedOptions, whileElected } from './elected.ts';
 
@@ -34,7 +34,8 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
     if (error !== undefined) onTrouble?.(`the clock of this machine is ${error}: synchronize it`);
     const over = new LinkedController(signal);
     const until = over.signal;
-    const own = { priority: error === undefined ? priority : wrongClockPriority, signal: until };
+    const rank = error === undefined ? priority + versionPriority : wrongClockPriority;
+    const own = { priority: rank, signal: until };
     const checking = clock.keep(until, async () => {
       if ((clock.error === undefined) !== (error === undefined)) over.abort();
     });
@@ -66,19 +67,21 @@ const clockErrorKey = 'clockError';
  * In the metadata of a candidate that follows all settings and orders. Increase `level` when there are new ones. Version
  * 1.0 requires `rules` to be 1.
  */
-const rules = { rules: '1', level: '3' };
+const rules = { rules: '1', level: '4' };
+/** The level of version 1.2, since which a group can be its own canary. */
+const ownCanaryLevel = 3;
 
-function isEarlier({ metadata }: ElectionCandidate): boolean {
-  return Number(metadata.level ?? 0) < Number(rules.level);
+function isEarlier({ metadata }: ElectionCandidate, level = Number(rules.level)): boolean {
+  return Number(metadata.level ?? 0) < level;
 }
 
-/** Returns the names of the candidates that run an earlier version. @throws any error of a call. */
+/** Returns the names of the candidates that run a version before 1.2. @throws any error of a call. */
 export async function earlierCandidates(
   { client, keys }: Pick<FleetStore, 'client' | 'keys'>,
   call: CallOptions,
 ): Promise<string[]> {
   const candidates = await new Election(client, keys.coordinator).candidates(call);
-  return candidates.filter(isEarlier).map(({ identity }) => identity);
+  return candidates.filter((one) => isEarlier(one, ownCanaryLevel)).map(({ identity }) => identity);
 }
 
 export interface Coordination {
