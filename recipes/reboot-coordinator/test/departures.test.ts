@@ -14,22 +14,35 @@ async function idsIn(fleet: TestFleet): Promise<string[]> {
   return (await fleet.status()).hosts.map(({ id }) => id);
 }
 
-test('a host whose agent is stopped for good leaves the fleet, so that the next host can reboot', async (t) => {
+test('a host whose agent is stopped for good counts as down at first, and then leaves the fleet', async (t) => {
   const fleet = await startFleet(t);
-  await fleet.group('web', { limit: { count: 1 } });
+  await fleet.group('web', { limit: { count: 1 }, overdueAfterMs: 180_000 });
   const [gone, next] = fleet.addGroup('web', 2, { decommissionOnStop: true });
   assert.ok(gone && next);
   await ready(fleet, 2);
   gone.stopAgent();
-  await fleet.pass(5_000);
-  assert.deepEqual(await idsIn(fleet), ['web-2']);
   next.habits.installed = 'v2';
+  await fleet.pass(170_000);
+  assert.deepEqual([(await idsIn(fleet)).sort(), next.boots], [['web-1', 'web-2'], 1]);
   await fleet.inState('web-2', 'done');
+  assert.deepEqual(await idsIn(fleet), ['web-2']);
   const row = (await fleet.history()).find(({ kind }) => kind === 'decommissioned');
   assert.deepEqual(
     [row?.host, row?.by, row?.reason],
     ['web-1', 'coordinator', 'its agent was stopped for good'],
   );
+});
+
+test('a host that is rebooted by hand stays in the fleet', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  const [machine] = fleet.addGroup('web', 1, { decommissionOnStop: true });
+  await ready(fleet, 1);
+  machine.shutDown(30_000);
+  await fleet.pass(60_000);
+  assert.equal((await fleet.host('web-1')).leftAt, undefined);
+  const kinds = (await fleet.history()).map(({ kind }) => kind);
+  assert.ok(kinds.includes('unplanned reboot') && !kinds.includes('decommissioned'), kinds.join());
 });
 
 test('a host that reboots with its slot does not leave the fleet', async (t) => {

@@ -55,7 +55,7 @@ export const agentOptions = {
     default: '60s',
   },
   '--decommission-on-stop':
-    'remove this host from the fleet when the agent is stopped without a slot, for machines that are deleted',
+    'remove this host from the fleet if its agent is stopped without a slot and is not back within --overdue-after of its group; for machines that are deleted',
   '--no-coordinate': 'do not run the coordinator, which grants slots, on this host',
   '--no-store-commands': 'refuse checks and conditions of the kind command: from policies',
   '--dry-run': 'print what the agent would find and do, then exit',

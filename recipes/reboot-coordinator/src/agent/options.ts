@@ -22,7 +22,8 @@ export interface AgentOptions {
   /** The fleet's name in the store. Default `reboot`. */
   readonly fleet?: string | undefined;
   /**
-   * Whether the host leaves the fleet for good when the agent is stopped, unless it holds a slot. For machines that are
+   * Whether the host leaves the fleet when the agent is stopped without a slot, and is not back
+   * within the group's `overdueAfterMs`. Until then it counts as down. For machines that are
    * deleted, as in an autoscaled group. Default false.
    */
   readonly decommissionOnStop?: boolean | undefined;

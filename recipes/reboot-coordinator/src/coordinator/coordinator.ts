@@ -7,6 +7,7 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { durationOption } from '../description/time.ts';
+import { removalTimeOf } from '../policy/departure.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
@@ -226,7 +227,7 @@ export class Coordinator {
 const writesMax = 50;
 
 /**
- * Removes hosts whose agent was stopped for good, and those that have been disconnected for the time that their group
+ * Removes hosts that have not come back after their agent was stopped for good, and those that have been disconnected for the time that their group
  * sets. Never removes a host with a slot.
  * @returns when the next host will have been disconnected for that time.
  */
@@ -237,10 +238,15 @@ async function removeDepartedHosts(
 ): Promise<number | undefined> {
   const departed = new Map<FleetHost, string>();
   const losses = new Map<FleetHost, number | undefined>();
-  for (const host of fleet.left.values()) {
-    if (!isHolding(host.phase)) departed.set(host, 'its agent was stopped for good');
-  }
   let next: number | undefined;
+  const departAt = (at: number, host: FleetHost, reason: string): void => {
+    if (at > now) next = Math.min(next ?? at, at);
+    else departed.set(host, reason);
+  };
+  for (const host of fleet.left.values()) {
+    const at = removalTimeOf(host, fleet.groups.get(host.record.group)?.policy);
+    if (at !== undefined) departAt(at, host, 'its agent was stopped for good');
+  }
   for (const host of fleet.absent.values()) {
     const afterMs = fleet.groups.get(host.record.group)?.policy?.decommissionAfterMs;
     if (afterMs === undefined) continue;
@@ -252,9 +258,11 @@ async function removeDepartedHosts(
       continue;
     }
     if (lostAt === undefined) losses.set(host, now);
-    const at = (lostAt ?? now) + afterMs;
-    if (at > now) next = Math.min(next ?? at, at);
-    else departed.set(host, `its agent was disconnected for ${durationOption(afterMs)}`);
+    departAt(
+      (lostAt ?? now) + afterMs,
+      host,
+      `its agent was disconnected for ${durationOption(afterMs)}`,
+    );
   }
   for (const [{ record, revision }, reason] of [...departed].slice(0, writesMax)) {
     await removeHost(store, { host: record.id, reason, by: 'coordinator', revision }, call);

@@ -1,5 +1,6 @@
 /** A host waits until another host has been green with its update for the time of `canaryForMs`. */
 
+import { hasLeft } from '../departure.ts';
 import { type FleetHost, isConnected, nameOf, useOf } from '../fleet-host.ts';
 import { isHolding, requestOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
@@ -165,5 +166,7 @@ function behind(first: FleetHost | undefined, update: string): Trial {
 function downBlock(host: FleetHost): Block {
   const { health, record } = host;
   const fault = health.kind === 'red' ? `has a red check: ${health.why}` : 'is down';
-  return lasting('canary', `${nameOf(host)} of the group ${record.group} ${fault}`);
+  const message = `${nameOf(host)} of the group ${record.group} ${fault}`;
+  // A host that has left is removed without a person.
+  return hasLeft(host) ? { kind: 'canary', message } : lasting('canary', message);
 }
