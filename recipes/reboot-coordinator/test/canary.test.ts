@@ -137,10 +137,10 @@ test('an ordered host need not wait for a canary that has never run its present 
   assert.equal(first.boots, 3);
 });
 
-async function startOwnCanary(t: Parameters<typeof startFleet>[0]) {
+async function startOwnCanary(t: Parameters<typeof startFleet>[0], verifyWithinMs = 30_000) {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 2 }, canary: 'web', canaryForMs: 10 * minuteMs });
-  const machines = fleet.addGroup('web', 4, { ...slow, verifyWithinMs: 30_000 });
+  const machines = fleet.addGroup('web', 4, { ...slow, verifyWithinMs });
   await fleet.pass(15_000);
   const rebooted = () => machines.filter(({ boots }) => boots > 1).length;
   return { fleet, machines, rebooted };
@@ -205,7 +205,8 @@ const rollbacks: Record<string, (fleet: TestFleet, machine: Machine) => Promise<
 
 for (const [how, reboot] of Object.entries(rollbacks)) {
   test(`no further host tries a version after the first host was rolled back ${how}`, async (t) => {
-    const { fleet, machines, rebooted } = await startOwnCanary(t);
+    // The red check alone must not stop the version yet.
+    const { fleet, machines, rebooted } = await startOwnCanary(t, 10 * minuteMs);
     await fleet.pass(10 * minuteMs);
     for (const { habits } of machines) habits.installed = 'v2';
     await fleet.pass(4 * minuteMs);

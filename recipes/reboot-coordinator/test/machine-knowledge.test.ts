@@ -173,13 +173,6 @@ test('the services are noted before the drain stops them, also if the agent repe
   assert.equal(failure?.reason, 'dead: web');
 });
 
-test('checks of the group replace the check of the services', async (t) => {
-  const { fleet, a } = await twoHosts(t, { checks: ['tcp:127.0.0.1:80'] });
-  Object.assign(a.habits, { services: ['web'], installed: 'v2' });
-  a.habits.goesDown = () => Object.assign(a.habits, { services: [] });
-  assert.equal((await fleet.inState(a.id, 'done')).version, 'v2');
-});
-
 test('a host that cannot list its services does not reboot', async (t) => {
   const { fleet, a } = await twoHosts(t);
   a.services = async () => ({ fault: 'no bus' });

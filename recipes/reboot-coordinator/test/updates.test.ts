@@ -82,8 +82,11 @@ test('after a failed installation, a host that works serves again, and its failu
   const { site, fleet, first } = await startSite(t, ownCanary);
   site.release('nginx', '2', 'has a script that fails');
   await site.settle();
-  const [group] = (await fleet.status()).groups;
-  assert.deepEqual([site.acts.length, group?.taken, group?.isBreakerOpen], [1, 0, true]);
+  const { groups, stoppedVersions } = await fleet.status();
+  assert.deepEqual(
+    [site.acts.length, groups[0]?.taken, stoppedVersions?.map(({ version }) => version)],
+    [1, 0, ['nginx=2']],
+  );
   assert.equal(first.isDrained, false);
 });
 

@@ -161,7 +161,8 @@ export class Agent {
     const { signal } = new AbortController();
     const record = new OwnRecord(this.#store, { id: this.#settings.id, isOurs, signal });
     const written = await record.change((own) => left(own, this.#clock.now()));
-    if (written !== undefined) this.#report('stopped for good: the host leaves the fleet');
+    if (written !== undefined)
+      this.#report('stopped: the host leaves the fleet unless it comes back');
   }
 
   /** @param withSlot whether to register a host that holds a slot, which may have been granted just now. */
@@ -185,7 +186,9 @@ export class Agent {
         // A crash during a trial ends in the kernel before, which the verification reports.
         const isTrial = this.#settings.host.trialBoot !== undefined && isNewKernel(was);
         if (isTrial) return { ...step, failure: undefined };
-        if (!isExpected) return step;
+        const isPlanned =
+          was?.phase.kind === 'rebooting' && was.phase.request.target === facts.version;
+        if (!isExpected && !isPlanned) return step;
         return { ...step, failure: was && rollbackOf(was, facts.version, this.#clock.now()) };
       });
     } catch (error) {

@@ -1,5 +1,8 @@
-import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
-import type { GroupPolicy } from '../policy/records/settings.ts';
+import { ifValid } from '../policy/fault.ts';
+import { type Holder, type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+import { readGroup } from '../policy/records/stored-policies.ts';
+import type { NewBoot } from '../policy/steps/canary-time.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities, HookFacts } from './host.ts';
@@ -51,6 +54,23 @@ export async function changeInSlot(
 /** Returns whether an operator has paused the host. Its faults then say nothing about an update. */
 export async function isUnderRepair(id: string, { store, until }: StoreAccess): Promise<boolean> {
   return (await store.client.get(store.keys.hostPause(id), { signal: until })) !== undefined;
+}
+
+/** Returns what `verifying` needs to know. The canary time is the longest that a group waits for this one. */
+export async function newBootOf(own: Holder, context: AgentContext): Promise<Omit<NewBoot, 'at'>> {
+  const { store, until, bootId, version } = context;
+  const times: number[] = [];
+  for await (const { value } of store.client.scan(
+    { prefix: store.keys.groups },
+    { signal: until },
+  )) {
+    // The invalid policy of another group must not keep this host from serving.
+    const { canary, canaryForMs = policyDefaults.canaryForMs } =
+      ifValid(() => readGroup(value)) ?? {};
+    if (canary === own.group) times.push(canaryForMs);
+  }
+  const canaryForMs = times.length === 0 ? undefined : Math.max(...times);
+  return { grant: own.phase.slot.id, bootId, version, canaryForMs };
 }
 
 /** Makes the kernel of a green host the default. If that fails, the next boot starts the kernel before, which worked too. */

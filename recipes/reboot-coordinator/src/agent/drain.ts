@@ -1,4 +1,5 @@
 /** The steps from the grant to the permission to install or to reboot. */
+
 import { compare } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
 import { type Holder, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
@@ -14,6 +15,7 @@ import type { OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderOf } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
+import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
 const verdictMsMax = 2 * 60_000;
@@ -39,9 +41,7 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
     await record.nextChange(settings.checkEveryMs);
     return;
   }
-  const policy = await store.readPolicy(own.group, { signal: until });
-  const hasChecks = checksOf(policy, own.id).length > 0;
-  const services = hasChecks ? { names: [] } : await settings.host.services(until);
+  const services = await settings.host.services(until);
   if (until.aborted) return;
   if ('fault' in services) {
     const reason = `cannot tell which services run: ${services.fault}`;
@@ -49,7 +49,8 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   }
   settings.onEvent(`slot ${grant} granted; draining`);
   // The slot may have come before the agent's poll has seen the order.
-  const order = await orderOf(own.id, context);
+  const given = await orderOf(own.id, context);
+  const order = given && !(await wouldBootStopped(context)) ? given : undefined;
   await advance(own, context, (host, at) =>
     draining(order === undefined ? host : withoutPackages(host, order), grant, at, services.names),
   );
@@ -133,6 +134,7 @@ async function askForVerdict(own: Holder, context: AgentContext): Promise<Object
   const grant = own.phase.slot.id;
   const policy = await store.readPolicy(own.group, { signal: until });
   const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
+  await holdBackStopped(context);
   const installs = own.phase.request.packages !== undefined;
   const { packages } = installs ? await pendingUpdates(context) : {};
   if (packages?.length === 0) return { whyNot: 'no updates are pending any more' };

@@ -1,8 +1,10 @@
 import { isAsked } from '../policy/fleet-host.ts';
 import { isHolding, type RegisteredHost } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+import { canaryChecked } from '../policy/steps/canary-time.ts';
 import { fit } from '../policy/steps/health.ts';
-import { type AgentContext, checksOf, keepKernel } from './context.ts';
+import { type AgentContext, checksOf, isUnderRepair, keepKernel } from './context.ts';
+import type { CheckResult } from './host.ts';
 
 /** A single red check may be a restart of a service. */
 const redMin = 2;
@@ -46,6 +48,8 @@ export class Fitness {
       : await settings.host.check(checksOf(policy, own.id), until);
     const found = checked.isGreen ? await settings.host.inRotation() : checked;
     if (until.aborted) return steadyMs;
+    if (own.trying !== undefined)
+      await followCanaryTime(own, own.isDrained ? undefined : checked, context);
     const now = store.client.clock.now();
     this.#red = found.isGreen ? 0 : this.#red + 1;
     this.#greenSince = found.isGreen ? (this.#greenSince ?? now) : undefined;
@@ -73,6 +77,21 @@ export class Fitness {
     );
     return write(undefined, context, (this.#greenSince ?? now) <= this.#provenAt + gapMsMax);
   }
+}
+
+/** A balancer that leaves the host out says nothing about the update, and neither does a host under repair. */
+async function followCanaryTime(
+  own: RegisteredHost,
+  checked: CheckResult | undefined,
+  context: AgentContext,
+): Promise<void> {
+  const { record, store, settings, identity } = context;
+  const isAtFault = checked?.isGreen === false && !(await isUnderRepair(own.id, context));
+  const fault = isAtFault ? checked.why : undefined;
+  const { verifyWithinMs } = settings;
+  const check = { at: store.clock.now(), session: identity.session.leaseId, fault, verifyWithinMs };
+  if (canaryChecked(own, check) === undefined) return;
+  await record.change((now) => (isHolding(now.phase) ? undefined : canaryChecked(now, check)));
 }
 
 async function write(

@@ -8,7 +8,7 @@ import { policyDefaults } from '../policy/records/settings.ts';
 import { asked } from '../policy/steps/health.ts';
 import { failed, givenBack, verifying } from '../policy/steps/slots.ts';
 import { advance } from './advance.ts';
-import type { AgentContext } from './context.ts';
+import { type AgentContext, newBootOf } from './context.ts';
 import { orderOf } from './order.ts';
 import { undrainWhenReady } from './undrain.ts';
 
@@ -28,16 +28,14 @@ export interface GivingUp {
 /** Undrains the host, and returns its slot. A host that is not back in service keeps the slot. */
 export async function giveUp(own: Holder, what: GivingUp, context: AgentContext): Promise<void> {
   const { cause, reason, suspects } = what;
-  const { settings, until, store, identity, retryPause, bootId, version } = context;
+  const { settings, until, store, identity, retryPause } = context;
   const { slot, request } = own.phase;
   const grant = slot.id;
   if (slot.installed !== undefined) {
     // The new packages need their checks. The host asks for the reboot with another slot.
     settings.onEvent(`no reboot for now: ${reason}`);
-    await advance(own, context, (host, at) => ({
-      ...verifying(host, { grant, at, bootId, version }),
-      reason,
-    }));
+    const boot = await newBootOf(own, context);
+    await advance(own, context, (host, at) => ({ ...verifying(host, { ...boot, at }), reason }));
     return;
   }
   settings.onEvent(cause === 'overdue' ? reason : `returning the slot: ${reason}`);

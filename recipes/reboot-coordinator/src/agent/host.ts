@@ -142,7 +142,7 @@ export interface Host {
   obstacle?(signal: AbortSignal): Promise<Obstacle | undefined>;
   /** Without this method, the host has checks, and knows its target if it has a method for that. */
   abilities?(): Promise<Abilities>;
-  /** Asked before the drain if the group has no checks. After the reboot, `checkServices` gets the names. */
+  /** Asked before the drain. After the reboot, `checkServices` gets the names. */
   services?(signal: AbortSignal): Promise<Services>;
   checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */

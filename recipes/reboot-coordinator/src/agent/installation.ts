@@ -2,7 +2,7 @@
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import type { Holder } from '../policy/records/phases.ts';
 import { failed, installed, verifying } from '../policy/steps/slots.ts';
-import { type AgentContext, changeInSlot, factsOf, isUnderRepair } from './context.ts';
+import { type AgentContext, changeInSlot, factsOf, isUnderRepair, newBootOf } from './context.ts';
 import type { PendingUpdates } from './host.ts';
 
 /** Returns the updates of the host, in an order that does not depend on its installer. */
@@ -13,7 +13,7 @@ export async function pendingUpdates({ settings, until }: AgentContext): Promise
 
 /** Waits for the installation. The host then drains again if it needs a reboot, and is verified otherwise. */
 export async function install(own: Holder, context: AgentContext): Promise<void> {
-  const { settings, until, store, bootId, version } = context;
+  const { settings, until, store, bootId } = context;
   const { host, onEvent } = settings;
   const { id: grant, installed: packages = [] } = own.phase.slot;
   onEvent(`installing ${packagesText(packages)}`);
@@ -35,9 +35,10 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   // After a power failure, the slot's one boot is used up.
   const mayReboot = needsReboot && bootId === own.phase.slot.bootId;
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
+  const boot = await newBootOf(own, context);
   await changeInSlot(grant, context, (now, at) =>
     mayReboot && now.phase.kind === 'installing'
       ? installed(now, grant, at)
-      : verifying(now, { grant, at, bootId, version }),
+      : verifying(now, { ...boot, at }),
   );
 }

@@ -16,6 +16,7 @@ import type { AgentContext } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderOf } from './order.ts';
+import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** How long the first answer of the sources may take before the need counts as unknown. */
 const firstAnswerMs = 1_000;
@@ -108,13 +109,16 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
   const { store, settings, until } = context;
   const order = await store.client.get(store.keys.now(own.id), { signal: until });
   const isOrdered = order !== undefined;
+  await holdBackStopped(context);
   const need = await settings.host.needsReboot(until);
-  // An order asks for a reboot, which a stop of packages must not hold up.
-  const pending = isOrdered ? { packages: [] } : await pendingUpdates(context);
+  // An order asks only for a reboot. While it cannot run, a newer update may replace what stops it.
+  const canRunOrder = isOrdered && !(await wouldBootStopped(context));
+  const pending = canRunOrder ? { packages: [] } : await pendingUpdates(context);
   // After the sources, because a package asks for the reboot before its installation has ended.
   const obstacle = await obstacleFor(own, context);
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
-  if (order === undefined || need.needed === 'yes') return withUpdates(need, pending);
+  if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
+    return withUpdates(need, pending);
   const reason = orderedReason(orInvalid(() => readOrder(order.value)));
   // An ordered host boots into the installed version, too, which may be paused or untried.
   return { needed: 'yes', origin: 'order', reason, ...(await settings.host.nextVersion(until)) };

@@ -1,6 +1,6 @@
 import { pause } from '@lockstep/client';
 import { isHolding, type RegisteredHost, redReasonOf } from '../policy/records/phases.ts';
-import { checked } from '../policy/steps/health.ts';
+import { checkedAfterUpdate } from '../policy/steps/health.ts';
 import { type AgentContext, factsOf } from './context.ts';
 import { ShownCheck } from './shown-check.ts';
 
@@ -20,7 +20,9 @@ export async function undrainWhenReady(
   const timeoutAt = clock.now() + verifyWithinMs;
   // A host without a slot shows the results of its checks there.
   const show = (why: string | undefined): Promise<unknown> =>
-    context.record.change((now) => (isHolding(now.phase) ? checked(now, why) : undefined));
+    context.record.change((now) =>
+      isHolding(now.phase) ? checkedAfterUpdate(now, why, store.clock.now()) : undefined,
+    );
   const shown = new ShownCheck(undefined, clock);
   for (;;) {
     const found = await host.isReady(until);

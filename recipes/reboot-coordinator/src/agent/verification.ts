@@ -11,7 +11,7 @@ import {
 } from '../policy/records/phases.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { greenSince, withVersion } from '../policy/steps/green-time.ts';
-import { checked, withProof } from '../policy/steps/health.ts';
+import { checked, checkedAfterUpdate, withProof } from '../policy/steps/health.ts';
 import {
   type Failed,
   failed,
@@ -22,7 +22,14 @@ import {
 } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { doubted, unanswered } from '../policy/steps/unknown-need.ts';
-import { type AgentContext, changeInSlot, checksOf, isUnderRepair, keepKernel } from './context.ts';
+import {
+  type AgentContext,
+  changeInSlot,
+  checksOf,
+  isUnderRepair,
+  keepKernel,
+  newBootOf,
+} from './context.ts';
 import { mayFallBack } from './fall-back.ts';
 import type { CheckResult } from './host.ts';
 import { ShownCheck } from './shown-check.ts';
@@ -51,7 +58,8 @@ export class Verification {
     const { settings, until, bootId, version } = this.#context;
     const [own, grant] = [this.#own, this.#grant];
     if (!isPastReboot(own.phase)) {
-      await this.#change((now, at) => verifying(now, { grant, at, bootId, version }));
+      const boot = await newBootOf(own, this.#context);
+      await this.#change((now, at) => verifying(now, { ...boot, at }));
       settings.onEvent(`rebooted into ${version}; running checks`);
     }
     if (!(await this.#isUndrained()) || !(await this.#isGreen())) return;
@@ -157,7 +165,7 @@ export class Verification {
             ? 'no check is red any more'
             : `a check is red after the reboot: ${why}`,
         );
-        await this.#change((host) => checked(host, why));
+        await this.#change((host, at) => checkedAfterUpdate(host, why, at));
       }
       if (!found.isGreen) {
         greenSince = undefined;
@@ -180,11 +188,11 @@ export class Verification {
     }
   }
 
-  /** Runs the checks. A group that has got checks since the drain replaces the check of the services. */
+  /** Runs the checks, and tests that the services run that ran before the drain. */
   async #check(ofGroup: readonly string[]): Promise<CheckResult> {
     const { settings, until } = this.#context;
     const found = await settings.host.check(ofGroup, until);
-    if (!found.isGreen || ofGroup.length > 0) return found;
+    if (!found.isGreen) return found;
     return settings.host.checkServices(this.#own.phase.slot.services ?? [], until);
   }
 

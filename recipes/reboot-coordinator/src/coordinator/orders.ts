@@ -156,22 +156,24 @@ export class Orders {
   }
 
   /**
-   * Removes the version from its failures, which still count for the breakers of their groups.
+   * Removes the version from the failures that count for a breaker, and deletes its other failures.
    * @returns whether there were any.
    */
   async #forgive(failed: string, call: CallOptions): Promise<boolean> {
     const { client, keys } = this.#store;
+    const { fleet } = await this.#read(call);
     let isFound = false;
     for await (const kv of client.scan({ prefix: keys.allFailures }, call)) {
-      const { version, ...failure } = orInvalid(() => readFailure(kv.value));
+      const stored = orInvalid(() => readFailure(kv.value));
+      const { version, ...failure } = stored;
       if (version !== failed) continue;
       isFound = true;
       // A failure that has changed in the meantime was deleted by another resume.
       const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];
-      await client.txn(
-        { compare: unchanged, success: [op.put(kv.key, JSON.stringify(failure))] },
-        call,
-      );
+      const write = fleet.group(failure.group).countsForBreaker(stored)
+        ? op.put(kv.key, JSON.stringify(failure))
+        : op.delete(kv.key);
+      await client.txn({ compare: unchanged, success: [write] }, call);
     }
     return isFound;
   }

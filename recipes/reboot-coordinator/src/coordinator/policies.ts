@@ -4,7 +4,7 @@ import { unknownGroupText } from '../description/group.ts';
 import { durationOption } from '../description/time.ts';
 import { Schedule } from '../policy/calendar/schedule.ts';
 import { storedCalendar } from '../policy/calendar/typed-window.ts';
-import { PolicyError } from '../policy/fault.ts';
+import { ifValid } from '../policy/fault.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import { nameOf } from '../policy/fleet-host.ts';
 import type { HistoryEntry, Order } from '../policy/records/records.ts';
@@ -329,16 +329,6 @@ function withField<Policy extends object, Name extends keyof Policy>(
 ): Policy {
   const { [name]: _, ...others } = policy;
   return { ...others, ...(value === undefined ? {} : { [name]: value }) } as Policy;
-}
-
-/** Returns undefined for an invalid record, which the caller replaces or removes. */
-function ifValid<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof PolicyError) return undefined;
-    throw error;
-  }
 }
 
 /** @throws InvalidError for an unknown canary group, and for groups that would wait for each other. */

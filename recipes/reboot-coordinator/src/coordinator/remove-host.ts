@@ -1,7 +1,8 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { PolicyError } from '../policy/fault.ts';
-import { type HostRecord, readHost } from '../policy/records/records.ts';
+import { ifValid } from '../policy/fault.ts';
+import { readHost } from '../policy/records/records.ts';
+import { redCanaryFailure } from '../policy/steps/canary-time.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 export interface HostRemoval {
@@ -11,6 +12,8 @@ export interface HostRemoval {
   /** The revision of the record, to remove the host only if it is unchanged. */
   readonly revision?: number | undefined;
 }
+
+const leftRed = 'it has left the fleet while red in its canary time';
 
 /**
  * Deletes the record of a host, and releases its slot. A pause of the host lasts, because an operator may be repairing the host.
@@ -26,12 +29,15 @@ export async function removeHost(
     const kv = await client.get(keys.host(host), call);
     if (kv === undefined) return false;
     if (revision !== undefined && kv.modRevision !== revision) return false;
-    const { name, group, grant } = ifValid(kv.value) ?? {};
+    // An invalid record stops all grants, so its removal must be possible.
+    const record = ifValid(() => readHost(kv.value));
+    const { name, group, grant } = record ?? {};
     const guard = await client.get(keys.guard, call);
     const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;
     const pause = `its pause lasts until lockstep reboot resume --host ${host}`;
     const reason = [why, isPaused ? pause : ''].filter((text) => text !== '').join('; ');
     const at = clock.now();
+    const failure = isPaused ? undefined : record && redCanaryFailure(record, leftRed, at);
     const pace = JSON.stringify({ releasedAt: at });
     const reply = await client.txn(
       {
@@ -46,6 +52,7 @@ export async function removeHost(
           ...(grant === undefined || group === undefined
             ? []
             : [op.put(keys.pace(group), pace), op.put(keys.fleetPace, pace)]),
+          ...(record && failure ? [store.failureRow(record, failure)] : []),
           store.historyRow({
             kind: 'decommissioned',
             at,
@@ -61,16 +68,6 @@ export async function removeHost(
       call,
     );
     if (reply.succeeded) return true;
-  }
-}
-
-/** Returns undefined for an invalid record: it stops all grants, so its removal must be possible. */
-function ifValid(text: string): HostRecord | undefined {
-  try {
-    return readHost(text);
-  } catch (error) {
-    if (error instanceof PolicyError) return undefined;
-    throw error;
   }
 }
 

@@ -2,3 +2,13 @@
 export class PolicyError extends Error {
   override readonly name = 'PolicyError';
 }
+
+/** Returns undefined if `read` throws a PolicyError. */
+export function ifValid<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof PolicyError) return undefined;
+    throw error;
+  }
+}

@@ -20,6 +20,8 @@ export class FleetGroup {
   /** The record of the open breaker. */
   breaker: Stop | undefined;
   readonly failures = new Map<string, FailureRecord>();
+  /** For a canary group: the stopped versions. */
+  stoppedForIt: ReadonlySet<string> | undefined;
   readonly hosts = new Map<string, FleetHost>();
   readonly holders = new Map<string, FleetHost>();
   readonly usage = new Usage();
@@ -106,8 +108,19 @@ export class FleetGroup {
   /** Whether the breaker is recorded or due. */
   get isBreakerOpen(): boolean {
     if (this.isBroken) return true;
-    const counted = [...this.failures.values()].filter(({ isFallback }) => isFallback !== true);
+    const counted = [...this.failures.values()].filter((failure) => this.countsForBreaker(failure));
     return areTooMany(counted, breakAfterOf(this.name, this.policy));
+  }
+
+  /** Returns false for a failure that the stop of its update answers. The group then goes on with newer updates. */
+  countsForBreaker({ isFallback, version }: FailureRecord): boolean {
+    if (isFallback === true) return false;
+    const isStopped = version !== undefined && this.stoppedForIt?.has(version) === true;
+    if (!isStopped || this.policy?.breakAfter !== undefined) return true;
+    // No stop holds back a host that cannot tell its next version.
+    return [...this.hosts.values()].some(({ alive, record }) =>
+      alive === undefined ? record.via !== 'agent' : alive.knowsTarget !== true,
+    );
   }
 
   /** The group that tries versions for this one, unless that is this group itself. */

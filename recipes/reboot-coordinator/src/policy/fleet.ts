@@ -315,10 +315,24 @@ export class Fleet {
     if (zone.hosts === 0) this.zones.delete(record.zone);
   }
 
+  /** One failure of a canary stops its update. A threshold that a user has set for a group that tries only for itself stays. */
+  #canaries(): Map<string, number> {
+    const canaries = new Map<string, number>();
+    for (const { name, policy } of this.groups.values()) {
+      if (policy?.canary === undefined) continue;
+      if (policy.canary !== name) canaries.set(policy.canary, 1);
+      else if (!canaries.has(name))
+        canaries.set(name, this.policy.breakAfter ?? policy.breakAfter ?? 1);
+    }
+    return canaries;
+  }
+
   #blockVersions(): void {
-    const canaries = [...this.groups.values()].flatMap(({ otherCanary }) => otherCanary ?? []);
     const { breakAfter = policyDefaults.versionBreakAfter } = this.policy;
-    const next = this.versions.stopped({ breakAfter, canaries: new Set(canaries) });
+    const canaries = this.#canaries();
+    const next = this.versions.stopped({ breakAfter, canaries });
+    for (const group of this.groups.values())
+      group.stoppedForIt = canaries.has(group.name) ? next : undefined;
     const changed = new Set([...next].filter((version) => !this.blockedVersions.has(version)));
     for (const version of this.blockedVersions) if (!next.has(version)) changed.add(version);
     this.blockedVersions = next;

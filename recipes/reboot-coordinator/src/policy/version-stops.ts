@@ -4,8 +4,8 @@ import { areTooMany, decodeHolds, stopFor } from './records/stops.ts';
 /** The settings by which failures stop a version. */
 export interface StopSettings {
   readonly breakAfter: number;
-  /** The groups for which other groups wait. A single failure in them stops the version. */
-  readonly canaries: ReadonlySet<string>;
+  /** The canary groups, each with the number of its failures that stop a version. */
+  readonly canaries: ReadonlyMap<string, number>;
 }
 
 /** Follows the pauses, the stops and the failures of versions. */
@@ -37,9 +37,16 @@ export class VersionStops {
     const stopped = new Set(this.recorded.keys());
     for (const [version, failures] of this.#failures) {
       if (stopped.has(version)) continue;
+      const all = [...failures];
       const isDue =
-        areTooMany(failures, breakAfter) ||
-        [...failures].some(({ group, isFallback }) => isFallback === true || canaries.has(group));
+        areTooMany(all, breakAfter) ||
+        all.some(({ isFallback }) => isFallback === true) ||
+        [...canaries].some(([name, most]) =>
+          areTooMany(
+            all.filter(({ group }) => group === name),
+            most,
+          ),
+        );
       if (isDue) stopped.add(version);
     }
     return stopped;

@@ -8,7 +8,7 @@ import {
   op,
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { PolicyError } from '../policy/fault.ts';
+import { ifValid, PolicyError } from '../policy/fault.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import type { FleetKeys } from '../policy/records/keys.ts';
 import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
@@ -130,7 +130,8 @@ export class FleetStore {
     options: StepOptions,
     known?: StoredHost,
   ): Promise<Written | undefined> {
-    const guess = known && unlessRefused(() => make(known));
+    // A record that may be out of date proves no refusal.
+    const guess = known && ifValid(() => make(known));
     const guessed = known && guess && (await this.write(known, guess, options));
     if (guessed?.isWritten) return guessed;
     for (;;) {
@@ -165,10 +166,7 @@ export class FleetStore {
     const grant = slotOf(host.phase) ?? releases;
     const record = JSON.stringify(encodeHost(host));
     const operations: Operation<unknown>[] = [op.put(keys.host(host.id), record)];
-    if (failure !== undefined) {
-      const { id, ...counted } = { ...failure, host: host.id, group: host.group };
-      operations.push(op.put(keys.failure(host.group, id), JSON.stringify(counted)));
-    }
+    if (failure !== undefined) operations.push(this.failureRow(host, failure));
     if (releases !== undefined) {
       const pace = JSON.stringify({ grantedAt: releases.at, releasedAt: this.clock.now() });
       operations.push(op.put(keys.pace(host.group), pace), op.put(keys.fleetPace, pace));
@@ -194,6 +192,14 @@ export class FleetStore {
     return [...operations, ...also];
   }
 
+  /** Returns the write of a failure that counts. */
+  failureRow(
+    { id: host, group }: Pick<RegisteredHost, 'id' | 'group'>,
+    { id, ...failure }: NonNullable<Step['failure']>,
+  ): Operation<unknown> {
+    return op.put(this.keys.failure(group, id), JSON.stringify({ ...failure, host, group }));
+  }
+
   /** Returns the write of a history row. The key begins with the time, so the rows are sorted by age. */
   historyRow(entry: HistoryEntry): Operation<unknown> {
     const time = String(entry.at).padStart(15, '0');
@@ -206,16 +212,6 @@ export class FleetStore {
 /** @throws InvalidError when the record is invalid. */
 export function hostIn(kv: KeyValue): RegisteredHost {
   return decodeHost(orInvalid(() => readHost(kv.value)));
-}
-
-/** A record that may be out of date proves no refusal. */
-function unlessRefused(make: () => Step | undefined): Step | undefined {
-  try {
-    return make();
-  } catch (error) {
-    if (error instanceof PolicyError) return undefined;
-    throw error;
-  }
 }
 
 function callOf({ signal, timeoutMs }: CallOptions): CallOptions {

@@ -86,8 +86,11 @@ export class FleetKeys {
     return `${this.pauses}hosts/${escaped(id)}`;
   }
   /** Stops reboots into an OS version. Coordinators of version 0.1.0 ignore this key. */
+  get versionPauses(): string {
+    return `${this.pauses}versions/`;
+  }
   versionPause(version: string): string {
-    return `${this.pauses}versions/${escaped(version)}`;
+    return this.versionPauses + escaped(version);
   }
   get fleetPace(): string {
     return `${this.root}paces/fleet`;

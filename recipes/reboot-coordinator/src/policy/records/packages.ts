@@ -9,6 +9,12 @@ export function updateName([first, ...others]: readonly string[]): string {
   return others.length === 0 ? `${first}` : `${first}+${others.length}more`;
 }
 
+/** Returns the packages that bring a kernel; undefined if there are none. */
+export function kernelsAmong(packages: readonly string[] = []): string[] | undefined {
+  const kernels = packages.filter((one) => /^(linux=|linux-image|kernel)/.test(one));
+  return kernels.length === 0 ? undefined : kernels;
+}
+
 export function packagesText(packages: readonly string[]): string {
   const more = packages.length > namedMax ? ` and ${packages.length - namedMax} more` : '';
   return packages.slice(0, namedMax).join(', ') + more;

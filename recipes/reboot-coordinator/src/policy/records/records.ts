@@ -101,7 +101,7 @@ const grant = {
   /** Set by the agent to ask for the verdict. `isRed`: whether the checks of the drained host fail. */
   drained: optional(record({ at: time, isRed: flag })),
   verdict: optional<Verdict>(record(verdict)),
-  /** For a host without checks: the services that ran before the drain, and must run after the reboot. */
+  /** The services that ran before the drain, and must run after the reboot. */
   services: optional(texts),
   /** The packages whose installation has begun with this slot. */
   installed: optional(texts),
@@ -195,7 +195,7 @@ const host = {
    * `refusedAt`: agents of 0.1.0 do not write this field.
    */
   refused: optional(listOf<RefusedMachine>(record(refusedMachine))),
-  /** For a FleetLock host: when its client last sent a request, to the hour. Missing before 1.2. */
+  /** For a FleetLock host: when its client last asked for a slot. Missing before 1.2. */
   seenAt: optional(time),
   /** When the agent was stopped for good. The coordinator then removes the host. */
   leftAt: optional(time),
@@ -218,7 +218,14 @@ const host = {
   updatedAt: optional(time),
   /** The packages of the last installation inside a slot that has succeeded, and when the host was back in service. */
   installed: optional(record({ at: time, packages: texts })),
-  /** For how long the host was green on the versions of earlier boots, newest first. */
+  /**
+   * Set during the host's canary time: the update that it tries, for how long, and since when its
+   * checks fail. Missing before 1.3.
+   */
+  trying: optional(
+    record({ version: text, packages: optional(texts), forMs: time, redSince: optional(time) }),
+  ),
+  /** For how long the host was green on the versions of earlier boots, the newest version first. */
   earlier: optional(listOf(record({ version: text, ms: time }))),
   /** The failure of the last reboot. Removed by the next grant. */
   failure: unchecked<Failure>(),

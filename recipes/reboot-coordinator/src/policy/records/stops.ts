@@ -4,7 +4,7 @@
  * The stop of a version is stored as a pause without an end, which coordinators of 1.0 and 1.1
  * obey. A stop that followed only from its failures would end when they are deleted.
  */
-import { PolicyError } from '../fault.ts';
+import { ifValid } from '../fault.ts';
 import {
   type FailureRecord,
   type Order,
@@ -34,14 +34,14 @@ export function stopFor(all: Iterable<FailureRecord>, at: number): Stop {
   return { at, reason: `${count} (${named.join('; ')})`, failures: evidence };
 }
 
+/** Returns the packages that a stop holds back. */
+export function packagesOf(stop: Stop | undefined): string[] {
+  return stop?.failures?.flatMap(({ packages = [] }) => packages) ?? [];
+}
+
 /** The key alone opens a breaker, whatever its value is. */
 export function breakerIn(text: string): Stop {
-  try {
-    return readStop(text);
-  } catch (error) {
-    if (error instanceof PolicyError) return { at: 0, reason: 'unknown failures' };
-    throw error;
-  }
+  return ifValid(() => readStop(text)) ?? { at: 0, reason: 'unknown failures' };
 }
 
 /** What keeps hosts from rebooting into a version. */

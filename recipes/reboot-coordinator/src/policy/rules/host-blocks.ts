@@ -16,6 +16,7 @@ import { packagesText } from '../records/packages.ts';
 import { requestOf } from '../records/phases.ts';
 import { versionOption } from '../records/records.ts';
 import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
+import { packagesOf } from '../records/stops.ts';
 import { obstacleOf } from '../steps/unknown-need.ts';
 import { stopCure, stopReason } from '../stop-text.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
@@ -48,7 +49,7 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
   if (packages === undefined) return undefined;
   for (const version of fleet.blockedVersions) {
     const stop = fleet.versions.stopOf(version, 0);
-    const stopped = new Set(stop.failures?.flatMap((failure) => failure.packages ?? []));
+    const stopped = new Set(packagesOf(stop));
     const held = packages.filter((one) => stopped.has(one));
     if (held.length === 0) continue;
     const message = `the update to ${packagesText(held)} is stopped after ${stopReason(fleet, stop)}; ${stopCure(version)}`;

@@ -32,7 +32,9 @@ export function withVersion(
   const was = host.version;
   if (version === undefined || (version === was && host.running?.version === version)) return host;
   const noted =
-    was === undefined || was === version ? host : withEarlier(host, was, keptMs(host, was));
+    was === undefined || was === version
+      ? host
+      : { ...withEarlier(host, was, keptMs(host, was)), trying: undefined };
   return greenSince({ ...noted, version }, at);
 }
 
@@ -41,7 +43,23 @@ export function keptMs({ earlier }: Pick<RegisteredHost, 'earlier'>, version: st
   return earlier?.find((one) => one.version === version)?.ms ?? 0;
 }
 
+/** Returns whether the host has run `version` before it first ran `other`. */
+export function isOlder(
+  { earlier = [] }: RegisteredHost,
+  version: string | undefined,
+  other: string | undefined,
+): boolean {
+  const ageOf = (one: string | undefined): number =>
+    earlier.findIndex((was) => was.version === one);
+  return ageOf(version) > ageOf(other);
+}
+
+/** A version keeps its place, so that the list stays in the order of the first boots. */
 function withEarlier(host: RegisteredHost, version: string, ms: number): RegisteredHost {
-  const others = host.earlier?.filter((one) => one.version !== version) ?? [];
-  return { ...host, earlier: [{ version, ms }, ...others].slice(0, earlierMax) };
+  const { earlier = [] } = host;
+  const entry = { version, ms };
+  const next = earlier.some((one) => one.version === version)
+    ? earlier.map((one) => (one.version === version ? entry : one))
+    : [entry, ...earlier];
+  return { ...host, earlier: next.slice(0, earlierMax) };
 }

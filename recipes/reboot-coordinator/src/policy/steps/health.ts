@@ -7,6 +7,7 @@ import {
   proofOf,
   type RegisteredHost,
 } from '../records/phases.ts';
+import { withRedSince } from './canary-time.ts';
 import { greenSince, withTimeLost } from './green-time.ts';
 import type { Step } from './step.ts';
 
@@ -42,6 +43,16 @@ export function fit(
 export function checked(host: RegisteredHost, why: string | undefined): Step {
   const proof = proofOf(host.health);
   return { host: { ...host, health: why === undefined ? proof : red(why, undefined, proof) } };
+}
+
+/** Like {@link checked}, for checks whose failure blames the update. */
+export function checkedAfterUpdate(
+  host: RegisteredHost,
+  why: string | undefined,
+  at: number,
+): Step {
+  const redSince = why === undefined ? undefined : (host.trying?.redSince ?? at);
+  return checked(withRedSince(host, redSince), why);
 }
 
 function red(why: string, since: number | undefined, proof: Proof): Health {

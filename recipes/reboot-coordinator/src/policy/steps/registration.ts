@@ -2,10 +2,10 @@
 
 import { PolicyError } from '../fault.ts';
 import type { Labels } from '../records/labels.ts';
-import { isHolding, type RegisteredHost, slotOf } from '../records/phases.ts';
+import { isHolding, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { greenSince, withTimeLost, withVersion } from './green-time.ts';
+import { greenSince, isOlder, withTimeLost, withVersion } from './green-time.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */
@@ -92,7 +92,7 @@ export function registered(
  */
 function crashOf(host: RegisteredHost, booted: string | undefined, at: number): Step['failure'] {
   const { id, version, phase, earlier = [] } = host;
-  const updatedAt = phase.kind === 'verifying' ? phase.since : host.updatedAt;
+  const updatedAt = isPastReboot(phase) ? phase.since : host.updatedAt;
   if (updatedAt === undefined || at > updatedAt + policyDefaults.failureAgeMs) return undefined;
   const isNew = booted !== version && !earlier.some((one) => one.version === booted);
   if (isNew) return undefined;
@@ -101,17 +101,16 @@ function crashOf(host: RegisteredHost, booted: string | undefined, at: number): 
 }
 
 /**
- * Returns the failure of a host that an operator has booted into an earlier version soon after an
- * update, by hand or while it was red. Otherwise the next host would try the same version.
+ * Returns the failure of a host that was booted into an older version on purpose, soon after an
+ * update. Otherwise the next host would try the same version.
  */
 export function rollbackOf(
   host: RegisteredHost,
   booted: string | undefined,
   at: number,
 ): Step['failure'] {
-  const { id, version, phase } = host;
-  if (isHolding(phase) && phase.slot.wasRed !== true) return undefined;
-  if (booted === version || crashOf(host, booted, at) === undefined) return undefined;
+  const { id, version } = host;
+  if (!isOlder(host, booted, version) || crashOf(host, booted, at) === undefined) return undefined;
   const reason = `it was rolled back to ${booted}`;
   return { id: `rollback-${at}-${id}`, at, reason, version, isFallback: true };
 }

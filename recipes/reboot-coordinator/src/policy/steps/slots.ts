@@ -4,7 +4,7 @@
  */
 
 import { PolicyError } from '../fault.ts';
-import { updateName } from '../records/packages.ts';
+import { kernelsAmong, updateName } from '../records/packages.ts';
 import {
   type Drain,
   drainOf,
@@ -22,6 +22,7 @@ import {
 } from '../records/phases.ts';
 import type { Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
+import { type NewBoot, withCanaryTime } from './canary-time.ts';
 import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
 import { unasked, withProof } from './health.ts';
 import { repeatsAfter } from './requests.ts';
@@ -163,15 +164,9 @@ export function rebooting(host: RegisteredHost, grant: string, at: number): Step
   return { host: { ...host, phase: next }, kind: 'rebooting', reason };
 }
 
-export interface NewBoot {
-  readonly grant: string;
-  readonly at: number;
-  readonly bootId: string;
-  readonly version: string;
-}
-
 /** Begins the checks after a reboot, or after an installation without one. */
-export function verifying(host: RegisteredHost, { grant, at, bootId, version }: NewBoot): Step {
+export function verifying(host: RegisteredHost, boot: NewBoot): Step {
+  const { grant, at, bootId, version } = boot;
   const was = held(host, grant, ['granted', ...inDrain, 'installing', 'rebooting', 'overdue']);
   const hasInstalled = was.slot.installed !== undefined;
   const isSameBoot = bootId === was.slot.bootId;
@@ -179,7 +174,8 @@ export function verifying(host: RegisteredHost, { grant, at, bootId, version }: 
     throw new PolicyError('the boot id is unchanged: the host has not rebooted');
   // A reboot that was called off has no target to compare with.
   const phase = isSameBoot ? { ...was, request: { ...was.request, target: undefined } } : was;
-  const back = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
+  const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
+  const back = withCanaryTime(booted, was, boot);
   if (phase.kind !== 'overdue') {
     return { host: { ...back, phase: moved(phase, { kind: 'verifying' }, at) }, kind: 'verifying' };
   }
@@ -222,11 +218,13 @@ export function failed(host: RegisteredHost, what: Failed): Step {
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, was, what);
   const failure = { at, reason, version: counted?.version };
+  // An update is blamed once, so that a person can end its stop.
+  const trying = counted === undefined ? host.trying : undefined;
   const phase: Phase = isInService
     ? { kind: 'failed', since: at, failure }
     : moved(was, { kind: 'broken', failure }, at);
   return {
-    host: { ...(isInService ? greenSince(host, at) : withTimeLost(host, at)), phase },
+    host: { ...(isInService ? greenSince(host, at) : withTimeLost(host, at)), phase, trying },
     kind: 'failed',
     reason,
     failure: counted,
@@ -272,7 +270,8 @@ function countedFailure(
   // A host that fails on the kernel before, too, tells nothing more about the new one.
   const booted = phase.kind === 'fallingBack' ? undefined : bootedVersion(host, phase);
   const failure = { id, at, reason, version: booted };
-  if (blames === 'kernel') return { ...failure, isFallback: true };
+  if (blames === 'kernel')
+    return { ...failure, packages: kernelsAmong(packages), isFallback: true };
   if (packages === undefined) return failure;
   return {
     ...failure,

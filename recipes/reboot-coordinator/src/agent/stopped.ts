@@ -1,0 +1,32 @@
+/** A stop holds back an update, and not the host: the host learns what to leave out. */
+import { ifValid } from '../policy/fault.ts';
+import { readVersionHold } from '../policy/records/records.ts';
+import { packagesOf } from '../policy/records/stops.ts';
+import type { AgentContext } from './context.ts';
+import type { Stopped } from './host.ts';
+
+/** Reads which updates are stopped or paused, and tells the host. */
+export async function holdBackStopped({ store, settings, until }: AgentContext): Promise<Stopped> {
+  const { client, keys } = store;
+  const stopped = { versions: [] as string[], packages: [] as string[] };
+  for await (const { key, value } of client.scan(
+    { prefix: keys.versionPauses },
+    { signal: until },
+  )) {
+    const found = keys.read(key);
+    if (found?.kind !== 'versionPause') continue;
+    stopped.versions.push(found.version);
+    // While a record cannot be read, no host gets a slot.
+    stopped.packages.push(...packagesOf(ifValid(() => readVersionHold(value))?.stop));
+  }
+  settings.host.holdBack(stopped);
+  return stopped;
+}
+
+/** Returns whether the next boot would start a stopped version, which not even an order permits. */
+export async function wouldBootStopped(context: AgentContext): Promise<boolean> {
+  const { versions } = await holdBackStopped(context);
+  if (versions.length === 0) return false;
+  const { target } = await context.settings.host.nextVersion(context.until);
+  return target !== undefined && versions.includes(target);
+}

@@ -1,0 +1,90 @@
+/**
+ * A host of a canary group is in its canary time from an update until it has been green for
+ * `canaryForMs`. Meanwhile a lasting red check blames that update.
+ */
+import { packagesMax, updateName } from '../records/packages.ts';
+import type { Holding, RegisteredHost } from '../records/phases.ts';
+import { isOlder } from './green-time.ts';
+import type { Step } from './step.ts';
+
+export interface NewBoot {
+  readonly grant: string;
+  readonly at: number;
+  readonly bootId: string;
+  readonly version: string;
+  /** Set if the host's group is a canary. */
+  readonly canaryForMs?: number | undefined;
+}
+
+/** Begins the canary time of a host that has just rebooted or installed with this slot. */
+export function withCanaryTime(
+  host: RegisteredHost,
+  { slot, request }: Holding,
+  { version: running, canaryForMs: forMs }: NewBoot,
+): RegisteredHost {
+  const { trying: earlier } = host;
+  const isNewVersion = running !== slot.version;
+  const isUpdate = isNewVersion
+    ? !isOlder(host, running, slot.version)
+    : request.origin === 'source';
+  if (forMs === undefined || !isUpdate || slot.wasRed === true) return host;
+  // An update that arrives in the canary time of another shares its blame.
+  const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
+  const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
+  const name = earlier?.version ?? (packages === undefined ? running : updateName(packages));
+  return { ...host, trying: { version: isNewVersion ? running : name, packages, forMs } };
+}
+
+/** Notes since when the checks fail in the canary time; undefined if they pass, or blame no update. */
+export function withRedSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
+  const { trying } = host;
+  return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
+}
+
+/** The result of the checks of a host without a slot. */
+export interface CanaryCheck {
+  readonly at: number;
+  /** The session of the agent. */
+  readonly session: string;
+  /** Why the checks fail. Undefined if they pass, or a person has taken the host out of service. */
+  readonly fault: string | undefined;
+  /** How long the checks may fail. */
+  readonly verifyWithinMs: number;
+}
+
+/** Returns the change of a canary after a run of its checks: it has passed, failed, or turned. */
+export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | undefined {
+  const { at, session, fault, verifyWithinMs } = check;
+  const { trying, health } = host;
+  if (trying === undefined) return undefined;
+  const { redSince } = trying;
+  if (fault === undefined) {
+    if (redSince !== undefined) return { host: withRedSince(host, undefined) };
+    const isProven = health.kind === 'green' && health.session === session;
+    const hasPassed = isProven && at >= greenSinceUpdate(host) + trying.forMs;
+    return hasPassed ? { host: { ...host, trying: undefined } } : undefined;
+  }
+  // A single red check does not turn the host red.
+  if (health.kind !== 'red') return undefined;
+  if (redSince === undefined) return { host: withRedSince(host, at) };
+  if (at < redSince + verifyWithinMs) return undefined;
+  const reason = `it has stayed red in its canary time: ${fault}`;
+  const failure = redCanaryFailure(host, reason, at);
+  return { host: { ...host, trying: undefined }, kind: 'failed', reason, failure };
+}
+
+/** Returns the failure of a host that is red in its canary time; undefined for any other host. */
+export function redCanaryFailure(
+  { id, trying }: Pick<RegisteredHost, 'id' | 'trying'>,
+  reason: string,
+  at: number,
+): Step['failure'] {
+  if (trying?.redSince === undefined) return undefined;
+  const { version, packages, redSince } = trying;
+  return { id: `red-${redSince}-${id}`, at, reason, version, packages };
+}
+
+/** Returns since when the host has been green with its last update. */
+function greenSinceUpdate({ running, updatedAt, installed }: RegisteredHost): number {
+  return Math.max(running?.since ?? 0, updatedAt ?? 0, installed?.at ?? 0);
+}

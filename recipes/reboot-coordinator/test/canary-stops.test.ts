@@ -1,0 +1,205 @@
+/** An update stops for the whole fleet if its canary fails, stays red, leaves while red, or is rolled back. */
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import type { GroupPolicy } from '@lockstep/reboot-coordinator';
+import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
+
+const minuteMs = 60_000;
+const canaryForMs = 6 * minuteMs;
+const verifyWithinMs = 2 * minuteMs;
+const times = { verifyWithinMs, pollMs: 30_000, ttl: 60, checkEveryMs: 10_000 };
+
+function add(fleet: TestFleet, id: string, group: string): Machine {
+  const machine = fleet.add(id, { group, ...times, decommissionOnStop: true });
+  return Object.assign(machine, { target: async () => machine.habits.installed });
+}
+
+/** `a` is the canary of `b`. */
+async function start(t: TestContext, canary: string, policy: Partial<GroupPolicy> = {}) {
+  const fleet = await startFleet(t, { members: 1, heartbeatMs: 1_000 });
+  const shared = { limit: { count: 1 }, overdueAfterMs: 4 * minuteMs };
+  if (canary !== 'web') await fleet.group(canary, shared);
+  await fleet.group('web', { ...shared, canary, canaryForMs, ...policy });
+  const [a, b] = [add(fleet, 'a', canary), add(fleet, 'b', 'web')];
+  await fleet.pass(minuteMs);
+  return { fleet, a, b };
+}
+
+async function passV2(fleet: TestFleet, a: Machine, b: Machine): Promise<void> {
+  a.habits.installed = 'v2';
+  await fleet.inState('a', 'done');
+  b.habits.installed = 'v2';
+}
+
+async function failV2(fleet: TestFleet, a: Machine): Promise<void> {
+  a.habits.installed = 'v2';
+  a.habits.checks = () =>
+    a.running === 'v2' ? { isGreen: false, why: 'no network' } : { isGreen: true };
+  await fleet.inState('a', 'failed');
+  await fleet.pass(5_000);
+}
+
+async function stopsOf(fleet: TestFleet): Promise<string[]> {
+  const { groups, stoppedVersions = [] } = await fleet.status();
+  const breakers = groups.filter(({ isBreakerOpen }) => isBreakerOpen).map(({ name }) => name);
+  return [...breakers, ...stoppedVersions.map(({ version }) => version)];
+}
+
+for (const canary of ['web', 'early']) {
+  describe(
+    canary === 'web' ? 'a group that is its own canary' : 'a group with another canary',
+    () => {
+      test('a failure stops the update and not the group, and only its own resume ends that', async (t) => {
+        const { fleet, a, b } = await start(t, canary);
+        await failV2(fleet, a);
+        assert.deepEqual(await stopsOf(fleet), ['v2']);
+        b.habits.installed = 'v2';
+        await fleet.run(fleet.operator.decommission('a', 'replaced'));
+        await fleet.pass(2 * minuteMs);
+        assert.equal(b.running, 'v1');
+        await fleet.run(fleet.operator.resume({ version: 'v2' }));
+        await fleet.pass(5_000);
+        assert.deepEqual(await stopsOf(fleet), []);
+      });
+
+      test('a canary that stays red stops the update, once', async (t) => {
+        const { fleet, a, b } = await start(t, canary);
+        await passV2(fleet, a, b);
+        a.turnRed('slow');
+        await fleet.pass(verifyWithinMs - 10_000);
+        assert.deepEqual(await stopsOf(fleet), []);
+        await fleet.pass(minuteMs);
+        await fleet.run(fleet.operator.resume({ group: canary }));
+        assert.deepEqual(await stopsOf(fleet), ['v2']);
+        await fleet.run(fleet.operator.resume({ version: 'v2' }));
+        await fleet.pass(2 * verifyWithinMs);
+        assert.deepEqual(await stopsOf(fleet), []);
+      });
+
+      test('a canary that leaves while red stops the update', async (t) => {
+        const { fleet, a, b } = await start(t, canary);
+        await passV2(fleet, a, b);
+        a.turnRed('slow');
+        await fleet.pass(50_000);
+        a.stopAgent();
+        await fleet.pass(3 * minuteMs);
+        assert.equal((await fleet.status()).hosts.length, 2, 'the host may only be rebooting');
+        await fleet.pass(3 * minuteMs);
+        assert.deepEqual(
+          [(await fleet.status()).hosts.length, await stopsOf(fleet), b.running],
+          [1, ['v2'], 'v1'],
+        );
+      });
+
+      test('a rollback with a slot stops the update, and its return stops nothing', async (t) => {
+        const { fleet, a, b } = await start(t, canary);
+        await passV2(fleet, a, b);
+        a.habits.installed = 'v1';
+        await fleet.run(fleet.operator.now('a'));
+        await fleet.inState('a', 'verifying');
+        await fleet.inState('a', 'done');
+        await fleet.pass(minuteMs);
+        assert.deepEqual([a.running, b.running, await stopsOf(fleet)], ['v1', 'v1', ['v2']]);
+        b.habits.installed = 'v1';
+        await fleet.run(fleet.operator.resume({ version: 'v2' }));
+        a.habits.installed = 'v2';
+        await fleet.run(fleet.operator.now('a'));
+        await fleet.inState('a', 'verifying');
+        await fleet.inState('a', 'done');
+        assert.deepEqual([a.running, await stopsOf(fleet)], ['v2', []]);
+      });
+    },
+  );
+}
+
+test('a short red restarts the canary time, and a red after that time blames nothing', async (t) => {
+  const { fleet, a, b } = await start(t, 'early');
+  await passV2(fleet, a, b);
+  await fleet.pass(4 * minuteMs);
+  a.turnRed('a hiccup');
+  await fleet.pass(minuteMs);
+  a.turnRed(undefined);
+  await fleet.pass(4 * minuteMs);
+  assert.deepEqual([b.running, await stopsOf(fleet)], ['v1', []]);
+  await fleet.inState('b', 'done');
+  a.turnRed('a broken disk');
+  await fleet.pass(2 * verifyWithinMs);
+  await fleet.run(fleet.operator.decommission('a', 'replaced'));
+  assert.deepEqual(await stopsOf(fleet), []);
+});
+
+for (const [how, takeOut] of [
+  [
+    'is paused',
+    (fleet, a) => fleet.run(fleet.operator.pause({ host: 'a' })).then(() => a.turnRed('repair')),
+  ],
+  [
+    'is left out by its balancer',
+    (_, a) => Object.assign(a, { inRotation: async () => ({ isGreen: false, why: 'maint' }) }),
+  ],
+]) {
+  test(`a canary that ${how} blames no update, even if it is removed`, async (t) => {
+    const { fleet, a, b } = await start(t, 'early');
+    await passV2(fleet, a, b);
+    await takeOut(fleet, a);
+    await fleet.pass(2 * verifyWithinMs);
+    assert.notEqual((await fleet.host('a')).unfit, undefined);
+    await fleet.run(fleet.operator.decommission('a', 'replaced'));
+    assert.deepEqual(await stopsOf(fleet), []);
+  });
+}
+
+test('after a stop, the group takes a newer update with no command', async (t) => {
+  const { fleet, a, b } = await start(t, 'web');
+  await passV2(fleet, a, b);
+  a.turnRed('slow');
+  await fleet.pass(2 * verifyWithinMs);
+  a.turnRed(undefined);
+  for (const machine of [a, b]) machine.habits.installed = 'v3';
+  await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v3'), 20 * minuteMs);
+  assert.deepEqual(await stopsOf(fleet), ['v2']);
+});
+
+test('a threshold that a user has set stays', async (t) => {
+  const { fleet, a } = await start(t, 'web', { breakAfter: 2 });
+  await failV2(fleet, a);
+  assert.deepEqual(await stopsOf(fleet), []);
+});
+
+test('the breaker opens too if a host cannot tell its next version', async (t) => {
+  const { fleet, a } = await start(t, 'web');
+  fleet.add('blind', { group: 'web', ...times });
+  await failV2(fleet, a);
+  assert.deepEqual(await stopsOf(fleet), ['web', 'v2']);
+});
+
+test('an order that a stop holds up hides no update, and the host learns what is stopped', async (t) => {
+  const { fleet, a } = await start(t, 'web');
+  const told = [];
+  let pending = [];
+  const install = async () => {
+    [pending, a.habits.installed] = [[], 'v3'];
+    return { isDone: true };
+  };
+  const installer = {
+    pending: async () => ({ packages: pending }),
+    install,
+    isRunning: async () => false,
+  };
+  Object.assign(a, { installer, holdBack: ({ versions }) => told.push(...versions) });
+  await fleet.run(fleet.operator.pause({ version: 'v2' }));
+  a.habits.installed = 'v2';
+  await fleet.run(fleet.operator.now('a'));
+  await fleet.pass(2 * minuteMs);
+  assert.deepEqual([a.boots, [...new Set(told)]], [1, ['v2']]);
+  pending = ['linux=v3'];
+  await fleet.inState('a', 'done');
+  assert.deepEqual([a.boots, a.running], [2, 'v3']);
+});
+
+test('a service that ran before must run after, also beside the checks of the group', async (t) => {
+  const { fleet, a } = await start(t, 'web', { checks: ['tcp:127.0.0.1:80'] });
+  Object.assign(a.habits, { installed: 'v2', services: ['nginx', 'ssh'] });
+  a.habits.goesDown = () => Object.assign(a.habits, { services: ['nginx'] });
+  assert.equal((await fleet.inState('a', 'failed')).failure?.reason, 'dead: ssh');
+});
