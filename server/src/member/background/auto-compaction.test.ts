@@ -9,6 +9,14 @@ import {
 
 const roomy = { historyBytes: 0, historyBytesMax: 1_000 };
 
+/** Returns the proposal for a store that has not freed any memory yet. */
+function tickUnswept(
+  auto: AutoCompaction,
+  state: Omit<HistoryState, 'sweptRevision'>,
+): number | undefined {
+  return auto.tick({ ...state, sweptRevision: 0 });
+}
+
 function compaction(options: Partial<AutoCompactionOptions>): AutoCompaction {
   return new AutoCompaction({
     mode: 'periodic',
@@ -31,7 +39,7 @@ function simulate(
   const said: [number, number][] = [];
   let compactRevision = 0;
   for (let revision = 1; revision <= ticks; revision++) {
-    const target = auto.tick({ revision, compactRevision, ...room(compactRevision) });
+    const target = tickUnswept(auto, { revision, compactRevision, ...room(compactRevision) });
     if (target === undefined) continue;
     said.push([revision, target]);
     compactRevision = target;
@@ -56,7 +64,7 @@ describe('periodic compaction', () => {
     const said = new Set<number | undefined>();
     for (let at = 0; at < 500; at++) {
       const compactRevision = said.has(7) ? 7 : 0;
-      said.add(auto.tick({ revision: 7, compactRevision, ...roomy }));
+      said.add(tickUnswept(auto, { revision: 7, compactRevision, ...roomy }));
     }
     assert.deepEqual([...said], [undefined, 7]);
   });
@@ -65,7 +73,7 @@ describe('periodic compaction', () => {
     const auto = compaction({});
     const turns: number[] = [];
     for (let tick = 0; tick < 150; tick++) {
-      if (auto.tick({ revision: 7, compactRevision: 0, ...roomy }) === 7) turns.push(tick);
+      if (tickUnswept(auto, { revision: 7, compactRevision: 0, ...roomy }) === 7) turns.push(tick);
     }
     assert.deepEqual(turns, [100, 120, 140]);
   });
@@ -96,15 +104,15 @@ describe('compaction at the history limit', () => {
   for (const mode of ['periodic', 'revision'] as const) {
     test(`compacts about half of the history in mode ${mode}`, () => {
       const auto = compaction({ mode, retentionTicks: 1_000_000, revisions: 1_000_000 });
-      assert.equal(auto.tick({ revision: 900, compactRevision: 100, ...roomy }), undefined);
-      assert.equal(auto.tick({ revision: 900, compactRevision: 100, ...full }), 500);
+      assert.equal(tickUnswept(auto, { revision: 900, compactRevision: 100, ...roomy }), undefined);
+      assert.equal(tickUnswept(auto, { revision: 900, compactRevision: 100, ...full }), 500);
     });
   }
 
   test('waits until memory is freed before it proposes again', () => {
     const auto = compaction({ retentionTicks: 1_000_000, everyTicks: 30 });
     const at = (compactRevision: number, room: typeof full) =>
-      auto.tick({ revision: 900, compactRevision, ...room });
+      tickUnswept(auto, { revision: 900, compactRevision, ...room });
     const waits = [at(100, full), at(500, full), at(500, full)];
     assert.deepEqual(waits, [500, undefined, undefined]);
     assert.deepEqual([at(500, full), at(700, roomy), at(700, full)], [700, undefined, 800]);
@@ -119,14 +127,14 @@ describe('compaction at the history limit', () => {
 
   test('compacts up to the newest revision at most', () => {
     const auto = compaction({ everyTicks: 1 });
-    assert.equal(auto.tick({ revision: 10, compactRevision: 9, ...full }), 10);
-    assert.equal(auto.tick({ revision: 10, compactRevision: 10, ...full }), undefined);
+    assert.equal(tickUnswept(auto, { revision: 10, compactRevision: 9, ...full }), 10);
+    assert.equal(tickUnswept(auto, { revision: 10, compactRevision: 10, ...full }), undefined);
   });
 
   test('does not start at exactly the limit', () => {
     const auto = compaction({});
     const state = { revision: 10, compactRevision: 0, historyBytes: 1_000, historyBytesMax: 1_000 };
-    assert.equal(auto.tick(state), undefined);
+    assert.equal(tickUnswept(auto, state), undefined);
   });
 });
 
@@ -148,7 +156,7 @@ test('a proposal lies above the compact revision, at most at the newest revision
         revision += writes;
         revisions.push(revision);
         const room = full ? { historyBytes: 2, historyBytesMax: 1 } : roomy;
-        const target = auto.tick({ revision, compactRevision, ...room });
+        const target = tickUnswept(auto, { revision, compactRevision, ...room });
         if (target === undefined) continue;
         assert(target > compactRevision && target <= revision, `${target} of ${revision}`);
         assert(Number.isInteger(target));
