@@ -10,7 +10,7 @@ import { Client } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { coordinate, FleetKeys, Operator } from '@lockstep/reboot-coordinator';
 import { startCluster } from '../support/real-cluster.ts';
-import { startProxy } from './counting-proxy.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
 
 const keys = new FleetKeys();
 const connections = 20;
@@ -18,7 +18,11 @@ const connections = 20;
 async function measure(hosts: number, end: 'is stopped' | 'loses power'): Promise<void> {
   const undo: (() => unknown)[] = [];
   const [address = ''] = (await startCluster({ after: (one) => undo.push(one) }, 1)).endpoints;
-  const [shared, own] = [await startProxy(address), await startProxy(address)];
+  const [shared, own] = [await TcpProxy.start(address), await TcpProxy.start(address)];
+  undo.push(
+    () => shared.close(),
+    () => own.close(),
+  );
   const clientAt = (at: string) => {
     const client = new Client({ endpoints: [at], learnEndpoints: false });
     undo.push(() => client.close({ drainMs: 0 }));
@@ -47,7 +51,7 @@ async function measure(hosts: number, end: 'is stopped' | 'loses power'): Promis
   await sleep(20_000);
   const candidates = (await new Election(client, keys.coordinator).candidates()).length;
   const [began, bytesBefore] = [performance.now(), shared.bytes];
-  own.isCut = end === 'loses power';
+  if (end === 'loses power') own.silence();
   first.abort();
   // The new coordinator ends this pause when it has read all hosts.
   await sleep(100);

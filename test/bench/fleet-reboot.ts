@@ -10,8 +10,8 @@ import { writeHost } from '../../recipes/reboot-coordinator/test/support/written
 import { latestRelease } from '../released/releases.ts';
 import { versionOf } from '../released/version.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
 import { present, type Version } from '../support/versions.ts';
-import { startProxy } from './counting-proxy.ts';
 
 const reboots = 100;
 const rounds = 3;
@@ -36,7 +36,8 @@ function hostIn(boot: number, goDown: () => void): Host {
 async function measure({ client: library, rebootCoordinator }: Version, hosts: number) {
   const undo: (() => unknown)[] = [];
   const [address = ''] = (await startCluster({ after: (one) => undo.push(one) }, 1)).endpoints;
-  const proxy = await startProxy(address);
+  const proxy = await TcpProxy.start(address);
+  undo.push(() => proxy.close());
   const client = new library.Client({ endpoints: [proxy.address], learnEndpoints: false });
   const over = new AbortController();
   undo.push(

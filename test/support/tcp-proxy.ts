@@ -11,6 +11,8 @@ export class TcpProxy {
   readonly #join: Join;
   readonly #sockets = new Set<Socket>();
   #isSilent = false;
+  /** The number of bytes that it has forwarded, in both directions. */
+  bytes = 0;
 
   private constructor(server: Server, target: string, join: Join | undefined) {
     this.#server = server;
@@ -21,7 +23,7 @@ export class TcpProxy {
 
   /**
    * Listens on a free port and forwards connections to `target` (host:port). A custom `join` replaces the forwarding;
-   * {@link silence} then has no effect.
+   * {@link silence} then has no effect, and no bytes are counted.
    */
   static async start(target: string, join?: Join): Promise<TcpProxy> {
     const server = createServer({ pauseOnConnect: true });
@@ -79,6 +81,7 @@ export class TcpProxy {
       [far, near],
     ] as const) {
       from.on('data', (bytes) => {
+        this.bytes += bytes.length;
         if (to.write(bytes)) return;
         from.pause();
         to.once('drain', () => {

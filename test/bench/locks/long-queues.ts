@@ -1,8 +1,8 @@
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
 import { versionOf } from '../../released/version.ts';
+import { TcpProxy } from '../../support/tcp-proxy.ts';
 import { comparedRelease } from '../compared-release.ts';
-import { startProxy } from '../counting-proxy.ts';
 import type { Cluster, LockStyle } from '../model.ts';
 import { cpuSeconds } from '../processes.ts';
 
@@ -31,7 +31,7 @@ const rows = [
 export async function longQueues(cluster: Cluster, style: LockStyle): Promise<QueueCost[]> {
   const used = style === 'mutex' ? { client, locks } : await versionOf(comparedRelease);
   const [{ host, port }] = cluster.endpoints;
-  const proxy = await startProxy(`${host}:${port}`);
+  const proxy = await TcpProxy.start(`${host}:${port}`);
   const options = { endpoints: proxy.address, learnEndpoints: false, callTimeoutMs: 120_000 };
   const clients = Array.from({ length: clientCount }, () => new used.client.Client(options));
   try {
@@ -74,5 +74,6 @@ export async function longQueues(cluster: Cluster, style: LockStyle): Promise<Qu
     return costs.slice(warmUps.length);
   } finally {
     await Promise.all(clients.map((one) => one.close({ drainMs: 0 })));
+    proxy.close();
   }
 }
