@@ -1,11 +1,11 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { createAuthority, issue } from '../../cli/src/certificates/certificate.ts';
-import { freePorts } from '../support/ports.ts';
 import { until } from '../support/processes.ts';
+import { type MemberPlan, planMembers } from '../support/real-cluster.ts';
 import { Server } from '../support/server.ts';
 import type { Cluster, Endpoint, SystemName } from './model.ts';
 import { removeDirectory, scratchDirectory } from './processes.ts';
@@ -19,15 +19,6 @@ const transactionsAtOnce = 8;
 const keysPerFill = 100;
 const bytesPerFill = 500_000;
 
-export interface MemberPlan {
-  readonly name: string;
-  readonly directory: string;
-  readonly clientPort: number;
-  readonly peerPort: number;
-  /** The files of the server certificate, if clients use TLS. */
-  readonly tls?: { readonly certFile: string; readonly keyFile: string };
-}
-
 export interface Status {
   readonly isLeader: boolean;
   readonly hasLeader: boolean;
@@ -37,8 +28,8 @@ export interface Status {
 /** How to run the members of a system and query their state. */
 export interface System {
   readonly name: SystemName;
-  /** Returns the program and its arguments for one member. */
-  command(member: MemberPlan, all: readonly MemberPlan[]): readonly [string, ...string[]];
+  /** Returns the program and its arguments for one member. The flags of a plan name its certificate, if it has one. */
+  command(member: MemberPlan): readonly [string, ...string[]];
   status(endpoint: Endpoint): Promise<Status>;
   /** Writes keys with one transaction. */
   put(endpoint: Endpoint, keys: readonly string[], value: string): Promise<void>;
@@ -56,19 +47,14 @@ export async function startCluster(
 ): Promise<Cluster> {
   const directory = scratchDirectory(root);
   const tls = withTls ? createCertificate(directory) : undefined;
-  const plans = await planMembers(members, directory);
-  const processes = plans.map((plan) => {
-    const member = { ...plan, ...(tls === undefined ? {} : { tls }) };
-    mkdirSync(member.directory);
-    return serverOf(system, member, plans, tls?.ca);
-  });
+  const plans = await planMembers(members, tls?.flags ?? [], directory);
+  const processes = plans.map((plan) => serverOf(system, plan, tls?.ca));
   const stop = async (): Promise<void> => {
     await Promise.all(processes.map((each) => each.stop()));
     removeDirectory(directory);
   };
   try {
-    const trust = tls === undefined ? {} : { ca: tls.ca };
-    const addresses = plans.map(({ clientPort }) => ({ host, port: clientPort, ...trust }));
+    const addresses = plans.map((plan) => endpointOf(plan, tls?.ca));
     await Promise.all(processes.map((each) => each.run()));
     const endpoints = await leaderFirst(system, addresses);
     return {
@@ -87,38 +73,19 @@ export async function startCluster(
 }
 
 /** Returns a member that is not started yet. It is ready when it knows a leader. */
-export function serverOf(
-  system: System,
-  member: MemberPlan,
-  all: readonly MemberPlan[],
-  ca?: string,
-): Server {
-  const [executable, ...args] = system.command(member, all);
-  const endpoint = { host, port: member.clientPort, ...(ca === undefined ? {} : { ca }) };
-  const isReady = async (): Promise<boolean> => (await system.status(endpoint)).hasLeader;
+export function serverOf(system: System, member: MemberPlan, ca?: string): Server {
+  const [executable, ...args] = system.command(member);
+  const isReady = async () => (await system.status(endpointOf(member, ca))).hasLeader;
   const name = `${system.name} ${member.name}`;
-  return new Server({ name, address: `${host}:${endpoint.port}`, executable, args, isReady });
+  return new Server({ name, address: member.clientAddress, executable, args, isReady });
 }
 
-async function planMembers(count: number, directory: string): Promise<MemberPlan[]> {
-  const ports = await freePorts(count * 2);
-  return Array.from({ length: count }, (_, index) => {
-    const name = String.fromCharCode('a'.charCodeAt(0) + index);
-    return {
-      name,
-      directory: join(directory, name),
-      clientPort: ports[index * 2] ?? 0,
-      peerPort: ports[index * 2 + 1] ?? 0,
-    };
-  });
+export function endpointOf({ clientAddress }: MemberPlan, ca?: string): Endpoint {
+  return { host, port: Number(clientAddress.split(':')[1]), ...(ca === undefined ? {} : { ca }) };
 }
 
-/** Creates an authority and a server certificate, and writes the certificate and its key to files. */
-function createCertificate(directory: string): {
-  readonly ca: string;
-  readonly certFile: string;
-  readonly keyFile: string;
-} {
+/** Creates an authority and a server certificate. Returns the flags that name its files, for etcd and for Lockstep. */
+function createCertificate(directory: string): { readonly ca: string; readonly flags: string[] } {
   const validTo = new Date(Date.now() + certificateMs);
   const authority = createAuthority('bench', validTo);
   const { cert, key } = issue(authority, {
@@ -130,7 +97,7 @@ function createCertificate(directory: string): {
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   writeFileSync(certFile, cert);
   writeFileSync(keyFile, key, { mode: 0o600 });
-  return { ca: authority.cert, certFile, keyFile };
+  return { ca: authority.cert, flags: ['--cert-file', certFile, '--key-file', keyFile] };
 }
 
 /** Returns the endpoints with the leader first. */

@@ -1,22 +1,14 @@
+import { etcdArguments } from '../support/etcd-process.ts';
 import { at, post, type System } from './clusters.ts';
 
 /** Returns etcd with its default settings: like Lockstep, it syncs every write to disk. */
 export function etcd(program = 'etcd'): System {
   return {
     name: 'etcd',
-    command({ name, directory, clientPort, peerPort, tls }, all) {
-      const client = `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${clientPort}`;
-      const peer = `http://127.0.0.1:${peerPort}`;
-      const cluster = all.map((each) => `${each.name}=http://127.0.0.1:${each.peerPort}`).join(',');
-      return [
-        program,
-        ...['--name', name, '--data-dir', directory],
-        ...['--listen-client-urls', client, '--advertise-client-urls', client],
-        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-        ...['--initial-cluster', cluster, '--initial-cluster-token', 'bench'],
-        ...(tls === undefined ? [] : ['--cert-file', tls.certFile, '--key-file', tls.keyFile]),
-        ...['--logger', 'zap', '--log-level', 'error'],
-      ];
+    command({ name, dataDir: directory, clientAddress: client, peerAddress: peer, ...plan }) {
+      const initialCluster = plan.initialCluster.replaceAll('=', '=http://');
+      const member = { name, directory, client, peer, peerAdvertise: peer, initialCluster };
+      return [program, ...etcdArguments(member, plan.flags.includes('--cert-file')), ...plan.flags];
     },
     async status(endpoint) {
       const status = await post(endpoint, '/v3/maintenance/status', {});

@@ -110,7 +110,7 @@ async function measureKeys(keys: number): Promise<Column> {
   await client.close();
   column['CPU without requests'] = await idleShare(member);
   column['memory after the puts'] = mebibytes(peakBytes(member));
-  column['disk after the puts'] = mebibytes(diskBytes(member.plan.directory));
+  column['disk after the puts'] = mebibytes(diskBytes(member.plan.dataDir));
   await member.server.stop();
   member.server.start();
   await answering(system, member);
@@ -141,7 +141,7 @@ async function measureClients(count: number): Promise<Column> {
 
 async function remove({ server, plan }: OneMember): Promise<void> {
   await server.stop();
-  removeDirectory(dirname(plan.directory));
+  removeDirectory(dirname(plan.dataDir));
 }
 
 async function printTable(

@@ -58,11 +58,11 @@ function gatewayTo(upstream: Cluster, directory: string, nodeArguments: string[]
   const urls = upstream.endpoints.map(({ host, port }) => `${scheme}://${host}:${port}`);
   return {
     name: 'gateway',
-    command: ({ clientPort, tls }) => [
+    command: ({ clientAddress, flags }) => [
       ...lockstepProgram(nodeArguments),
-      ...['serve', '--listen', `127.0.0.1:${clientPort}`, '--upstream', urls.join(',')],
+      ...['serve', '--listen', clientAddress, '--upstream', urls.join(',')],
       ...(ca === undefined ? [] : ['--upstream-trusted-ca-file', caFile]),
-      ...(tls === undefined ? [] : ['--cert-file', tls.certFile, '--key-file', tls.keyFile]),
+      ...flags,
     ],
     async status(endpoint) {
       const { hasLeader } = await member.status(endpoint);

@@ -1,4 +1,5 @@
 import { builtCommand } from '../support/built-command.ts';
+import { serveArguments } from '../support/real-cluster.ts';
 import { at, post, type System } from './clusters.ts';
 
 /** Returns the start of a command line that runs `lockstep`. */
@@ -17,17 +18,7 @@ export function lockstepProgram(
 export function lockstep(nodeArguments: readonly string[], program?: string): System {
   return {
     name: 'lockstep',
-    command({ name, directory, clientPort, peerPort, tls }, all) {
-      const cluster = all.map((each) => `${each.name}=127.0.0.1:${each.peerPort}`).join(',');
-      return [
-        ...lockstepProgram(nodeArguments, program),
-        'serve',
-        ...['--name', name, '--data-dir', directory],
-        ...['--listen', `127.0.0.1:${clientPort}`, '--peer-listen', `127.0.0.1:${peerPort}`],
-        ...['--initial-cluster', cluster],
-        ...(tls === undefined ? [] : ['--cert-file', tls.certFile, '--key-file', tls.keyFile]),
-      ];
-    },
+    command: (plan) => [...lockstepProgram(nodeArguments, program), ...serveArguments(plan)],
     async status(endpoint) {
       const answer = await post(endpoint, '/v1/maintenance.status', {});
       // The HTTP API may return the result alone or in a JSON-RPC envelope.

@@ -1,11 +1,10 @@
 /** One member with many keys. */
-import { mkdirSync } from 'node:fs';
+import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../support/ports.ts';
+import { type MemberPlan, planMembers } from '../support/real-cluster.ts';
 import type { Server } from '../support/server.ts';
-import { type MemberPlan, fill as putAll, type System, serverOf } from './clusters.ts';
+import { endpointOf, fill as putAll, type System, serverOf } from './clusters.ts';
 import type { Endpoint } from './model.ts';
 import { scratchDirectory } from './processes.ts';
 
@@ -19,12 +18,9 @@ export interface OneMember {
 }
 
 export async function startOne(system: System): Promise<OneMember> {
-  const directory = join(scratchDirectory(tmpdir()), 'a');
-  mkdirSync(directory);
-  const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const plan = { name: 'a', directory, clientPort, peerPort };
-  const endpoint = { host: '127.0.0.1', port: clientPort };
-  const member = { endpoint, plan, server: serverOf(system, plan, [plan]) };
+  const [plan] = await planMembers(1, [], scratchDirectory(tmpdir()));
+  assert.ok(plan !== undefined);
+  const member = { endpoint: endpointOf(plan), plan, server: serverOf(system, plan) };
   member.server.start();
   await answering(system, member);
   return member;

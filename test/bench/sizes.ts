@@ -50,7 +50,7 @@ const columns = [
 const textColumns = 2;
 
 function withFlags(system: System, ...flags: string[]): System {
-  return { ...system, command: (member, all) => [...system.command(member, all), ...flags] };
+  return { ...system, command: (member) => [...system.command(member), ...flags] };
 }
 
 const allSystems = [
@@ -109,7 +109,7 @@ async function measure(system: System, keys: number): Promise<string[]> {
   const restarted = await residentBytes(member);
   const puts = await putRate(system, member, keys);
   await member.server.stop();
-  removeDirectory(dirname(member.plan.directory));
+  removeDirectory(dirname(member.plan.dataDir));
   const whole = (value: number): string => Math.round(value).toLocaleString('en-US');
   return [
     whole(keys),

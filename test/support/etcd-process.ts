@@ -48,20 +48,28 @@ export async function planEtcd(
   return plans.map((plan) => new EtcdProcess({ ...plan, initialCluster }));
 }
 
+/** Returns the arguments for an etcd with its default settings. */
+export function etcdArguments(plan: EtcdPlan, hasTls: boolean): string[] {
+  const { name, directory, client, peer, peerAdvertise, initialCluster } = plan;
+  const clientUrl = `${hasTls ? 'https' : 'http'}://${client}`;
+  return [
+    ...['--name', name, '--data-dir', directory, '--initial-cluster', initialCluster],
+    ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
+    ...['--listen-peer-urls', `http://${peer}`],
+    ...['--initial-advertise-peer-urls', `http://${peerAdvertise}`],
+    ...['--logger', 'zap', '--log-level', 'error'],
+  ];
+}
+
 export class EtcdProcess extends Server {
   readonly #plan: EtcdPlan;
 
   constructor(plan: EtcdPlan) {
-    const { name, directory, client, peer, initialCluster, health, flags = [] } = plan;
-    const clientUrl = `${health === undefined ? 'http' : 'https'}://${client}`;
+    const { name, client, health, flags = [] } = plan;
     const args = [
-      ...['--name', name, '--data-dir', directory, '--initial-cluster', initialCluster],
-      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
-      ...['--listen-peer-urls', `http://${peer}`],
-      ...['--initial-advertise-peer-urls', `http://${plan.peerAdvertise}`],
+      ...etcdArguments(plan, health !== undefined),
       // The shortest interval that etcd accepts, because tests wait for these notifications.
       ...['--experimental-watch-progress-notify-interval', '100ms'],
-      ...['--logger', 'zap', '--log-level', 'error'],
       ...(health === undefined ? [] : ['--listen-metrics-urls', `http://${health}`]),
       ...flags,
     ];

@@ -28,8 +28,8 @@ export interface MemberPlan {
 export async function planMembers(
   count: number,
   flags: readonly string[] = smallFiles,
+  root: string = temporaryDirectory(),
 ): Promise<MemberPlan[]> {
-  const root = temporaryDirectory();
   const first = await freePortRun(2 * count);
   const addresses = Array.from({ length: 2 * count }, (_, at) => `127.0.0.1:${first + at}`);
   const names = Array.from({ length: count }, (_, at) => String.fromCharCode(97 + at));
