@@ -2,50 +2,25 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { addGrub, bootByGrub, emptyBlock, kernels } from '../../../test/support/fake-grub.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { grubKernel } from '../host/grub.ts';
 import { LinuxHost } from '../host/linux-host.ts';
 import { commandSource, debianSource } from '../host/sources.ts';
 import { trialsEndedText } from './failed-kernel.ts';
 import { changeEnvironment } from './grub-environment.ts';
 import { switchTrialsOff, switchTrialsOn, whyNoTrials } from './grub-settings.ts';
 
-const [old, next] = ['6.1.0-58-amd64', '6.1.0-59-amd64'];
-const emptyBlock = '# GRUB Environment Block\nrecordfail=1\n'.padEnd(1024, '#');
+const { old, next } = kernels;
 const facts = { id: 'a', group: 'web', grant: '1', reason: '' };
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** A host on the old kernel, with the new one installed. */
 function debian(t: TestContext) {
   const root = new FakeRoot(t);
-  const entry = (id: string, kernel: string) =>
-    `menuentry 'Debian' $menuentry_id_option '${id}' {\n linux /boot/vmlinuz-${kernel}\n}\n`;
-  const named = [next, old].map((kernel) => entry(`gnulinux-${kernel}-advanced-U`, kernel));
-  const menu = `${entry('gnulinux-simple-U', next)}submenu 'More' $menuentry_id_option 'gnulinux-advanced-U' {\n${named.join('')}}\n`;
-  root.write('menu', menu);
-  root.write('boot/grub/grub.cfg', `set default="0"\n${menu}`);
-  root.write('boot/grub/grubenv', emptyBlock);
-  for (const kernel of [old, next]) root.write(`boot/vmlinuz-${kernel}`);
-  root.write('proc/cmdline', 'BOOT_IMAGE=/boot/vmlinuz');
-  root.write('proc/sys/kernel/osrelease', old);
-  root.program('grub-probe', 'case $1 in *=fs) echo ext2 ;; esac');
-  root.program('grub-script-check', '');
-  root.program('sync', '');
-  root.program(
-    'grub-mkconfig',
-    `cd ${root.path}; for file in etc/default/grub.d/*.cfg; do [ ! -e $file ] || . $file; done
-    default=\${GRUB_DEFAULT:-0}; [ $default != saved ] || default='$saved_entry'
-    echo "set default=\\"$default\\""; cat menu`,
-  );
+  addGrub(root);
   const system = { root: root.path, env: root.env, signal: t.signal };
   const host = new LinuxHost({ ...system, trialBoot: true, sources: [], rebootCommand: 'true' });
-  /** Does what GRUB does, and returns the kernel that it starts. */
-  const boot = async () => {
-    const kernel = (await grubKernel(root.path)) ?? '';
-    await changeEnvironment(`${root.path}/boot/grub/grubenv`, { next_entry: undefined });
-    root.write('proc/sys/kernel/osrelease', kernel);
-    return kernel;
-  };
+  const boot = () => bootByGrub(root);
   return { root, system, host, boot };
 }
 
