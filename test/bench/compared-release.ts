@@ -1,8 +1,8 @@
-import { type Release, releases } from '../released/releases.ts';
+import { latestRelease, type Release, releases } from '../released/releases.ts';
 
-const { BENCH_RELEASE: given = '085b682' } = process.env;
+const { BENCH_RELEASE: given = latestRelease } = process.env;
 const found = releases.find((release) => release === given);
 if (found === undefined) throw new Error(`BENCH_RELEASE must be one of ${releases.join(', ')}`);
 
-/** What `--released` measures: by default 1.1. */
+/** What `--released` measures: by default the latest release. */
 export const comparedRelease: Release = found;

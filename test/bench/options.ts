@@ -28,8 +28,8 @@ export const usage = `npm run bench -- [options]
                            etcd, lockstep
                            gateway        a Lockstep gateway to an etcd cluster; not for locks
   --etcd PATH            the etcd program to measure (default: etcd)
-  --released             also measure Lockstep 1.1, with its own client for locks; with
-                         BENCH_RELEASE=a5d7deb in the environment, Lockstep 1.0
+  --released             also measure the latest release, with its own client for locks; with
+                         BENCH_RELEASE=085b682 in the environment, Lockstep 1.1
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)

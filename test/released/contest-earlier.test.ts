@@ -8,8 +8,14 @@ import { contendForJobs } from '../../recipes/election/test/support/job-contest.
 import { startCluster } from '../support/contenders.ts';
 import { clientOf, present } from '../support/versions.ts';
 import { testLocksAndElections } from './contests/every-release.ts';
-import { testIgnoredRequest, testJobSchedules, testRequestedRuns } from './contests/jobs.ts';
-import { earlierReleases, releases } from './releases.ts';
+import {
+  testIgnoredRequest,
+  testJobSchedules,
+  testPausesAndRetries,
+  testRequestedRuns,
+} from './contests/jobs.ts';
+import { eitherWay } from './contests/pairs.ts';
+import { earlierReleases, releases, releasesSince } from './releases.ts';
 import { withVersions } from './with-versions.ts';
 
 const minuteMs = 60_000;
@@ -84,8 +90,16 @@ await withVersions(['a5d7deb'], ([old]) => {
 });
 
 await withVersions(['085b682'], ([released]) => {
-  test('jobs keep their promises when replicas of 1.1 and this version compete', async (t) => {
-    const { runs } = await contendForJobs(t, 2, { versions: [present, released] });
-    assert.ok(runs > 20, `${runs} runs`);
-  });
+  testJobSchedules(released);
+  testRequestedRuns(released);
+  for (const [first, second] of eitherWay(released)) testPausesAndRetries(first, second);
+});
+
+await withVersions(releasesSince('085b682'), (versions) => {
+  for (const released of versions) {
+    test(`jobs keep their promises when replicas of ${released.name} and this version compete`, async (t) => {
+      const { runs } = await contendForJobs(t, 2, { versions: [present, released] });
+      assert.ok(runs > 20, `${runs} runs`);
+    });
+  }
 });

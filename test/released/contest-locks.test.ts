@@ -8,7 +8,7 @@ import {
 } from '../../recipes/locks/test/support/lock-contests.ts';
 import { contendInService } from '../../recipes/locks/test/support/lock-service.ts';
 import { present } from '../support/versions.ts';
-import { releases } from './releases.ts';
+import { releases, releasesSince } from './releases.ts';
 import { withVersions } from './with-versions.ts';
 
 await withVersions(releases, (released) => {
@@ -25,8 +25,16 @@ await withVersions(releases, (released) => {
   });
 
   test('a semaphore keeps its limit when processes of all versions compete and resize it', async (t) => {
-    const { shared, entries } = await contendForPermits(t, 3, { ...size, contenders: 4 });
-    assert.ok(shared > 5, `${shared} of ${entries} shared`);
+    // Four processes cannot run all versions at once.
+    for (const some of [released.slice(0, 3), released.slice(-3)]) {
+      const versions = [present, ...some];
+      const { shared, entries } = await contendForPermits(t, 3, {
+        ...size,
+        contenders: 4,
+        versions,
+      });
+      assert.ok(shared > 5, `${shared} of ${entries} shared`);
+    }
   });
 
   test('each of several locks has one holder when processes of all versions acquire them together', async (t) => {
@@ -49,9 +57,11 @@ await withVersions(['a5d7deb'], (versions) => {
   });
 });
 
-await withVersions(['085b682'], ([released]) => {
-  test('a service keeps the promises of its locks when replicas of 1.1 and this version compete', async (t) => {
-    const { finished } = await contendInService(t, 8, { versions: [present, released] });
-    assert.ok(finished > 20, `${finished} requests`);
-  });
+await withVersions(releasesSince('085b682'), (versions) => {
+  for (const released of versions) {
+    test(`a service keeps the promises of its locks when replicas of ${released.name} and this version compete`, async (t) => {
+      const { finished } = await contendInService(t, 8, { versions: [present, released] });
+      assert.ok(finished > 20, `${finished} requests`);
+    });
+  }
 });

@@ -17,7 +17,7 @@ import { waitingFleet } from '../../recipes/reboot-coordinator/test/support/wait
 import { Random } from '../../server/src/core/base/random.ts';
 import { clientOf, present, type Version, versionAt } from '../support/versions.ts';
 import { eitherWay } from './contests/pairs.ts';
-import { releases } from './releases.ts';
+import { releases, releasesSince } from './releases.ts';
 import { withVersions } from './with-versions.ts';
 
 const options = { group: 'web', pollMs: 1_000, ttl: 60 };
@@ -237,8 +237,8 @@ await withVersions(['a5d7deb'], ([old]) => {
   });
 });
 
-await withVersions(['085b682'], ([released]) => {
-  for (const [first, second] of eitherWay(released)) {
+await withVersions(releasesSince('085b682'), (versions) => {
+  for (const [first, second] of versions.flatMap(eitherWay)) {
     test(`an agent of the ${first.name} version undrains when a coordinator of the ${second.name} version refuses after the drain`, async (t) => {
       const { fleet, machines, drained } = await startDatabases(t, {}, { versions: [first] });
       fleet.killCoordinator(0);
@@ -254,8 +254,10 @@ await withVersions(['085b682'], ([released]) => {
     });
   }
 
-  test('a fleet under faults keeps its rules with agents and coordinators of 1.1 and this version', async () => {
-    const { grants } = await storm(4, new Random(4), [present, released]);
-    assert.ok(grants > 0);
-  });
+  for (const released of versions) {
+    test(`a fleet under faults keeps its rules with agents and coordinators of ${released.name} and this version`, async () => {
+      const { grants } = await storm(4, new Random(4), [present, released]);
+      assert.ok(grants > 0);
+    });
+  }
 });

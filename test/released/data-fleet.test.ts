@@ -13,20 +13,14 @@ import {
   FleetLock,
   type Host,
   HostRefusedError,
-  type HostState,
   Operator,
 } from '@lockstep/reboot-coordinator';
 import { patchReport } from '@lockstep/reboot-coordinator/description';
 import { Notifier, notifiedKinds } from '@lockstep/reboot-coordinator/node';
+import { done, inState, rebooted } from './data/stored-fleet.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
 import { rolloutHosts, webhook } from './data/stored-values.ts';
 import { releases, releasesSince } from './releases.ts';
-
-async function inState(operator: Operator, id: string, state: HostState): Promise<void> {
-  for await (const { hosts } of operator.observe({ signal: new AbortController().signal })) {
-    if (hosts.some((host) => host.id === id && host.state === state)) return;
-  }
-}
 
 /** Starts a local server that gets all HTTPS requests of this process, because the stored data fixes the webhook's URL. */
 async function startReceiver(t: TestContext): Promise<Server> {
@@ -44,19 +38,6 @@ async function startReceiver(t: TestContext): Promise<Server> {
   });
   return server;
 }
-
-const done = { isDone: true } as const;
-
-/** A host after the reboot for which the stored slot was granted. */
-const rebooted: Host = {
-  bootId: async () => 'boot-2',
-  version: async () => 'v2',
-  needsReboot: async () => ({ needed: 'no' }),
-  drain: async () => done,
-  undrain: async () => done,
-  check: async () => ({ isGreen: true }),
-  reboot: async () => done,
-};
 
 /** All conditions of the stored policies are met. */
 const checkConditions = async (): Promise<undefined> => {};

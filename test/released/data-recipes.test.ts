@@ -3,11 +3,18 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { describe, test } from 'node:test';
 import { Counter, Session } from '@lockstep/client';
-import { Election, inspectJob, MissedRunError, PeriodicJob } from '@lockstep/election';
+import {
+  Election,
+  inspectJob,
+  type JobResult,
+  listJobs,
+  MissedRunError,
+  PeriodicJob,
+} from '@lockstep/election';
 import { LimitMismatchError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, DoubleBarrier, Group } from '@lockstep/rendezvous';
 import { endLeases, openMember } from './data/stored-member.ts';
-import { retriedJob } from './data/stored-values.ts';
+import { resizedLimits, retriedJob } from './data/stored-values.ts';
 import { releases, releasesSince } from './releases.ts';
 
 /** Without a timeout, a test would wait forever for a missing record. */
@@ -159,6 +166,73 @@ for (const release of releasesSince('085b682')) {
           .catch(onError);
       });
       assert.deepEqual(retry, [1, 3, lastRun?.scheduledAt]);
+    });
+  });
+}
+
+/** Returns `3 failed: no report`, or `paused` for times without a run. */
+function lineOf(result: JobResult): string {
+  if (!('number' in result)) return result.state;
+  const line = `${result.number} ${result.state}`;
+  return result.state === 'failed' ? `${line}: ${result.error}` : line;
+}
+
+for (const release of releasesSince('7b56f3a')) {
+  describe(`histories of ${release}`, () => {
+    test('the next leader of a job continues its stored history', limit, async (t) => {
+      const { client, signal } = await openMember(t, release);
+      await endLeases(client);
+      const job = new PeriodicJob(client, 'jobs/history', { everyMs: 200, task: () => {} });
+      // The leader reports the interrupted run.
+      await new Promise((onError, reject) => job.run({ signal, onError }).catch(reject));
+      await job.stop();
+      const { history = [] } = await inspectJob(client, 'jobs/history');
+      const stored = history.toReversed().slice(0, 3);
+      assert.deepEqual(stored.map(lineOf), ['1 succeeded', '2 failed: no report', '3 interrupted']);
+      const failed = stored.find((result) => result.state === 'failed');
+      assert.deepEqual([failed?.host, failed?.cause], ['host-1', 'the disk is full']);
+    });
+
+    test('a history has the time that a pause has left out', async (t) => {
+      const { client } = await openMember(t, release);
+      const { history: [last] = [] } = await inspectJob(client, 'jobs/minutely');
+      assert.equal(last?.state, 'paused');
+      assert.deepEqual(
+        [last.reason, last.count, last.scheduledAt.getTime() % 60_000],
+        ['paused', 1, 0],
+      );
+    });
+
+    test('the next leader retries the run that was in progress', limit, async (t) => {
+      const { client, signal } = await openMember(t, release);
+      await endLeases(client);
+      const retry = await new Promise((resolve, onError) => {
+        new PeriodicJob(client, 'jobs/interrupted', {
+          ...retriedJob,
+          retryDelayMs: 1,
+          task: (_, { number, attempt }) => resolve([number, attempt]),
+        })
+          .run({ signal, onError })
+          .catch(onError);
+      });
+      assert.deepEqual(retry, [1, 2]);
+    });
+
+    test('a command under "lock --once-within" is a job with its results', async (t) => {
+      const { client } = await openMember(t, release);
+      const job = (await listJobs(client)).find(({ name }) => name === 'jobs/command');
+      assert.equal(job?.schedule?.kind, 'command');
+      const runs = job.history?.filter((result) => 'number' in result).map(lineOf);
+      assert.match(runs?.join('; ') ?? '', /^2 failed: .*\b3; 1 succeeded$/);
+    });
+
+    test('a program may declare each limit that a semaphore has had', async (t) => {
+      const { client } = await openMember(t, release);
+      const tryWith = (limit: number) =>
+        new Semaphore(client, 'locks/resized', { limit }).tryAcquire();
+      for (const limit of resizedLimits)
+        assert.equal(await (await tryWith(limit))?.release(), true);
+      await assert.rejects(tryWith(4), LimitMismatchError);
     });
   });
 }

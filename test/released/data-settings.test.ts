@@ -14,7 +14,7 @@ import {
   temporaryDirectory,
   tokenOfRoot,
 } from './data/stored-member.ts';
-import { documents, erased, users } from './data/stored-values.ts';
+import { documents, erased, nestedDocument, users } from './data/stored-values.ts';
 import { releasesSince } from './releases.ts';
 
 for (const release of releasesSince('a5d7deb')) {
@@ -119,6 +119,33 @@ for (const release of releasesSince('085b682')) {
         starting.then((member) => member.stop()),
         /is at version 6/,
       );
+    });
+  });
+}
+
+for (const release of releasesSince('7b56f3a')) {
+  describe(`settings of ${release}`, () => {
+    test('a document that was imported inside another keeps its types and order, and so does a copy', async (t) => {
+      await using member = await startStored(storedDirectory(t, release, 'settings'));
+      const token = await tokenOfRoot(member.clientAddress);
+      for (const prefix of ['nested/', 'copied/']) {
+        const file = join(temporaryDirectory(t), 'copy.json');
+        const args = ['files', prefix, file, '--format', 'json', '--once', '--token', token];
+        const { exitCode, stderr } = await command(member.clientAddress, ...args);
+        assert.equal(exitCode, 0, stderr);
+        assert.equal(
+          JSON.stringify(JSON.parse(readFileSync(file, 'utf8'))),
+          JSON.stringify(nestedDocument.content),
+        );
+      }
+    });
+
+    test('a schema that came with an import sees a name with a slash as one property', async (t) => {
+      await using member = await startStored(storedDirectory(t, release, 'settings'));
+      const auth = { name: 'root', password: users.root };
+      await using client = new Client({ endpoints: member.clientAddress, auth });
+      await assert.rejects(client.put('nested/mail/port', 'many'), { code: 'schema_violation' });
+      await client.put('nested/mail/port', '587');
     });
   });
 }

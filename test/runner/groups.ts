@@ -121,6 +121,7 @@ export const groups: readonly Group[] = [
       'data',
       'data-fleet',
       'data-settings',
+      'data-updates',
     ],
   },
   {

@@ -13,7 +13,7 @@ import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm
 import { months } from '../../recipes/reboot-coordinator/test/support/months/months.ts';
 import { updates } from '../../recipes/reboot-coordinator/test/support/updates/updates.ts';
 import { Random } from '../../server/src/core/base/random.ts';
-import { latestRelease } from '../released/releases.ts';
+import { latestRelease, type Release, releasesSince } from '../released/releases.ts';
 import { versionOf } from '../released/version.ts';
 import type { Ends } from '../support/contest.ts';
 import { present, type Version } from '../support/versions.ts';
@@ -54,7 +54,8 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
       });
       return { terms, 'leadership transfers': transfers };
     }),
-  jobs: async (seed) => jobDays(seed, seed % 4 === 0 ? await versionOf(latestRelease) : present),
+  jobs: async (seed) =>
+    jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),
   disks: setBackDisk,
   slips: makeSlips,
   gateway: (seed) => stormGateways(seed),
@@ -83,9 +84,15 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   },
 };
 
-/** A quarter of the seeds also have processes of the latest release, and another quarter those of 1.0. */
+/** Returns the releases since 1.1 in turn. */
+function recentRelease(turn: number): Release {
+  const recent = releasesSince('085b682');
+  return recent[Math.floor(turn) % recent.length] ?? latestRelease;
+}
+
+/** A quarter of the seeds also have processes of a release since 1.1, and another quarter those of 1.0. */
 async function versionsOf(seed: number): Promise<readonly Version[]> {
-  const release = ([undefined, latestRelease, undefined, 'a5d7deb'] as const)[
+  const release = ([undefined, recentRelease(seed / 16), undefined, 'a5d7deb'] as const)[
     Math.floor(seed / 4) % 4
   ];
   return release === undefined ? [present] : [present, await versionOf(release)];

@@ -28,6 +28,8 @@ const changing = [
   /: header\.memberId$/,
   // A gateway writes the receipt of a granted lease after the lease, with its own revision.
   /^lease\.grant .*: header\.revision$/,
+  // They depend on the time, which a test cannot set for an etcd.
+  /^jobs.*: problems/,
   /^member list: health\.appliedIndex$/,
 ];
 

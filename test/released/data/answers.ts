@@ -29,6 +29,7 @@ const changing = [
   /^reboot status: at$/,
   // Sentences for people.
   /^reboot status: .*\.message$/,
+  /^jobs.*: problems\.(summary|detail)$/,
   /^member list: (client|peer)Address$/,
 ];
 

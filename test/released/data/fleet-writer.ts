@@ -9,7 +9,7 @@ type Host = AgentOptions['host'];
 type Operator = InstanceType<typeof Operator>;
 type HostStatus = Awaited<ReturnType<Operator['status']>>['hosts'][number];
 
-const done = { isDone: true } as const;
+export const done = { isDone: true } as const;
 export const never = (): Promise<never> => new Promise(() => {});
 export const red = {
   check: async () => ({ isGreen: false, why: 'port 443 is closed' }) as const,
@@ -22,7 +22,7 @@ interface StartedAgent extends OwnProcess {
   stop(): Promise<void>;
 }
 
-export function host(habits: Partial<Host> = {}): Host {
+function host(habits: Partial<Host> = {}): Host {
   return {
     bootId: async () => 'boot-1',
     version: async () => 'v1',
@@ -87,13 +87,16 @@ export class FleetWriter {
     state: string,
     habits: Partial<Host> = {},
     options: Partial<AgentOptions> = {},
-  ): Promise<void> {
-    const before = await this.agent(id, 'rebooting');
+    habitsBefore: Partial<Host> = {},
+  ): Promise<StartedAgent> {
+    const before = await this.agent(id, 'rebooting', habitsBefore, {
+      group: options.group ?? 'web',
+    });
     await this.until(id, 'is down', ({ isAlive }) => !isAlive);
     before.crash();
     const afterBoot = { bootId: async () => 'boot-2', version: async () => 'v2', ...habits };
     const settled = { ...noNeed, ...afterBoot };
-    await this.agent(id, state, settled, options);
+    return this.agent(id, state, settled, options);
   }
 
   async inState(id: string, state: string): Promise<void> {
@@ -101,9 +104,11 @@ export class FleetWriter {
   }
 
   async until(id: string, what: string, isSo: (status: HostStatus) => boolean): Promise<void> {
-    await until(`${id} ${what}`, async () => {
-      const { hosts } = await this.operator.status();
-      return hosts.some((one) => one.id === id && isSo(one));
-    });
+    let status: HostStatus | undefined;
+    const isReached = async (): Promise<boolean> => {
+      status = (await this.operator.status()).hosts.find((one) => one.id === id);
+      return status !== undefined && isSo(status);
+    };
+    await until(`${id} ${what}`, isReached, { describe: () => JSON.stringify(status) });
   }
 }

@@ -27,12 +27,20 @@ export const memberQuestions: readonly (readonly string[])[] = [
   ['inspect', 'election', 'elections/reports'],
   ['inspect', 'election', 'jobs/cleanup'],
   ['jobs'],
+  ['jobs', 'jobs/history'],
+  ['jobs', 'jobs/command'],
   ['history', 'config/', '--prefix'],
   ['reboot', 'status'],
   ['reboot', 'groups', 'get'],
   ['reboot', 'fleet', 'get'],
   ['reboot', 'history'],
   ['reboot', 'history', '--host', 'failed'],
+];
+
+export const updateQuestions: readonly (readonly string[])[] = [
+  ['reboot', 'status'],
+  ['reboot', 'groups', 'get'],
+  ['reboot', 'history'],
 ];
 
 export const userQuestions: readonly (readonly string[])[] = [

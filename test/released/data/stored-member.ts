@@ -37,11 +37,16 @@ export function storedDirectory(t: TestLike, release: Release, name: string): st
 }
 
 /**
- * Sets the clock to the time at which the answers for `member` were stored, or later: the state of hosts depends on the
- * time. Must be called before the member starts.
+ * Sets the clock to the time at which the answers for a directory were stored, or later: the state of hosts depends on
+ * the time. Must be called before the member starts.
  */
-export function returnToStoredTime(t: TestContext, release: Release, laterMs = 0): void {
-  const { answers } = expectedOf(release, 'member');
+export function returnToStoredTime(
+  t: TestContext,
+  release: Release,
+  laterMs = 0,
+  name = 'member',
+): void {
+  const { answers } = expectedOf(release, name);
   const status = answers.find(({ args }) => args.join(' ') === 'reboot status');
   if (status === undefined) throw new Error('the stored answers have no status of the fleet');
   const [{ at }] = status.documents as [{ readonly at: number }];
@@ -123,20 +128,25 @@ export function command(address: string, ...args: readonly string[]) {
  * Starts the stored member and a client, at the time at which the data was stored or later. The returned signal aborts
  * when the test ends.
  */
-export async function openMember(t: TestContext, release: Release, laterMs?: number) {
-  returnToStoredTime(t, release, laterMs);
+export async function openMember(
+  t: TestContext,
+  release: Release,
+  laterMs?: number,
+  name = 'member',
+) {
+  returnToStoredTime(t, release, laterMs, name);
   const over = new AbortController();
   let stop = async (): Promise<void> => {};
   // `t.after` hooks run in order, and the member must stop before its directory is removed.
   t.after(() => stop());
-  const member = await startStored(storedDirectory(t, release, 'member'));
+  const member = await startStored(storedDirectory(t, release, name));
   const client = new Client({ endpoints: member.clientAddress });
   stop = async () => {
     over.abort();
     await client.close();
     await member.stop();
   };
-  return { client, signal: over.signal };
+  return { member, client, signal: over.signal };
 }
 
 /** Revokes all leases except one, as if they had expired. */

@@ -70,5 +70,30 @@ export const retriedJob = {
   retryDelayMs: 20 * 24 * 3_600_000,
 } as const;
 
+/** Since 1.2: a file that was imported to `nested/db/`, inside another one in `nested/`. `copied/` is a copy of both. */
+export const nestedDocument = {
+  outer: '{"zone": "7", "db": {"user": "app", "pin": 1}, "mail/port": 25}',
+  inner: 'pin: "1234"\npool: 4\n',
+  content: { zone: '7', db: { user: 'app', pin: '1234', pool: 4 }, 'mail/port': 25 },
+} as const;
+
+/** Since 1.2: what the token of `lockstep reboot init` says. */
+export const joinToken = {
+  endpoints: ['store-1.example:2379', 'store-2.example:2379'],
+  group: 'web',
+  ca: '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n',
+  login: { name: 'reboot-agent', password: 'agent of the stored data' },
+} as const;
+
+/** Since 1.2: the slot with which the stored host has installed updates, and then rebooted. */
+export const storedSlot = { id: 'web-1', group: 'web', grant: '17', reason: 'updates' } as const;
+export const storedPackages = ['libssl3=3.0.20', 'nginx=1.22.2'] as const;
+
+/** Since 1.2: the limits that a semaphore has had, the current one last. */
+export const resizedLimits = [2, 3, 5, 7] as const;
+
+/** Since 1.2: the kinds of history rows that only the fleet in `updates.br` has. */
+export const kindsOfUpdates: readonly string[] = ['installing', 'long wait'];
+
 /** The URL of a webhook whose messages are still pending. */
 export const webhook = 'https://hooks.example/reboots';

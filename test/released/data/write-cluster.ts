@@ -1,4 +1,7 @@
-import { planMembers, RealCluster } from '../../support/real-cluster.ts';
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { lockstep, temporaryDirectory } from '../../support/processes.ts';
+import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { longTtl } from './own-process.ts';
 import { lastKey, peerAddresses } from './stored-values.ts';
@@ -47,4 +50,36 @@ export async function writeCluster(flags: readonly string[]): Promise<RealCluste
   await new Maintenance(client).arm(first?.memberId ?? '', 'nospace');
   await left.caughtUp();
   return left;
+}
+
+/** Restores one member while the other two still work. Returns the data directory of that member, which has given way. */
+export async function giveWay(flags: readonly string[]): Promise<string> {
+  const cluster = new RealCluster(await planMembers(3, flags));
+  await cluster.start(command);
+  const { name, address, plan } = cluster.member(0);
+  const [file, dataDir] = [join(temporaryDirectory(), 'a.snap'), temporaryDirectory()];
+  const initialCluster = `${name}=${plan.peerAddress}`;
+  const restore = ['--name', name, '--data-dir', dataDir, '--initial-cluster', initialCluster];
+  for (const args of [
+    ['put', lastKey, '', '--endpoints', address],
+    ['snapshot', 'save', file, '--endpoints', address],
+    ['snapshot', 'restore', file, ...restore],
+  ]) {
+    const { code, stderr } = await lockstep(args, { command });
+    assert.equal(code, 0, stderr);
+  }
+  await cluster.member(0).stop();
+  await cluster.leader();
+  const restored = new MemberProcess({
+    ...plan,
+    dataDir,
+    initialCluster,
+    command,
+    flags: [...flags, '--peer-listen', plan.peerAddress],
+  });
+  restored.start();
+  await restored.program.ended();
+  assert.match(restored.describe(), /gave-way\.txt/);
+  await cluster.kill();
+  return dataDir;
 }

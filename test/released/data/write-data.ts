@@ -6,6 +6,7 @@
  * Run it once per release, with etcd installed. It takes ten minutes.
  */
 
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,15 +27,25 @@ import {
   memberQuestions,
   newMemberQuestions,
   settingsQuestions,
+  updateQuestions,
   userQuestions,
   watchQuestion,
 } from './questions.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';
-import { writeCluster } from './write-cluster.ts';
+import { giveWay, writeCluster } from './write-cluster.ts';
 import { writeFleet } from './write-fleet.ts';
+import { writeHost } from './write-host.ts';
 import { makeOnceCalls, writeKeys } from './write-keys.ts';
-import { writeElections, writeJobs, writeLocks, writeRendezvous } from './write-recipes.ts';
+import {
+  writeCommandRuns,
+  writeElections,
+  writeJobHistory,
+  writeJobs,
+  writeLocks,
+  writeRendezvous,
+} from './write-recipes.ts';
 import { compactsSoon, writeSettings } from './write-settings.ts';
+import { eightDaysAgo, writeLongWait, writeUpdates } from './write-updates.ts';
 import { writeEtcdUsers, writeUsers } from './write-users.ts';
 
 const folder = fileURLToPath(new URL(latestRelease, import.meta.url));
@@ -104,6 +115,8 @@ async function writeMember(): Promise<void> {
   await writeLocks(processes);
   await writeElections(processes);
   await writeJobs(processes);
+  await writeJobHistory(processes);
+  await writeCommandRuns(member.address);
   await writeRendezvous(processes);
   await writeFleet(processes);
   const onceCalls = await makeOnceCalls(member.address);
@@ -175,6 +188,32 @@ async function writeSettingsDirectory(): Promise<void> {
   pack(again.plan.dataDir, join(folder, 'settings.br'));
 }
 
+async function writeUpdatesDirectory(): Promise<void> {
+  const [plan] = await planMembers(1, flags);
+  assert.ok(plan !== undefined);
+  const earlier = new MemberProcess({ ...plan, command, variables: eightDaysAgo });
+  await earlier.run();
+  await writeLongWait(new OwnProcesses(earlier.address));
+  await earlier.stop();
+  const member = new MemberProcess({ ...plan, command });
+  await member.run();
+  const processes = new OwnProcesses(member.address);
+  await writeUpdates(processes);
+  processes.crashAll();
+  save('updates', { answers: await askAll(member.address, updateQuestions), onceCalls: [] });
+  await member.stop();
+  pack(plan.dataDir, join(folder, 'updates.br'));
+}
+
+async function writeHostFiles(): Promise<void> {
+  const { address } = await startAlone();
+  pack(await writeHost(address), join(folder, 'host.br'));
+}
+
+async function writeGaveWayDirectory(): Promise<void> {
+  pack(await giveWay(flags), join(folder, 'gave-way.br'));
+}
+
 async function writeClusterDirectories(): Promise<void> {
   // A short interval, so that the log contains entries of hash checks.
   const cluster = await writeCluster([...flags, '--hash-check-ms', '1000']);
@@ -198,6 +237,8 @@ async function writeEtcdDirectory(): Promise<void> {
   await writeLocks(processes);
   await writeElections(processes);
   await writeJobs(processes);
+  await writeJobHistory(processes);
+  await writeCommandRuns(address);
   await writeRendezvous(processes);
   const onceCalls = await makeOnceCalls(address);
   await ask(address, ['put', lastKey, '']);
@@ -216,6 +257,9 @@ const parts = {
   cluster: writeClusterDirectories,
   users: writeUserDirectory,
   settings: writeSettingsDirectory,
+  updates: writeUpdatesDirectory,
+  host: writeHostFiles,
+  'gave-way': writeGaveWayDirectory,
   gateway: writeEtcdDirectory,
   member: writeMember,
 };

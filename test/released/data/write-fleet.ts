@@ -1,8 +1,8 @@
 import { until } from '../../support/processes.ts';
-import { FleetWriter, host, never, noNeed, red } from './fleet-writer.ts';
+import { FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
-import { webhook } from './stored-values.ts';
+import { kindsOfUpdates, webhook } from './stored-values.ts';
 import { beginRollout, writeAlerts } from './write-rollout.ts';
 import { backupIsIdle, writeRules, writeRulesOfOperators } from './write-rules.ts';
 
@@ -43,8 +43,11 @@ export async function writeFleet(processes: OwnProcesses): Promise<void> {
   await fleet.rebooted('failed', 'failed', red, { verifyWithinMs: 1 });
   await fleet.rebooted('rolled-back', 'failed', { version: async () => 'v1' });
   await fleet.rebooted('done', 'done');
-  const again = { needsReboot: host().needsReboot };
-  await fleet.rebooted('quarantined', 'waiting', again);
+  const inVain = {
+    version: async () => 'v1',
+    needsReboot: async () => ({ needed: 'yes', reason: 'libc is installed' }) as const,
+  };
+  await fleet.rebooted('quarantined', 'waiting', inVain, {}, inVain);
   const busy = { drain: async () => ({ isDone: false, why: 'a job runs' }) as const };
   await fleet.agent('gave-back', 'waiting', busy);
   await fleet.until(
@@ -94,7 +97,9 @@ async function checkCompleteness(operator: Operator): Promise<void> {
   const rows = await operator.history({ limit: 1_000 });
   const { hosts } = await operator.status();
   const missing = [
-    ...historyKinds.filter((kind) => !rows.some((row) => row.kind === kind)),
+    ...historyKinds.filter(
+      (kind) => !kindsOfUpdates.includes(kind) && !rows.some((row) => row.kind === kind),
+    ),
     ...hostStates.filter((state) => !hosts.some((host) => host.state === state)),
   ];
   if (missing.length > 0) throw new Error(`the fleet lacks: ${missing.join(', ')}`);

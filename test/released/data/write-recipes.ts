@@ -1,7 +1,7 @@
-import { until } from '../../support/processes.ts';
-import { released } from './latest.ts';
+import { lockstep, until } from '../../support/processes.ts';
+import { releasedCommand as command, released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
-import { retriedJob } from './stored-values.ts';
+import { resizedLimits, retriedJob } from './stored-values.ts';
 
 const { Election, PeriodicJob, pauseJob } = released.election;
 const { Mutex, RwLock, Semaphore } = released.locks;
@@ -47,6 +47,11 @@ export async function writeLocks(processes: OwnProcesses): Promise<void> {
   await permits(second, 1).acquire();
   await permits(third, 1).resize(3);
   await queued((onQueued) => permits(third, 1).acquire({ onQueued }));
+
+  const [declared, ...later] = resizedLimits;
+  const resized = new Semaphore(first.session, 'locks/resized', { limit: declared });
+  await (await resized.acquire()).release();
+  for (const limit of later) await resized.resize(limit);
 }
 
 export async function writeElections(processes: OwnProcesses): Promise<void> {
@@ -121,6 +126,64 @@ export async function writeJobs(processes: OwnProcesses): Promise<void> {
   const paused = start('jobs/paused', period, async () => {});
   await until('a job has run', async () => (await paused.status()).lastRun?.state === 'succeeded');
   await pauseJob(client, 'jobs/paused', { by: 'ann' });
+}
+
+/** Writes histories with a success, a failure with a cause and a paused time, and a run that may be retried. */
+export async function writeJobHistory(processes: OwnProcesses): Promise<void> {
+  const { client } = await processes.start();
+  const options = { identity: 'host-1', ttl: longTtl };
+  const job = new PeriodicJob(client, 'jobs/history', {
+    ...options,
+    everyMs: 200,
+    task: async (_, { number }) => {
+      if (number === 2) throw new Error('no report', { cause: new Error('the disk is full') });
+      if (number === 3) await new Promise(() => {});
+    },
+  });
+  void job.run({ onError: () => {} });
+  await until(
+    'a job has begun its third run',
+    async () => (await job.status()).lastRun?.number === 3,
+  );
+
+  // Only a cron job records the times of a pause.
+  const minutely = new PeriodicJob(client, 'jobs/minutely', {
+    ...options,
+    cron: '* * * * *',
+    timeZone: 'UTC',
+    task: () => {},
+  });
+  void minutely.run({ onError: () => {} });
+  await until('a job has a schedule', async () => (await minutely.status()).nextAt);
+  await minutely.pause();
+  const passedAt = Date.now() - (Date.now() % 60_000) + 61_000;
+  await until('a minute has begun', () => Date.now() > passedAt, { withinMs: 90_000 });
+  await minutely.resume();
+  await until('a job has a paused time', async () =>
+    (await minutely.status()).history?.some(({ state }) => state === 'paused'),
+  );
+  await minutely.stop();
+
+  const task = () => new Promise<void>(() => {});
+  const interrupted = new PeriodicJob(client, 'jobs/interrupted', {
+    ...options,
+    ...retriedJob,
+    task,
+  });
+  void interrupted.run();
+  await until('a job runs', async () => (await interrupted.status()).lastRun?.state === 'running');
+}
+
+/** Writes the results of a command under `lock --once-within`: a success, and then a failure. */
+export async function writeCommandRuns(endpoints: string): Promise<void> {
+  const lock = ['lock', 'jobs/command', '--once-within', '1s', '--endpoints', endpoints];
+  for (const code of [0, 3]) {
+    const args = [...lock, '--', 'sh', '-c', `echo ran; exit ${code}`];
+    await until(
+      'the command has run',
+      async () => (await lockstep(args, { command })).stdout !== '',
+    );
+  }
 }
 
 export async function writeRendezvous(processes: OwnProcesses): Promise<void> {

@@ -42,8 +42,8 @@ export async function writeRules(fleet: FleetWriter): Promise<void> {
   await writeConfirmed(fleet);
   await fleet.agent('last', 'waiting', { isLast: async () => true }, { group: 'gated' });
 
-  // Three hosts have failed with v2.
-  await operator.setFleet({ breakAfter: 3 });
+  // Two hosts have failed with v2.
+  await operator.setFleet({ breakAfter: 2 });
   for (const kind of ['version blocked', 'unknown group', 'quarantined']) {
     await until(`the history has "${kind}"`, async () =>
       (await operator.history({ limit: 1_000 })).some((row) => row.kind === kind),

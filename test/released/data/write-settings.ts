@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { write } from '../../support/installed-package.ts';
 import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
 import { releasedCommand as command, released } from './latest.ts';
-import { documents, erased, typedDocuments, users } from './stored-values.ts';
+import { documents, erased, nestedDocument, typedDocuments, users } from './stored-values.ts';
 
 const { Auth, Client, CompactedError, KeyHistory } = released.client;
 
@@ -24,6 +24,9 @@ const schema = {
     },
   },
 };
+
+/** Since 1.2, a schema sees a name with a slash as one property. */
+const nestedSchema = { properties: { 'mail/port': { type: 'integer' } }, required: ['mail/port'] };
 
 /** One part of the archive is in a snapshot, and the other part only in the log. */
 export async function writeSettings(endpoints: string): Promise<void> {
@@ -47,6 +50,14 @@ export async function writeSettings(endpoints: string): Promise<void> {
     await as('root', 'import', file, prefix, '--yes');
     for (const [name, value] of Object.entries(changes)) await client.put(prefix + name, value);
   }
+  write(directory, {
+    'outer.json': nestedDocument.outer,
+    'inner.yaml': nestedDocument.inner,
+    'nested-schema.json': JSON.stringify(nestedSchema),
+  });
+  await as('root', 'import', 'outer.json', 'nested/', '--schema', 'nested-schema.json', '--yes');
+  await as('root', 'import', 'inner.yaml', 'nested/db/', '--yes');
+  await as('root', 'copy', 'nested/', 'copied/', '--yes');
   const erase = async (key: string): Promise<void> => {
     await client.put(key, erased.value);
     await client.put(key, 'a new password');

@@ -4,9 +4,12 @@ import { join } from 'node:path';
 import { cached } from '../../released/cache.ts';
 import { checkoutRecipe, releasedCheckout } from '../../released/checkout.ts';
 import { root } from '../../released/history.ts';
-import { latestRelease } from '../../released/releases.ts';
+import type { Release } from '../../released/releases.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { quoted, shell } from './shell.ts';
+
+/** The last release whose manual had a script for HAProxy, which must work after an upgrade. */
+const release: Release = '085b682';
 
 export function packageOfWorkingTree(): Promise<string> {
   return buildPackage(root);
@@ -14,12 +17,12 @@ export function packageOfWorkingTree(): Promise<string> {
 
 export async function packageOfRelease(): Promise<string> {
   const folder = await cached({
-    name: `deb-${latestRelease}`,
+    name: `deb-${release}`,
     // The package contains the Node that builds it.
     inputs: [checkoutRecipe, readFileSync(import.meta.filename, 'utf8'), process.version],
     make: async (output) => {
       const copy = temporaryDirectory();
-      await shell(copy, `cp -a ${quoted(await releasedCheckout(latestRelease))}/. .`);
+      await shell(copy, `cp -a ${quoted(await releasedCheckout(release))}/. .`);
       await shell(output, `cp ${quoted(await buildPackage(copy))} lockstep.deb`);
     },
   });

@@ -1,0 +1,92 @@
+/** Tests that this version continues with the files that a released version left on a host. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { areTrialsOn, LinuxHost, StateDirectory } from '@lockstep/reboot-coordinator/node';
+import { decodeToken } from '../../cli/src/reboots/set-up/token.ts';
+import { bootByGrub, kernels } from '../../recipes/reboot-coordinator/test/support/fake-grub.ts';
+import { FakeRoot } from '../../recipes/reboot-coordinator/test/support/fake-root.ts';
+import { unpack } from './data/archive.ts';
+import {
+  command,
+  startStored,
+  storedDirectory,
+  storedFile,
+  temporaryDirectory,
+} from './data/stored-member.ts';
+import { joinToken, storedPackages, storedSlot } from './data/stored-values.ts';
+import { type Release, releasesSince } from './releases.ts';
+
+const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
+
+function storedHost(t: TestContext, release: Release) {
+  const root = new FakeRoot(t);
+  unpack(storedFile(release, 'host.br'), root.path);
+  const stateDirectory = join(root.path, 'state');
+  const host = new LinuxHost({
+    root: root.path,
+    env: root.env,
+    stateDirectory,
+    trialBoot: true,
+    install: 'command:exit 1',
+    rebootCommand: 'true',
+  });
+  return { root, stateDirectory, host };
+}
+
+for (const release of releasesSince('7b56f3a')) {
+  describe(`files of ${release}`, () => {
+    test('an agent knows its secret, its drain and its last reboot', onLinux, async (t) => {
+      const { root, stateDirectory, host } = storedHost(t, release);
+      const { credential } = await StateDirectory.inspect(stateDirectory);
+      assert.equal(credential, root.read('credential'));
+      const { isDrained, lastReboot } = await host.machine();
+      assert.equal(isDrained, true);
+      assert.deepEqual(lastReboot, { grant: storedSlot.grant, bootId: await host.bootId() });
+    });
+
+    test('an installation that has ended does not run again', onLinux, async (t) => {
+      const { installer } = storedHost(t, release).host;
+      const facts = { ...storedSlot, packages: storedPackages };
+      assert.deepEqual(await installer?.install(facts, t.signal), { isDone: true });
+      const ofNextSlot = await installer?.install({ ...facts, grant: '18' }, t.signal);
+      assert.equal(ofNextSlot?.isDone, false, 'the command fails whenever it runs');
+    });
+
+    test('a kernel starts on trial, and the next boot falls back', onLinux, async (t) => {
+      const { root, host } = storedHost(t, release);
+      assert.equal(await areTrialsOn(root.path), true);
+      assert.equal(await bootByGrub(root), kernels.next);
+      assert.equal(await host.trialBoot?.isOnTrial(), true);
+      assert.equal(await bootByGrub(root), kernels.old);
+      assert.equal(await host.trialBoot?.failedKernel(), kernels.next);
+    });
+
+    test('a token for "reboot join" names the store, the group and the user', (t) => {
+      assert.deepEqual(decodeToken(storedHost(t, release).root.read('join-token')), joinToken);
+    });
+
+    test('"files" keeps its files if another store lacks the keys', async (t) => {
+      const { root } = storedHost(t, release);
+      await using member = await startStored(temporaryDirectory(t));
+      const run = (...args: string[]) => command(member.clientAddress, ...args);
+      // The revision alone would show the loss.
+      for (const value of ['1', '2', '3']) await run('put', 'other', value);
+      const { exitCode } = await run('files', 'config/', join(root.path, 'config'), '--once');
+      assert.deepEqual([exitCode, root.read('config/db')], [1, 'db-1']);
+    });
+
+    test('a member that has given way stays down until its note is deleted', async (t) => {
+      const dataDir = storedDirectory(t, release, 'gave-way');
+      await assert.rejects(
+        startStored(dataDir).then((member) => member.stop()),
+        /would begin a second store.*gave-way\.txt/,
+      );
+      rmSync(join(dataDir, 'gave-way.txt'));
+      await using member = await startStored(dataDir);
+      const { stdout } = await command(member.clientAddress, 'get', '', '--prefix', '--count-only');
+      assert.equal(JSON.parse(stdout.toString()).count, 1);
+    });
+  });
+}
