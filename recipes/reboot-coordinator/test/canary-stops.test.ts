@@ -203,3 +203,51 @@ test('a service that ran before must run after, also beside the checks of the gr
   a.habits.goesDown = () => Object.assign(a.habits, { services: ['nginx'] });
   assert.equal((await fleet.inState('a', 'failed')).failure?.reason, 'dead: ssh');
 });
+
+/** Gives a machine an installer, with these packages on offer. */
+function offer(machine: Machine, packages: string[]): { pending: string[] } {
+  const state = { pending: packages };
+  const install = async () => {
+    state.pending = [];
+    return { isDone: true };
+  };
+  const pending = async () => ({ packages: state.pending });
+  Object.assign(machine, { installer: { pending, install, isRunning: async () => false } });
+  return state;
+}
+
+for (const [what, happen] of [
+  ['a crash', (a) => a.crash()],
+  ['a downgrade', (_, state) => state.pending.push('libc=2')],
+  ['the end of a service that no check looks at', (a) => a.habits.services.pop()],
+]) {
+  test(`${what} in the canary time stops the packages, and not the kernel`, async (t) => {
+    const { fleet, a, b } = await start(t, 'web');
+    a.habits.services = ['ssh'];
+    const state = offer(a, ['libc=2']);
+    await fleet.inState('a', 'done');
+    const ofB = offer(b, ['libc=2']);
+    await fleet.pass(minuteMs);
+    happen(a, state);
+    await fleet.pass(2 * canaryForMs);
+    assert.deepEqual([await stopsOf(fleet), ofB.pending], [['libc=2'], ['libc=2']]);
+  });
+}
+
+test('a rollback by hand stops the kernel also in a group that is no canary', async (t) => {
+  const { fleet, a, b } = await start(t, 'early');
+  await passV2(fleet, a, b);
+  await fleet.inState('b', 'done');
+  b.habits.installed = 'v1';
+  b.crash();
+  await fleet.pass(minuteMs);
+  assert.deepEqual(await stopsOf(fleet), ['v2']);
+});
+
+test('a host that does not return from an ordered reboot stops its group, and no kernel', async (t) => {
+  const { fleet, a } = await start(t, 'web');
+  a.habits.returns = false;
+  await fleet.run(fleet.operator.now('a'));
+  await fleet.inState('a', 'overdue');
+  assert.deepEqual(await stopsOf(fleet), ['web']);
+});

@@ -2,15 +2,10 @@ import { type Client, InvalidError, LockstepError, pause } from '@lockstep/clien
 import { invalid, LinkedController } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
+import { failedTrial, rollbackOf } from '../policy/steps/blame.ts';
 import { leftDrained, undrained } from '../policy/steps/health.ts';
 import { refused } from '../policy/steps/refusals.ts';
-import {
-  failedTrial,
-  type HostFacts,
-  left,
-  registered,
-  rollbackOf,
-} from '../policy/steps/registration.ts';
+import { type HostFacts, left, registered } from '../policy/steps/registration.ts';
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
@@ -186,10 +181,8 @@ export class Agent {
         // A crash during a trial ends in the kernel before, which the verification reports.
         const isTrial = this.#settings.host.trialBoot !== undefined && isNewKernel(was);
         if (isTrial) return { ...step, failure: undefined };
-        const isPlanned =
-          was?.phase.kind === 'rebooting' && was.phase.request.target === facts.version;
-        if (!isExpected && !isPlanned) return step;
-        return { ...step, failure: was && rollbackOf(was, facts.version, this.#clock.now()) };
+        const rollback = was && rollbackOf(was, facts.version, this.#clock.now());
+        return { ...step, failure: rollback ?? (isExpected ? undefined : step.failure) };
       });
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;

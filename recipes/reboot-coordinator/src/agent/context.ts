@@ -5,7 +5,7 @@ import { readGroup } from '../policy/records/stored-policies.ts';
 import type { NewBoot } from '../policy/steps/canary-time.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import type { Abilities, HookFacts } from './host.ts';
+import type { Abilities, CheckResult, HookFacts } from './host.ts';
 import type { Identity } from './identity.ts';
 import type { AgentSettings } from './options.ts';
 import type { OwnRecord } from './own-record.ts';
@@ -33,6 +33,16 @@ export type StoreAccess = Pick<AgentContext, 'store' | 'until'>;
 /** Returns the checks of a group for one of its hosts. */
 export function checksOf(policy: GroupPolicy | undefined, id: string): string[] {
   return (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
+}
+
+/** Runs the checks of the host and its group, and tests that these services run. */
+export async function checkAll(
+  ofGroup: readonly string[],
+  services: readonly string[] | undefined,
+  { settings: { host }, until }: AgentContext,
+): Promise<CheckResult> {
+  const found = await host.check(ofGroup, until);
+  return found.isGreen ? host.checkServices(services ?? [], until) : found;
 }
 
 export function factsOf({ id, group, phase }: RegisteredHost): HookFacts {

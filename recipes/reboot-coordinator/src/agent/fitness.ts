@@ -3,7 +3,7 @@ import { isHolding, type RegisteredHost } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { canaryChecked } from '../policy/steps/canary-time.ts';
 import { fit } from '../policy/steps/health.ts';
-import { type AgentContext, checksOf, isUnderRepair, keepKernel } from './context.ts';
+import { type AgentContext, checkAll, checksOf, isUnderRepair, keepKernel } from './context.ts';
 import type { CheckResult } from './host.ts';
 
 /** A single red check may be a restart of a service. */
@@ -45,7 +45,7 @@ export class Fitness {
     if (isHolding(own.phase)) return steadyMs;
     const checked = own.isDrained
       ? stillDrained
-      : await settings.host.check(checksOf(policy, own.id), until);
+      : await checkAll(checksOf(policy, own.id), own.trying?.services, context);
     const found = checked.isGreen ? await settings.host.inRotation() : checked;
     if (until.aborted) return steadyMs;
     if (own.trying !== undefined)

@@ -25,13 +25,13 @@ import { doubted, unanswered } from '../policy/steps/unknown-need.ts';
 import {
   type AgentContext,
   changeInSlot,
+  checkAll,
   checksOf,
   isUnderRepair,
   keepKernel,
   newBootOf,
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
-import type { CheckResult } from './host.ts';
 import { ShownCheck } from './shown-check.ts';
 import { undrainWhenReady } from './undrain.ts';
 
@@ -155,7 +155,11 @@ export class Verification {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
       const policy = await store.readPolicy(own.group, { signal: until });
       const soakMs = policy?.soakMs ?? policyDefaults.soakMs;
-      const found = await this.#check(checksOf(policy, own.id));
+      const found = await checkAll(
+        checksOf(policy, own.id),
+        own.phase.slot.services,
+        this.#context,
+      );
       if (until.aborted) return false;
       const now = clock.now();
       const why = found.isGreen ? undefined : found.why;
@@ -186,14 +190,6 @@ export class Verification {
       if (until.aborted) return false;
       if (slotOf((await record.read()).phase)?.id !== this.#grant) return false;
     }
-  }
-
-  /** Runs the checks, and tests that the services run that ran before the drain. */
-  async #check(ofGroup: readonly string[]): Promise<CheckResult> {
-    const { settings, until } = this.#context;
-    const found = await settings.host.check(ofGroup, until);
-    if (!found.isGreen) return found;
-    return settings.host.checkServices(this.#own.phase.slot.services ?? [], until);
   }
 
   /** Ends the trial of a kernel on which the host fails, unless a person is at work on the host. */

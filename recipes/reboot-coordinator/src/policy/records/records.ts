@@ -219,11 +219,17 @@ const host = {
   /** The packages of the last installation inside a slot that has succeeded, and when the host was back in service. */
   installed: optional(record({ at: time, packages: texts })),
   /**
-   * Set during the host's canary time: the update that it tries, for how long, and since when its
-   * checks fail. Missing before 1.3.
+   * Set during the host's canary time: the update that it tries, the services that must keep
+   * running, for how long, and since when its checks fail. Missing before 1.3.
    */
   trying: optional(
-    record({ version: text, packages: optional(texts), forMs: time, redSince: optional(time) }),
+    record({
+      version: text,
+      packages: optional(texts),
+      services: optional(texts),
+      forMs: time,
+      redSince: optional(time),
+    }),
   ),
   /** For how long the host was green on the versions of earlier boots, the newest version first. */
   earlier: optional(listOf(record({ version: text, ms: time }))),

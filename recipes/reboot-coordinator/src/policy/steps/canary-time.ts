@@ -32,7 +32,10 @@ export function withCanaryTime(
   const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
   const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
   const name = earlier?.version ?? (packages === undefined ? running : updateName(packages));
-  return { ...host, trying: { version: isNewVersion ? running : name, packages, forMs } };
+  return {
+    ...host,
+    trying: { version: isNewVersion ? running : name, packages, services: slot.services, forMs },
+  };
 }
 
 /** Notes since when the checks fail in the canary time; undefined if they pass, or blame no update. */

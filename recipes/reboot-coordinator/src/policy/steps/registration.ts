@@ -2,10 +2,10 @@
 
 import { PolicyError } from '../fault.ts';
 import type { Labels } from '../records/labels.ts';
-import { isHolding, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
+import { isHolding, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
-import { policyDefaults } from '../records/settings.ts';
-import { greenSince, isOlder, withTimeLost, withVersion } from './green-time.ts';
+import { crashOf } from './blame.ts';
+import { greenSince, withTimeLost, withVersion } from './green-time.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */
@@ -84,40 +84,6 @@ export function registered(
     reason: 'it has another boot id',
     failure: crashOf(host, version, at),
   };
-}
-
-/**
- * Returns the failure of a host that has rebooted without a slot soon after an update. Nothing tells a crash from a reboot
- * by hand, except that a person who boots a new version has meant to.
- */
-function crashOf(host: RegisteredHost, booted: string | undefined, at: number): Step['failure'] {
-  const { id, version, phase, earlier = [] } = host;
-  const updatedAt = isPastReboot(phase) ? phase.since : host.updatedAt;
-  if (updatedAt === undefined || at > updatedAt + policyDefaults.failureAgeMs) return undefined;
-  const isNew = booted !== version && !earlier.some((one) => one.version === booted);
-  if (isNew) return undefined;
-  const reason = 'it rebooted without a slot after an update';
-  return { id: `crash-${at}-${id}`, at, reason, version, isCrash: true };
-}
-
-/**
- * Returns the failure of a host that was booted into an older version on purpose, soon after an
- * update. Otherwise the next host would try the same version.
- */
-export function rollbackOf(
-  host: RegisteredHost,
-  booted: string | undefined,
-  at: number,
-): Step['failure'] {
-  const { id, version } = host;
-  if (!isOlder(host, booted, version) || crashOf(host, booted, at) === undefined) return undefined;
-  const reason = `it was rolled back to ${booted}`;
-  return { id: `rollback-${at}-${id}`, at, reason, version, isFallback: true };
-}
-
-export function failedTrial(id: string, version: string, at: number): Step['failure'] {
-  const reason = `it has not come up with ${version}`;
-  return { id: `trial-${at}-${id}`, at, reason, version, isFallback: true };
 }
 
 /**

@@ -269,7 +269,9 @@ function countedFailure(
   if (blames === 'nothing' || wasRed === true) return undefined;
   // A host that fails on the kernel before, too, tells nothing more about the new one.
   const booted = phase.kind === 'fallingBack' ? undefined : bootedVersion(host, phase);
-  const failure = { id, at, reason, version: booted };
+  // An ordered reboot into the same version brings no update that could be at fault.
+  const isUpdate = phase.request.origin === 'source' || booted !== before;
+  const failure = { id, at, reason, version: isUpdate ? booted : undefined };
   if (blames === 'kernel')
     return { ...failure, packages: kernelsAmong(packages), isFallback: true };
   if (packages === undefined) return failure;
