@@ -3,7 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult, HookResult, Obstacle, OnWait } from '../../agent/host.ts';
-import { durationText, namesText } from '../host/sentence.ts';
+import { durationText } from '../../policy/duration-text.ts';
+import { namesText } from '../host/sentence.ts';
 import { type AgentCheck, askedWithinMs } from './agent-check.ts';
 import { type Connection, connectionsTo, type Ports } from './connections.ts';
 

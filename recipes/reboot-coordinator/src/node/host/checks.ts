@@ -2,10 +2,11 @@ import { connect } from 'node:net';
 import type { Client } from '@lockstep/client';
 import { type Address, parseAddress } from '@lockstep/client/internal';
 import type { CheckResult } from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
-import { durationText, oneLine } from './sentence.ts';
+import { oneLine } from './sentence.ts';
 import { failureOf, hasAnswered, runProgram, runShell } from './shell-command.ts';
 
 /** A health check of a host. `text` is the check as configured. */

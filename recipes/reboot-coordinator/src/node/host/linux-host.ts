@@ -17,6 +17,7 @@ import {
   type Stopped,
   unknownVersion,
 } from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { isObject } from '../../policy/records/fields.ts';
 import { AgentCheck, agentCheckPort } from '../balancer/agent-check.ts';
@@ -42,7 +43,7 @@ import { disabledService } from './own-service.ts';
 import { packageFiles, packageObstacle } from './packages.ts';
 import { RebootNeed } from './reboot-need.ts';
 import { findRivals } from './rivals.ts';
-import { durationText, namesText, oneLine } from './sentence.ts';
+import { namesText, oneLine } from './sentence.ts';
 import { checkServices, runningServices } from './services.ts';
 import {
   type CommandEnd,

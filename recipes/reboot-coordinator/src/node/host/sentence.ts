@@ -8,8 +8,6 @@ export function oneLine(text: string, max: number): string {
   return characters.length <= max ? line : `${characters.slice(0, max - 1).join('')}…`;
 }
 
-export { durationText } from '../../policy/duration-text.ts';
-
 /** Lists the first five names: `a, b, c, d, e and 2 more`. */
 export function namesText(names: readonly string[]): string {
   const shown = oneLine(names.slice(0, 5).join(', '), 300);

@@ -2,7 +2,8 @@ import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type Exit, exitText, killedMsMax, ProcessGroup } from '@lockstep/client/internal/node';
-import { durationText, oneLine } from './sentence.ts';
+import { durationText } from '../../policy/duration-text.ts';
+import { oneLine } from './sentence.ts';
 
 export interface CommandOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;

@@ -1,6 +1,8 @@
 /** Gives the users who are logged in time to leave before a reboot. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { durationText, oneLine } from './sentence.ts';
+import { durationText } from '../../policy/duration-text.ts';
+import { oneLine } from './sentence.ts';
 import { type CommandEnd, type CommandOptions, runProgram } from './shell-command.ts';
 
 /** Sends a message to all users, and waits for the grace time, or until all have left. */

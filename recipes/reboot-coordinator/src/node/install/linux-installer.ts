@@ -5,10 +5,10 @@ import type {
   Obstacle,
   PendingUpdates,
 } from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { restartServices } from '../host/needrestart.ts';
 import { isSinceBoot, packageObstacle } from '../host/packages.ts';
-import { durationText } from '../host/sentence.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
 import { installCommand } from './install-command.ts';
