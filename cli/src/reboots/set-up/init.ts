@@ -14,6 +14,7 @@ import { isAuthEnabled } from '../../auth/auth.ts';
 import { type Answer, type Context, UsageError, withClient } from '../../shell/index.ts';
 import { operatorOf } from '../operator.ts';
 import { Changes, readIfAny, secretMode } from './changes.ts';
+import { firstPolicy } from './first-policy.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from './machine.ts';
 import { isOwnMember, type OwnMember, planMember, startMember } from './own-member.ts';
 import { contextOf, decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
@@ -45,7 +46,6 @@ interface Found {
 }
 
 const userName = 'reboot-agents';
-const canaryForMs = 3_600_000;
 const lostText = 'the store has lost its policies, pauses and stops';
 const newStore: Found = { hasUsers: true, groups: [], webhooks: [] };
 
@@ -74,8 +74,7 @@ export async function init(
       const text = encodeToken(token);
       const operator = await operatorOf(client);
       if (hasLostFleet(plan, found)) await operator.pause('fleet', lostText);
-      if (!found.groups.includes(group))
-        await operator.setGroup(group, { limit: { count: 1 }, canary: group, canaryForMs });
+      if (!found.groups.includes(group)) await operator.setGroup(group, firstPolicy(group));
       const webhook = newWebhook(plan, found);
       if (webhook !== undefined) await operator.setWebhooks([webhook]);
       await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
