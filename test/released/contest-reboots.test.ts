@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { hostLines, patchReport } from '@lockstep/reboot-coordinator/description';
 import {
@@ -15,6 +15,7 @@ import {
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { waitingFleet } from '../../recipes/reboot-coordinator/test/support/waiting-fleet.ts';
 import { Random } from '../../server/src/core/base/random.ts';
+import { cuttableClient } from '../support/contenders.ts';
 import { clientOf, present, type Version, versionAt } from '../support/versions.ts';
 import { eitherWay } from './contests/pairs.ts';
 import { releases, releasesSince } from './releases.ts';
@@ -258,6 +259,89 @@ await withVersions(releasesSince('085b682'), (versions) => {
     test(`a fleet under faults keeps its rules with agents and coordinators of ${released.name} and this version`, async () => {
       const { grants } = await storm(4, new Random(4), [present, released]);
       assert.ok(grants > 0);
+    });
+  }
+});
+
+/** Lets a process stand for the election of the coordinator, and returns the function that ends it. */
+function stand(fleet: TestFleet, version: Version): () => void {
+  const [own, over] = [cuttableClient(fleet.cluster, undefined, version), new AbortController()];
+  fleet.coordinators.push({ own, over });
+  fleet.coordinate(version.name, version, { own, over });
+  return () => over.abort();
+}
+
+async function coordinatorOf(fleet: TestFleet): Promise<string | undefined> {
+  const election = new present.election.Election(fleet.client, 'reboot.coordinator');
+  return (await fleet.run(election.leader()))?.identity;
+}
+
+await withVersions(releasesSince('085b682'), (released) => {
+  const versions = [...released, present];
+  const slow = { pollMs: 10_000, ttl: 60, verifyWithinMs: 20_000 };
+
+  async function startWithoutCoordinator(t: TestContext): Promise<TestFleet> {
+    const fleet = await startFleet(t, { heartbeatMs: 1_000 });
+    fleet.killCoordinator(0);
+    await fleet.group('early', policy);
+    await fleet.group('web', policy);
+    return fleet;
+  }
+
+  /** Gives v2 to an agent of each version. None may boot it before the resume. */
+  async function assertObeysStop(fleet: TestFleet): Promise<void> {
+    const out: string[] = [];
+    let most = 0;
+    const machines = versions.map((version) => addHost(fleet, version.name, version, out));
+    for (const { habits } of machines) {
+      habits.goesDown = () => {
+        most = Math.max(most, out.length);
+      };
+    }
+    await fleet.pass(20_000);
+    await fleet.run(fleet.operator.resume({ group: 'early' }));
+    await fleet.run(fleet.operator.resume('fleet'));
+    for (const { id } of machines) await fleet.run(fleet.operator.now(id));
+    await fleet.pass(20_000);
+    assert.deepEqual([most, out], [0, []], 'a host goes down for a stopped version');
+    await fleet.run(fleet.operator.resume({ version: 'v2' }));
+    await fleet.until(() => machines.every(({ running }) => running === 'v2'), 120_000);
+    assert.equal(most, 1, `${most} hosts were out of service at once`);
+  }
+
+  for (const version of versions) {
+    test(`agents since 1.1 obey the limit and a stop that arises under a coordinator of the ${version.name} version`, async (t) => {
+      const fleet = await startWithoutCoordinator(t);
+      await fleet.run(fleet.operator.setFleet({ breakAfter: 1 }));
+      stand(fleet, version);
+      const first = fleet.add('first', { group: 'early', ...slow }, version);
+      first.habits.installed = 'v2';
+      first.habits.comesUp = () => first.turnRed('no network');
+      await fleet.inState('first', 'failed');
+      await assertObeysStop(fleet);
+    });
+  }
+
+  for (const version of released) {
+    test(`a canary's stop and the limit hold after a coordinator of the ${version.name} version has taken over`, async (t) => {
+      const fleet = await startWithoutCoordinator(t);
+      await fleet.group('web', { ...policy, canary: 'early' });
+      stand(fleet, version);
+      await fleet.pass(5_000);
+      const resign = stand(fleet, present);
+      const first = fleet.add('first', { group: 'early', ...slow });
+      first.habits.installed = 'v2';
+      await fleet.inState('first', 'done');
+      first.turnRed('it leaks memory');
+      await fleet.pass(90_000);
+      assert.equal(await coordinatorOf(fleet), present.name);
+      resign();
+      // Only the stop holds the version back now.
+      first.turnRed(undefined);
+      await fleet.group('web', { ...policy, canaryForMs: 1_000 });
+      await fleet.pass(90_000);
+      assert.equal(await coordinatorOf(fleet), version.name);
+      await assertObeysStop(fleet);
     });
   }
 });
