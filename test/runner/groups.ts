@@ -82,6 +82,7 @@ export const groups: readonly Group[] = [
       'stops',
       'messenger',
       'months',
+      'rollouts',
       'long-waits',
       'scheduled-times',
       'schema-thread',

@@ -11,6 +11,7 @@ import { contendInService } from '../../recipes/locks/test/support/lock-service.
 import { badDays } from '../../recipes/reboot-coordinator/test/support/application/bad-days.ts';
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { months } from '../../recipes/reboot-coordinator/test/support/months/months.ts';
+import { rollouts } from '../../recipes/reboot-coordinator/test/support/updates/rollouts.ts';
 import { updates } from '../../recipes/reboot-coordinator/test/support/updates/updates.ts';
 import { Random } from '../../server/src/core/base/random.ts';
 import { latestRelease, type Release, releasesSince } from '../released/releases.ts';
@@ -70,7 +71,8 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     return Object.fromEntries(reached);
   },
   updates: async (seed) => {
-    const { violations, reached } = await updates(seed, new Random(seed));
+    const story = seed % 10 === 0 ? updates : rollouts;
+    const { violations, reached } = await story(seed, new Random(seed));
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },

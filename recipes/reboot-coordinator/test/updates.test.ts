@@ -59,9 +59,10 @@ test('a host waits for the canary only if it has a package that the canary has n
   assert.equal(await whyNot(site, 'web-1'), 'web-2 still tries an update');
 });
 
-test('a stop holds back its packages in other groups, also among other packages', async (t) => {
+test('a stop holds back its packages in other groups, also where an installer cannot leave them out', async (t) => {
   const { site, fleet, first } = await startSite(t);
   const [db] = await site.addGroup('db', 1);
+  Object.assign(db.machine, { holdBack: undefined });
   await fleet.run(fleet.operator.setFleet({ breakAfter: 1 }));
   site.flaws.set('nginx=2', 'breaks the service');
   first.offered.set('nginx', '2');
@@ -92,6 +93,7 @@ test('after a failed installation, a host that works serves again, and its failu
 
 test('a host that has installed a paused kernel is verified without a reboot', async (t) => {
   const { site, fleet, first } = await startSite(t);
+  Object.assign(first.machine, { holdBack: undefined });
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'not yet'));
   first.offered.set('linux', 'v2');
   await site.settle();
@@ -133,6 +135,25 @@ for (const flaw of kernelFlaws) {
     );
     site.release('linux', 'v3');
     await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v3'), 30 * minuteMs);
+  });
+}
+
+for (const how of ['is rolled back', 'crashes']) {
+  test(`no further host installs a kernel that ${how} in its canary time`, async (t) => {
+    const { site, fleet, first, second } = await startSite(t, {
+      ...ownCanary,
+      canaryForMs: minuteMs,
+    });
+    first.offered.set('linux', 'v2');
+    await fleet.inState('web-1', 'done');
+    if (how === 'crashes') first.machine.crash();
+    else {
+      first.goBackTo('linux', 'v1');
+      await fleet.run(fleet.operator.now('web-1'));
+    }
+    second.offered.set('linux', 'v2');
+    await fleet.pass(4 * minuteMs);
+    assert.deepEqual([(await site.told('version blocked')).length, second.packages], [1, []]);
   });
 }
 

@@ -1,10 +1,20 @@
 import { pause } from '@lockstep/client';
-import type { HookFacts, Installer, InstallResult, TrialBoot } from '@lockstep/reboot-coordinator';
+import type {
+  AgentOptions,
+  HookFacts,
+  Installer,
+  InstallResult,
+  Need,
+  TrialBoot,
+} from '@lockstep/reboot-coordinator';
+import type { Stopped } from '../../../src/agent/host.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
 
 export const kernelFlaws = ['panics', 'hangs', 'breaks the service', 'has no network'] as const;
 export const packageFlaws = ['breaks the service', 'has a script that fails'] as const;
-export type Flaw = (typeof kernelFlaws | typeof packageFlaws)[number];
+/** Of kernels and packages. No check looks at sshd, and memory runs out only after the soak. */
+export const quietFlaws = ['stops sshd', 'leaks memory'] as const;
+export type Flaw = (typeof kernelFlaws | typeof packageFlaws | typeof quietFlaws)[number];
 
 export interface Witness {
   /** By the name of a kernel, or by `name=version` of a package. */
@@ -12,34 +22,83 @@ export interface Witness {
   /** Called when an installation or a reboot by the agent begins. */
   disrupts(server: Server, packages: readonly string[] | undefined): void;
   boots(server: Server, kernel: string): void;
+  /** Called when the flaw of an update shows on a machine. */
+  shows(update: string): void;
   violate(how: string): void;
 }
 
+/** How the agent of a machine is started. */
+export interface SetUp {
+  readonly options: Partial<AgentOptions>;
+  /** Otherwise a timer installs each update at once. */
+  readonly installs: boolean;
+  readonly hasTrials: boolean;
+}
+
+const quickSetUp: SetUp = {
+  options: {
+    pollMs: 20_000,
+    ttl: 30,
+    verifyWithinMs: 90_000,
+    checkEveryMs: 5_000,
+    leaveWithinMs: 60_000,
+  },
+  installs: true,
+  hasTrials: true,
+};
+
 const installMs = 40_000;
 const resetAfterMs = 60_000;
+const leakMs = 150_000;
 
-/** A machine that installs its updates inside the slot, and boots kernels on trial. The package `linux` is its kernel. */
+/** Returns the name by which flaws are listed: `v2` for the package `linux=v2`. */
+export function updateOf(pair: string): string {
+  return pair.replace(/^linux=/, '');
+}
+
+function isNewer(kernel: string, other: string): boolean {
+  return Number(kernel.slice(1)) > Number(other.slice(1));
+}
+
+/** A machine with packages and a boot loader. The package `linux` is its kernel. */
 export class Server {
   readonly machine: Machine;
   readonly group: string;
+  readonly setUp: SetUp;
   /** The versions in the repository and on the machine, by the name of the package. */
   readonly offered = new Map<string, string>();
   readonly installed = new Map<string, string>();
-  readonly loader: { kept: string; next?: string; trial?: string } = { kept: 'v1' };
+  /** With trial boots. `newest` is the newest kernel that was ever kept. */
+  readonly loader: { kept: string; newest: string; next?: string; trial?: string } = {
+    kept: 'v1',
+    newest: 'v1',
+  };
   isDrained = false;
+  /** Whether the service is down for a reason other than an update. */
+  isDisturbed = false;
+  #stopped: Stopped = { versions: [], packages: [] };
+  /** The update that has used up the memory in this boot. */
+  #leaked: string | undefined;
   #job: { readonly grant: string; readonly boot: number; result?: InstallResult } | undefined;
   readonly #fleet: TestFleet;
   readonly #witness: Witness;
 
-  constructor(fleet: TestFleet, id: string, group: string, witness: Witness) {
+  constructor(fleet: TestFleet, id: string, group: string, witness: Witness, setUp = quickSetUp) {
     this.#fleet = fleet;
     this.#witness = witness;
     this.group = group;
-    const times = { pollMs: 20_000, ttl: 30, verifyWithinMs: 90_000, checkEveryMs: 5_000 };
-    this.machine = fleet.add(id, { group, ...times, leaveWithinMs: 60_000 });
+    this.setUp = setUp;
+    this.machine = fleet.add(id, { ...setUp.options, group });
     const { habits } = this.machine;
-    const target = async () => habits.installed;
-    Object.assign(this.machine, { installer: this.#installer, trialBoot: this.#trialBoot, target });
+    Object.assign(this.machine, {
+      installer: setUp.installs ? this.#installer : undefined,
+      trialBoot: setUp.hasTrials ? this.#trialBoot : undefined,
+      target: async () => this.nextKernel,
+      needsReboot: async () => this.#need(),
+      holdBack: (stopped: Stopped) => {
+        this.#stopped = stopped;
+      },
+    });
     Object.assign(habits, {
       downMs: 10_000,
       drains: () => this.#setDrained(true),
@@ -47,6 +106,9 @@ export class Server {
       isReady: () => (this.works ? { isGreen: true } : { isGreen: false, why: 'it answers 500' }),
       goesDown: () => this.#goDown(),
       boots: () => this.#boot(),
+    });
+    Object.defineProperty(habits, 'services', {
+      get: () => (this.#has('stops sshd') ? ['nginx'] : ['nginx', 'ssh']),
     });
     habits.checks = habits.isReady;
   }
@@ -59,9 +121,23 @@ export class Server {
     return [...this.installed].map((pair) => pair.join('='));
   }
 
+  /** The running kernel and the other packages. */
+  get updates(): string[] {
+    return [this.machine.running, ...this.packages.filter((one) => updateOf(one) === one)];
+  }
+
+  /** Whether the service passes its check. */
   get works(): boolean {
-    const all = [this.machine.running, ...this.packages];
-    return all.every((one) => this.#witness.flaws.get(one) !== 'breaks the service');
+    const hasLeaked = this.updates.includes(this.#leaked ?? '');
+    return !this.isDisturbed && !hasLeaked && !this.#has('breaks the service');
+  }
+
+  get isReachable(): boolean {
+    return this.machine.isUp && !this.#has('has no network');
+  }
+
+  get serves(): boolean {
+    return this.isReachable && this.works && !this.isDrained;
   }
 
   get isInstalling(): boolean {
@@ -69,11 +145,52 @@ export class Server {
     return job?.boot === this.machine.boots && job.result === undefined && this.machine.isUp;
   }
 
+  /** The kernel that a reboot by the agent would start. */
+  get nextKernel(): string {
+    if (!this.setUp.hasTrials) return this.machine.habits.installed;
+    return this.#untried ?? this.loader.kept;
+  }
+
+  offer(name: string, version: string): void {
+    this.offered.set(name, version);
+    if (!this.setUp.installs && this.isReachable) this.#unpack(name, version);
+  }
+
+  /** A person chooses an earlier kernel for the next boot, or installs an earlier package. */
+  goBackTo(name: string, version: string): void {
+    if (name === 'linux' && this.setUp.hasTrials) this.loader.kept = version;
+    else this.#unpack(name, version);
+    this.machine.habits.returns = true;
+  }
+
+  #has(flaw: Flaw): boolean {
+    return this.updates.some((one) => this.#witness.flaws.get(one) === flaw);
+  }
+
+  get #newKernel(): string | undefined {
+    const { running, habits } = this.machine;
+    const isNew = [running, this.loader.newest].every((one) => isNewer(habits.installed, one));
+    return isNew ? habits.installed : undefined;
+  }
+
+  get #untried(): string | undefined {
+    const kernel = this.#newKernel;
+    return this.#stopped.versions.includes(kernel ?? '') ? undefined : kernel;
+  }
+
+  #need(): Need {
+    const target = this.nextKernel;
+    if (isNewer(target, this.machine.running))
+      return { needed: 'yes', reason: `${target} is installed`, target };
+    return { needed: 'no', outdated: this.#newKernel && `${this.#newKernel} is stopped` };
+  }
+
   readonly #installer: Installer = {
     pending: async () => ({
       packages: [...this.offered]
         .filter(([name, version]) => this.installed.get(name) !== version)
-        .map((pair) => pair.join('=')),
+        .map((pair) => pair.join('='))
+        .filter((one) => !this.#stopped.packages.includes(one)),
     }),
     isRunning: async () => this.isInstalling,
     install: async (facts, signal) => {
@@ -91,9 +208,13 @@ export class Server {
       this.loader.trial === this.machine.running ? undefined : this.loader.trial,
     obstacle: async () => undefined,
     keep: async () => {
-      Object.assign(this.loader, { kept: this.machine.running, trial: undefined });
-      const flaw = this.#witness.flaws.get(this.loader.kept);
-      if (flaw) this.#witness.violate(`${this.id} keeps ${this.loader.kept}, which ${flaw}`);
+      const { running } = this.machine;
+      delete this.loader.trial;
+      if (!isNewer(running, this.loader.newest)) return { isDone: true };
+      Object.assign(this.loader, { kept: running, newest: running });
+      const flaw = this.#witness.flaws.get(running);
+      if (flaw !== undefined && flaw !== 'leaks memory')
+        this.#witness.violate(`${this.id} keeps ${running}, which ${flaw}`);
       return { isDone: true };
     },
   };
@@ -108,14 +229,35 @@ export class Server {
       const fails = packages.some(
         (one) => this.#witness.flaws.get(one) === 'has a script that fails',
       );
-      for (const [name = '', version = ''] of fails ? [] : packages.map((one) => one.split('='))) {
-        this.installed.set(name, version);
-        if (name === 'linux') this.machine.habits.installed = version;
+      for (const [name = '', version = ''] of fails ? [] : packages.map((one) => one.split('=')))
+        this.#unpack(name, version);
+      for (const one of packages) {
+        const isAtFault = this.#witness.flaws.get(one) === 'has a script that fails';
+        if (isAtFault || !fails) this.#start(one);
       }
       this.#job = {
         ...job,
         result: fails ? { isDone: false, why: 'exit code 1', hasBegun: true } : { isDone: true },
       };
+    });
+  }
+
+  #unpack(name: string, version: string): void {
+    this.installed.set(name, version);
+    if (name === 'linux') this.machine.habits.installed = version;
+  }
+
+  /** Lets the flaw of an update show, now or later. */
+  #start(update: string): void {
+    const flaw = this.#witness.flaws.get(update);
+    if (flaw === undefined) return;
+    if (flaw !== 'leaks memory') return this.#witness.shows(update);
+    const { boots } = this.machine;
+    this.#fleet.cluster.clock.after(leakMs, () => {
+      const { machine } = this;
+      if (machine.boots !== boots || !machine.isUp || !this.updates.includes(update)) return;
+      this.#leaked = update;
+      this.#witness.shows(update);
     });
   }
 
@@ -133,13 +275,23 @@ export class Server {
     if (job?.boot === this.machine.boots && job.result === undefined)
       this.#witness.violate(`${this.id} reboots during its installation`);
     this.#witness.disrupts(this, undefined);
-    if (this.loader.trial === running || habits.installed === running) return;
-    Object.assign(this.loader, { kept: running, next: habits.installed, trial: habits.installed });
-    if (this.#witness.flaws.get(habits.installed) === 'hangs') habits.downMs = resetAfterMs;
+    const next = this.nextKernel;
+    const flaw = this.#witness.flaws.get(next);
+    if (!this.setUp.hasTrials) {
+      habits.returns = flaw !== 'panics' && flaw !== 'hangs';
+      if (!habits.returns) this.#start(next);
+    } else if (this.loader.trial === running) return;
+    else if (this.#untried !== undefined) {
+      Object.assign(this.loader, { kept: running, next, trial: next });
+      if (flaw === 'hangs') habits.downMs = resetAfterMs;
+    } else if (this.#stopped.versions.includes(this.loader.trial ?? '')) delete this.loader.trial;
   }
 
   #boot(): string {
-    const { kept, next = kept } = this.loader;
+    const kept = this.setUp.hasTrials ? this.loader.kept : this.machine.habits.installed;
+    const { next = kept } = this.loader;
+    this.#leaked = undefined;
+    for (const update of [next, ...this.updates.slice(1)]) this.#start(update);
     delete this.loader.next;
     this.machine.habits.downMs = 10_000;
     this.#witness.boots(this, next);

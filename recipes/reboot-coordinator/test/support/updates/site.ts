@@ -34,7 +34,7 @@ export class Site implements Witness {
 
   release(name: string, version: string, flaw?: Flaw): void {
     if (flaw !== undefined) this.flaws.set(name === 'linux' ? version : `${name}=${version}`, flaw);
-    for (const { offered } of this.servers) offered.set(name, version);
+    for (const server of this.servers) server.offer(name, version);
   }
 
   disrupts(server: Server, packages: readonly string[] | undefined): void {
@@ -50,6 +50,8 @@ export class Site implements Witness {
   boots(server: Server, kernel: string): void {
     this.booted.set(kernel, [...(this.booted.get(kernel) ?? []), server]);
   }
+
+  shows(_update: string): void {}
 
   violate(how: string): void {
     this.violations.push(how);

@@ -1,3 +1,4 @@
+import { firstPolicy } from '../../../../../test/support/reboot-set-up.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { kernelFlaws, packageFlaws, type Server } from './server.ts';
@@ -36,7 +37,7 @@ class Story {
 
   async run(): Promise<void> {
     const { site } = this;
-    const own = { canary: 'web', canaryForMs: 30_000 };
+    const own = { ...firstPolicy('web'), canaryForMs: 30_000 };
     await site.addGroup('web', 3, this.#chance.oneIn(2) ? own : {});
     await site.addGroup('db', 2, { breakAfter: 1 });
     for (let round = 0; round < rounds; round++) {

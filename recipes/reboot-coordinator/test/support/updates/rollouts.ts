@@ -1,0 +1,312 @@
+import type { Operator } from '@lockstep/reboot-coordinator';
+import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
+import { openFleet } from '../fleet.ts';
+import type { Chance } from '../storm-scene.ts';
+import { group, joined, policy } from './first-steps.ts';
+import { Judge } from './judge.ts';
+import {
+  type Flaw,
+  kernelFlaws,
+  packageFlaws,
+  quietFlaws,
+  Server,
+  type SetUp,
+  updateOf,
+} from './server.ts';
+
+const size = 3;
+const minuteMs = 60_000;
+/** Enough for several canary times, and a slot for each host. */
+const rolloutMs = 6 * policy.canaryForMs;
+/** After this time, a host that has come back has finished its soak. */
+const soakedMs = minuteMs;
+
+interface Update {
+  readonly name: string;
+  readonly version: string;
+  /** As in `Server.updates`. */
+  readonly id: string;
+  /** The last good version. */
+  readonly before: string;
+}
+
+type Events = Record<string, (first: Server, update: Update) => unknown>;
+
+/**
+ * Gives a fleet as `init` and `join` set it up a good update, or a bad update with its
+ * correction, or both. Meanwhile an operator and an autoscaler are at work.
+ * @param version of the agents, the coordinators and the operator's command.
+ */
+export async function rollouts(
+  seed: number,
+  chance: Chance,
+  version: Version = present,
+): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
+  const flags = ['--install=apt', '--trial-boot', '--decommission-on-stop'].filter(() =>
+    chance.oneIn(2),
+  );
+  const setUp = await joined(flags);
+  const versions = [version];
+  const fleet = await openFleet({ seed, versions, hostsCoordinate: true, heartbeatMs: 5_000 });
+  try {
+    const client = clientOf(fleet.cluster, version);
+    const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
+    const story = new Rollouts(new Judge(fleet), chance, operator, setUp);
+    for (const flag of flags) story.reach(flag);
+    await story.run();
+    return { violations: story.judge.violations, reached: story.reached };
+  } finally {
+    await fleet.close();
+  }
+}
+
+class Rollouts {
+  readonly judge: Judge;
+  readonly reached: Record<string, number> = {};
+  readonly #chance: Chance;
+  readonly #operator: Operator;
+  readonly #setUp: SetUp;
+  readonly #repository = new Map<string, string>();
+  #releases = 1;
+  #hosts = 0;
+
+  constructor(judge: Judge, chance: Chance, operator: Operator, setUp: SetUp) {
+    this.judge = judge;
+    this.#chance = chance;
+    this.#operator = operator;
+    this.#setUp = setUp;
+  }
+
+  async run(): Promise<void> {
+    const { judge } = this;
+    await this.#command((operator) => operator.setGroup(group, policy));
+    if (this.#chance.oneIn(4)) {
+      this.reach('a check of the group');
+      await this.#command((operator) => operator.setGroup(group, { checks: ['tcp:127.0.0.1:80'] }));
+    }
+    for (let count = 0; count < size; count++) this.#add();
+    await judge.watch(soakedMs);
+    const [bad, good] = [() => this.#badUpdate(), () => this.#goodUpdate()];
+    for (const round of this.#chance.pick([[bad], [bad], [bad], [good], [good], [good, bad]])) {
+      if (judge.violations.length === 0) await round();
+    }
+  }
+
+  reach(what: string): void {
+    this.reached[what] = (this.reached[what] ?? 0) + 1;
+  }
+
+  async #goodUpdate(): Promise<void> {
+    const update = this.#release(this.#anyPackage());
+    const first = await this.#firstWith(update);
+    await this.judge.watch(soakedMs + this.#chance.below(2 * minuteMs));
+    if (first !== undefined) await this.#oneOf(this.#mishaps, first, update);
+    await this.judge.expectEverywhere(update.id, 'goesOn', rolloutMs);
+  }
+
+  /** None of these says anything about the update. */
+  readonly #mishaps: Events = {
+    'a short red': async (first) => {
+      first.isDisturbed = true;
+      await this.judge.watch(this.#verifyWithinMs / 2);
+      first.isDisturbed = false;
+    },
+    'a repair': (first) =>
+      this.#whilePaused(first, async () => {
+        first.isDisturbed = true;
+        await this.judge.watch(2 * this.#verifyWithinMs);
+        if (this.#chance.oneIn(2)) first.machine.shutDown(minuteMs);
+        first.isDisturbed = false;
+        await this.judge.watch(2 * minuteMs);
+      }),
+    'a scale-in of the canary': (first) => this.#terminate(first),
+    'a scale-in of any host': () => this.#terminate(this.#chance.pick(this.judge.servers)),
+  };
+
+  async #badUpdate(): Promise<void> {
+    const { judge } = this;
+    const name = this.#anyPackage();
+    const flaws = name === 'linux' ? [...kernelFlaws, undefined] : packageFlaws;
+    const flaw = this.#chance.pick([...flaws, ...quietFlaws, 'leaks memory'] as const);
+    this.reach(`a ${name === 'linux' ? 'kernel' : 'package'} that ${flaw ?? 'is slow'}`);
+    const update = this.#release(name, flaw);
+    if (flaw === undefined) await this.#rollBackSlow(update);
+    else await this.#awaitFlaw(update);
+    await this.#oneOf(this.#routines);
+    await judge.watch(policy.canaryForMs + 2 * minuteMs);
+    if (this.#chance.oneIn(4)) {
+      this.reach('a resume of the update');
+      await this.#resume(update);
+      if (flaw === undefined) await this.#firstWith(update);
+      else await this.#awaitFlaw(update);
+    }
+    this.#repository.set(name, update.before);
+    await judge.expectEverywhere(this.#release(name).id, 'corrected', rolloutMs);
+  }
+
+  /** All checks pass, but the operator does not like the kernel. */
+  async #rollBackSlow(update: Update): Promise<void> {
+    const first = await this.#firstWith(update);
+    if (first === undefined) return;
+    await this.judge.watch(soakedMs + this.#chance.below(2 * minuteMs));
+    if (this.#chance.oneIn(3)) await this.#repair(first, update);
+    else {
+      this.reach('a rollback by an order');
+      first.goBackTo(update.name, update.before);
+      await this.#command((operator) => operator.now(first.id));
+      await this.judge.watch(rolloutMs, () => first.machine.running !== update.id);
+    }
+    this.judge.shows(update.id);
+  }
+
+  /** Waits until the flaw shows, and then until no host suffers from it any more. */
+  async #awaitFlaw(update: Update): Promise<void> {
+    const { judge } = this;
+    await judge.watch(rolloutMs, () => judge.shown.has(update.id));
+    await judge.watch(40_000);
+    const isHit = (one: Server): boolean =>
+      one.updates.includes(update.id) || !one.machine.habits.returns;
+    const first = judge.servers.find(isHit);
+    if (first === undefined) return;
+    const isRed = first.isReachable && !first.works;
+    if (isRed) await this.#oneOf(this.#reactions, first, update);
+    // By now the host has failed, or has stayed red, or is overdue.
+    await judge.watch(first.isReachable ? 2 * this.#verifyWithinMs : this.#overdueMs);
+    for (const server of judge.servers.filter(isHit)) {
+      if (server.serves || this.#chance.oneIn(2)) await this.#repair(server, update);
+      else await this.#replace(server, update);
+    }
+  }
+
+  /** What may happen to a red host before `verifyWithinMs` has passed. */
+  readonly #reactions: Events = {
+    'a red host that is left alone': () => {},
+    'a red host that is replaced at once': (first, update) => this.#replace(first, update),
+    'a red host that is rebooted by hand': async (first) => {
+      first.machine.shutDown(90_000);
+      await this.judge.watch(2 * minuteMs);
+    },
+  };
+
+  /** None of these ends the stop of an update. */
+  readonly #routines: Record<string, () => unknown> = {
+    'no command': () => {},
+    'a resume of the group': () => this.#command((operator) => operator.resume({ group })),
+    'a pause and a resume of the fleet': async () => {
+      await this.#command((operator) => operator.pause('fleet', 'a moment'));
+      await this.#command((operator) => operator.resume('fleet'));
+    },
+    'an order': () => this.#order(),
+    'a resume of the group, and an order': async () => {
+      await this.#command((operator) => operator.resume({ group }));
+      await this.#order();
+    },
+  };
+
+  async #order(): Promise<void> {
+    const server = this.#chance.pick(this.judge.servers);
+    await this.judge.watch(rolloutMs, () => server.serves);
+    // The command refuses a host that has not joined yet, or still holds a slot.
+    await this.judge.fleet.until(({ hosts }) =>
+      hosts.some(({ id, grant }) => id === server.id && grant === undefined),
+    );
+    await this.#command((operator) => operator.now(server.id));
+    if (this.#setUp.hasTrials) await this.judge.expectReboot(server, rolloutMs);
+  }
+
+  /** The operator finds the name of the stop in `status`. */
+  async #resume({ id }: Update): Promise<void> {
+    const { stoppedVersions = [] } = await this.#command((operator) => operator.status());
+    this.judge.shown.delete(id);
+    for (const { version } of stoppedVersions)
+      await this.#command((operator) => operator.resume({ version }));
+  }
+
+  #repair(server: Server, { name, before }: Update): Promise<void> {
+    this.reach('a rollback by hand');
+    return this.#whilePaused(server, async () => {
+      server.goBackTo(name, before);
+      if (name === 'linux') server.machine.shutDown(20_000);
+      await this.judge.watch(2 * minuteMs);
+    });
+  }
+
+  async #whilePaused({ id }: Server, work: () => Promise<void>): Promise<void> {
+    await this.#command((operator) => operator.pause({ host: id }, 'a repair'));
+    await work();
+    await this.#command((operator) => operator.resume({ host: id }));
+  }
+
+  /** The new host comes from an old image. */
+  async #replace(server: Server, { id }: Update): Promise<void> {
+    this.reach('a replaced host');
+    await this.#terminate(server);
+    this.#add();
+    // A host that has never passed its checks with the update keeps its slot, so it cannot leave.
+    const hasSlot = this.judge.flaws.get(id) !== 'leaks memory';
+    if (!hasSlot || !this.#setUp.options.decommissionOnStop) return;
+    await this.judge.watch(this.#overdueMs);
+    await this.#command((operator) => operator.decommission(server.id, 'it is gone'));
+  }
+
+  /** Without `--decommission-on-stop`, a hook of the autoscaler removes the host. */
+  async #terminate(server: Server): Promise<void> {
+    const { servers, fleet } = this.judge;
+    server.machine.shutDown(0);
+    server.machine.remove();
+    servers.splice(servers.indexOf(server), 1);
+    if (!this.#setUp.options.decommissionOnStop)
+      await this.#command((operator) => operator.decommission(server.id, 'terminated'));
+    fleet.machines.delete(server.id);
+  }
+
+  #add(): void {
+    const { judge } = this;
+    const server = new Server(judge.fleet, `${group}-${++this.#hosts}`, group, judge, this.#setUp);
+    for (const [name, version] of this.#repository) server.offer(name, version);
+    judge.servers.push(server);
+  }
+
+  /** Lockstep can hold back other packages than the kernel only if it installs them. */
+  #anyPackage(): string {
+    return this.#setUp.installs && this.#chance.oneIn(2) ? 'nginx' : 'linux';
+  }
+
+  #release(name: string, flaw?: Flaw): Update {
+    const prefix = name === 'linux' ? 'v' : '';
+    const version = `${prefix}${++this.#releases}`;
+    const before = this.#repository.get(name) ?? `${prefix}1`;
+    this.#repository.set(name, version);
+    this.judge.release(name, version, flaw);
+    return { name, version, before, id: updateOf(`${name}=${version}`) };
+  }
+
+  async #firstWith({ id }: Update): Promise<Server | undefined> {
+    const first = (): Server | undefined =>
+      this.judge.servers.find(({ updates, serves }) => serves && updates.includes(id));
+    await this.judge.watch(rolloutMs, () => first() !== undefined);
+    return first();
+  }
+
+  async #oneOf<Given extends unknown[]>(
+    events: Record<string, (...given: Given) => unknown>,
+    ...given: Given
+  ): Promise<void> {
+    const [name, happen] = this.#chance.pick(Object.entries(events));
+    this.reach(name);
+    await happen(...given);
+  }
+
+  #command<Result>(give: (operator: Operator) => Promise<Result>): Promise<Result> {
+    return this.judge.fleet.run(give(this.#operator));
+  }
+
+  get #verifyWithinMs(): number {
+    return this.#setUp.options.verifyWithinMs ?? 0;
+  }
+
+  /** After this time, a host that has not come back is overdue. */
+  get #overdueMs(): number {
+    return policy.overdueAfterMs + minuteMs;
+  }
+}
