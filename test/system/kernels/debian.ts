@@ -25,9 +25,10 @@ export interface Debian {
 /** The package of the new kernel in a guest. */
 export const newKernelPackage = '/srv/updates/kernel.deb';
 
-const metapackage = 'linux-image-cloud-amd64';
+export const metapackage = 'linux-image-cloud-amd64';
 const packages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'libpam-systemd', 'unattended-upgrades'],
+  ...['udev', 'needrestart', 'openssh-server', 'nftables'],
   ...['initramfs-tools', 'grub-pc', 'busybox-static', 'iproute2', 'socat'],
 ];
 

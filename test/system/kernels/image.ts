@@ -17,22 +17,18 @@ export const shellPort = 7000;
 
 /** These options turn off work that is slow under emulation. On a busy machine, a guest would misjudge the speed of its TSC. */
 const kernelOptions = [
-  'console=ttyS0 quiet systemd.show_status=0 nokaslr norandmaps mitigations=off audit=0',
+  'net.ifnames=0 console=ttyS0 quiet systemd.show_status=0 nokaslr norandmaps mitigations=off audit=0',
   'no_timer_check clocksource=hpet nowatchdog cryptomgr.notests init_on_alloc=0 lsm=capability',
   'initcall_blacklist=tracer_init_tracefs,ftrace_check_for_weak_functions,trace_eval_init,init_kprobe_trace',
 ].join(' ');
 
 /** Units that the guests do not need, and that make a boot slow. */
 const maskedUnits = [
-  'systemd-udevd.service systemd-udev-trigger systemd-udevd-control.socket systemd-udevd-kernel.socket',
-  'modprobe@.service kmod-static-nodes systemd-modules-load systemd-tmpfiles-setup-dev',
   'dev-hugepages.mount dev-mqueue.mount sys-fs-fuse-connections.mount',
   'sys-kernel-debug.mount sys-kernel-tracing.mount sys-kernel-config.mount',
   'proc-sys-fs-binfmt_misc.automount systemd-binfmt systemd-sysusers systemd-sysctl systemd-pstore',
   'systemd-random-seed systemd-remount-fs systemd-update-utmp systemd-update-utmp-runlevel',
-  'getty@tty1 getty-static e2scrub_reap unattended-upgrades',
-  'apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer',
-  'systemd-tmpfiles-clean.timer',
+  'getty@tty1 getty-static e2scrub_reap',
 ].join(' ');
 
 const files = {
