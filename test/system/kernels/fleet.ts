@@ -27,8 +27,8 @@ export interface FleetSetUp {
   readonly agentOptions?: string;
   /** Runs before the agents start. */
   prepare?(fleet: Fleet): Promise<void>;
-  /** Sets up the store and the agents, and returns the variables for commands. By default, the store runs outside of the guests. */
-  setUp?(fleet: Fleet): Promise<Record<string, string>>;
+  /** Sets up the store and the agents. By default, the store runs outside of the guests. */
+  setUp?(fleet: Fleet): Promise<void>;
 }
 
 /** A host in the output of `lockstep reboot status --output json`. */
@@ -82,7 +82,7 @@ export class Fleet {
     });
     await this.during(Promise.resolve(prepare?.(this)));
     if (setUp === undefined) await this.#setUpByHand(agentOptions);
-    else this.#variables = await this.during(setUp(this));
+    else await this.during(setUp(this));
     await this.until('all hosts are up', async () => {
       const [group] = (await this.#status()).groups;
       return group?.hosts === guests && group.taken === 0 && this.down.length === 0;
@@ -100,6 +100,11 @@ export class Fleet {
     await new Server({ name: 'the store', address: endpoint, executable, args }).run();
     await this.order('groups', 'set', 'web', '--limit', '1');
     await this.during(Promise.all(this.guests.map((guest) => installAgent(guest, agentOptions))));
+  }
+
+  /** Sets the variables with which commands reach the store. */
+  useStore(variables: Record<string, string>): void {
+    this.#variables = variables;
   }
 
   guest(number: number): Guest {

@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { basename, join } from 'node:path';
 import { write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { metapackage } from './debian.ts';
 import type { Fleet } from './fleet.ts';
 import { outside } from './network.ts';
 import { quoted, shell } from './shell.ts';
@@ -12,6 +13,7 @@ import { quoted, shell } from './shell.ts';
 export interface Package {
   readonly name: string;
   readonly version: string;
+  readonly depends?: string;
   readonly postinst?: string;
   readonly files?: Readonly<Record<string, string>>;
 }
@@ -43,6 +45,21 @@ export class Repository {
     await this.#publish(fleet);
   }
 
+  /**
+   * Offers a copy of the old kernel under a newer name, and returns that name.
+   * @param initramfs a script that prints the initramfs, which decides what the kernel does.
+   */
+  async offerBadKernel(fleet: Fleet, number: number, initramfs: string): Promise<string> {
+    const kernel = fleet.kernels.old.replace('-cloud', `.${number}-cloud`);
+    const postinst = `cp /boot/vmlinuz-${fleet.kernels.old} /boot/vmlinuz-${kernel}
+      (${initramfs}) >/boot/initrd.img-${kernel}
+      /etc/kernel/postinst.d/unattended-upgrades; update-grub`;
+    const name = `linux-image-${kernel}`;
+    await this.#build({ name, version: '1', postinst });
+    await this.offer(fleet, { name: metapackage, version: String(number), depends: name });
+    return kernel;
+  }
+
   async offerNewKernel(fleet: Fleet): Promise<void> {
     await shell(this.#folder, `ln -s ${quoted(fleet.updates)}/*.deb .`);
     await this.#publish(fleet);
@@ -55,9 +72,9 @@ export class Repository {
     await fleet.during(Promise.all(fleet.guests.map((guest) => guest.run(update))));
   }
 
-  async #build({ name, version, postinst = '', files = {} }: Package): Promise<void> {
+  async #build({ name, version, depends = '', postinst = '', files = {} }: Package): Promise<void> {
     const work = temporaryDirectory();
-    const control = `Package: ${name}\nVersion: ${version}\nArchitecture: amd64\nMaintainer: Lockstep maintainers\nDescription: an update\n`;
+    const control = `Package: ${name}\nVersion: ${version}\nArchitecture: amd64\nDepends: ${depends}\nMaintainer: Lockstep maintainers\nDescription: an update\n`;
     write(work, {
       ...files,
       'DEBIAN/control': control,

@@ -18,6 +18,12 @@ export interface Scene extends FleetSetUp {
 /** An agent looks for updates once a minute. After this time, it has seen an update and could have drained its host. */
 export const reactionMs = 90_000;
 
+/** An agent that installs updates waits this long after another program has used apt. */
+const quietMs = 2 * 60_000;
+
+/** The time for an installation, a reboot and a fall-back. */
+export const longMs = 12 * 60_000;
+
 /** The time in which one host must get its slot and reboot. */
 const turnMsMax = 5 * 60_000;
 
@@ -44,7 +50,31 @@ export function untilDone(fleet: Fleet, guest: Guest): Promise<void> {
 /** Resolves when the output of `lockstep reboot` with these words contains the text. */
 export function untilNamed(fleet: Fleet, words: readonly string[], text: string): Promise<void> {
   const isNamed = async () => (await fleet.ask(...words)).output.includes(text);
-  return fleet.until(`"${words.join(' ')}" names ${text}`, isNamed, 2 * reactionMs);
+  return fleet.until(`"${words.join(' ')}" names ${text}`, isNamed, quietMs + 2 * reactionMs);
+}
+
+export function untilPatched(fleet: Fleet): Promise<void> {
+  return fleet.until('"patched" exits with 0', async () => (await fleet.ask('patched')).code === 0);
+}
+
+/** Waits until the kernel is stopped, and each host serves on the old kernel and asks for nothing. */
+export async function untilFallenBack(fleet: Fleet, kernel: string): Promise<void> {
+  const isStopped = async (): Promise<boolean> =>
+    (await fleet.ask('patched')).output.includes(`the kernel ${kernel} is installed, but stopped`);
+  await fleet.until(`${kernel} is stopped`, isStopped, longMs);
+  const allRest = async (): Promise<boolean> => {
+    // The store's host may be rebooting.
+    const hosts = await fleet.hosts().catch(() => []);
+    const resting = hosts.filter(({ state, grant }) => state !== 'waiting' && grant === undefined);
+    return fleet.down.length === 0 && resting.length === fleet.guests.length;
+  };
+  await fleet.until('all hosts serve, and none waits', allRest, longMs);
+  for (const guest of fleet.guests) assert.equal(await guest.run('uname -r'), fleet.kernels.old);
+}
+
+/** Returns how often the consoles of all guests have shown this text. */
+export function timesShown({ guests }: Fleet, text: string): number {
+  return guests.reduce((sum, guest) => sum + guest.timesShown(text), 0);
 }
 
 /** Requires that the guest has rebooted exactly once, runs this kernel, and has no unfinished package. */
@@ -64,7 +94,7 @@ export async function assertUpdated(fleet: Fleet): Promise<void> {
   const allRebooted = () => fleet.guests.every(({ boots }) => boots.length > 1);
   await fleet.until('all hosts have rebooted', allRebooted, fleet.guests.length * turnMsMax);
   for (const guest of fleet.guests) await untilDone(fleet, guest);
-  await fleet.until('"patched" exits with 0', async () => (await fleet.ask('patched')).code === 0);
+  await untilPatched(fleet);
   for (const guest of fleet.guests) await assertRebootedInto(guest, fleet.kernels.new);
   assertNoFailedRequest(fleet);
 }

@@ -1,5 +1,6 @@
 import type { Scene } from '../scene.ts';
 import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
+import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
@@ -8,11 +9,15 @@ import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
 /** Scenes start in this order: the longest first, so that no core is idle at the end. */
 export const scenes: readonly Scene[] = [
   badKernels,
+  correctedKernel,
   powerCuts,
   threeSteps,
   failedUpdates,
   updateInSlot,
+  missingModule,
+  brokenSshd,
   failingService,
+  replacedLibrary,
   slowDpkg,
   pinnedKernel,
   pausedVersion,

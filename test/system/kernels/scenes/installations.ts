@@ -1,9 +1,8 @@
 /** Updates that the agent installs inside its slot. */
 import assert from 'node:assert/strict';
-import type { Fleet } from '../fleet.ts';
 import type { Guest } from '../guest.ts';
 import { Repository } from '../repository.ts';
-import { assertNoFailedRequest, type Scene, untilNamed } from '../scene.ts';
+import { assertNoFailedRequest, type Scene, untilNamed, untilPatched } from '../scene.ts';
 
 const repository = new Repository();
 const agentOptions = '--group web --serves http://127.0.0.1:8080/health --install apt --poll 10s';
@@ -11,10 +10,6 @@ const restartWeb = 'systemctl stop web; sleep 15; systemctl start web';
 
 function siteVersion(guest: Guest): Promise<string> {
   return guest.run("dpkg-query --list site | awk 'END { print $3, $1 }'");
-}
-
-function untilPatched(fleet: Fleet): Promise<void> {
-  return fleet.until('"patched" exits with 0', async () => (await fleet.ask('patched')).code === 0);
 }
 
 export const updateInSlot: Scene = {

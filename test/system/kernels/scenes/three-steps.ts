@@ -1,45 +1,18 @@
 /** The manual's first page, from guests that have only the package. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { write } from '../../../support/installed-package.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
-import { codeOf } from '../../manual/blocks.ts';
 import { Requests, startBalancer } from '../balancer.ts';
-import type { Fleet } from '../fleet.ts';
+import { messages, setUpInGuests } from '../init-and-join.ts';
 import { outside, secondBalancer } from '../network.ts';
 import { assertUpdated, type Scene } from '../scene.ts';
 
-const [initLine = ''] = codeOf('docs/reboots/overview.md: Set up a fleet');
 const reloadEveryMs = 45_000;
-const messages: { kind: string; name?: string; id: string }[] = [];
 
 export const threeSteps: Scene = {
   name: 'three-steps',
   title: 'after init and join, three hosts boot the kernel that unattended-upgrade installs',
   guests: 3,
-
-  async setUp(fleet) {
-    await startWebhook(fleet);
-    const first = fleet.guest(1);
-    const printed = await first.run(initLine.replace(/https:\S+/, `http://${outside}:9000/hook`));
-    const [joinLine = '', token = ''] = /lockstep reboot join (\S+).*/.exec(printed) ?? [];
-    fleet.print(printed.replace(token, 'TOKEN'));
-    for (const joined of await Promise.all(fleet.guests.map((guest) => guest.run(joinLine))))
-      fleet.print(joined);
-    // The only change to the defaults.
-    await first.run('lockstep reboot groups set web --canary-for 1m');
-    const password = await first.run('cat /etc/lockstep/root.password');
-    const folder = temporaryDirectory();
-    write(folder, { 'ca.pem': await first.run('cat /etc/lockstep/ca.pem') });
-    return {
-      LOCKSTEP_ENDPOINTS: `${first.address}:2379`,
-      LOCKSTEP_CACERT: join(folder, 'ca.pem'),
-      LOCKSTEP_USER: `root:${password}`,
-    };
-  },
+  setUp: setUpInGuests,
 
   async play(fleet) {
     const balancers = [fleet.balancer, await startBalancer(fleet.guests, { own: secondBalancer })];
@@ -67,13 +40,3 @@ export const threeSteps: Scene = {
     for (const guest of fleet.guests) assert.equal(await guest.run(journal), '0');
   },
 };
-
-async function startWebhook(fleet: Fleet): Promise<void> {
-  const receiver = createServer(async (request, response) => {
-    const message = JSON.parse(Buffer.concat(await request.toArray()).toString());
-    messages.push(message);
-    fleet.print(`webhook: ${message.text}`);
-    response.end();
-  });
-  await once(receiver.listen(9000, outside), 'listening');
-}

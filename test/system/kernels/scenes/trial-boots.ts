@@ -1,54 +1,21 @@
 /** New kernels that boot on trial. */
 import assert from 'node:assert/strict';
-import type { Fleet } from '../fleet.ts';
 import type { Guest } from '../guest.ts';
 import { Repository } from '../repository.ts';
 import {
   assertNoFailedRequest,
   installKernel,
+  longMs,
   reactionMs,
   type Scene,
+  timesShown,
+  untilFallenBack,
   untilNamed,
 } from '../scene.ts';
 
 const repository = new Repository();
 const serves = '--group web --serves http://127.0.0.1:8080/health --poll 10s';
-const longMs = 12 * 60_000;
 const hanging = 'this kernel hangs';
-
-/** Offers a copy of the old kernel under a newer name. What it does depends on its initramfs. */
-function offerBadKernel(fleet: Fleet, number: number, initramfs: string): [string, Promise<void>] {
-  const kernel = fleet.kernels.old.replace('-cloud', `.${number}-cloud`);
-  const postinst = `cp /boot/vmlinuz-${fleet.kernels.old} /boot/vmlinuz-${kernel}
-    (${initramfs}) >/boot/initrd.img-${kernel}
-    update-grub; touch /run/reboot-required`;
-  return [kernel, repository.offer(fleet, { name: 'site', version: `1.${number}`, postinst })];
-}
-
-/** Waits until the kernel is stopped, and each host serves on the old kernel. */
-async function untilFallenBack(fleet: Fleet, kernel: string): Promise<void> {
-  const isStopped = async () =>
-    (await fleet.ask('history')).output.includes(`--os-version ${kernel}`);
-  await fleet.until(`${kernel} is stopped`, isStopped, longMs);
-  const allWait = async () => {
-    const { output } = await fleet.ask('status');
-    const hosts = await fleet.hosts();
-    return (
-      output.includes(kernel) &&
-      hosts.every(({ state, request }) => state === 'waiting' && request?.target === kernel)
-    );
-  };
-  await fleet.until(
-    'all hosts wait, and serve',
-    async () => fleet.down.length === 0 && allWait(),
-    longMs,
-  );
-  for (const guest of fleet.guests) assert.equal(await guest.run('uname -r'), fleet.kernels.old);
-}
-
-function timesShown({ guests }: Fleet, text: string): number {
-  return guests.reduce((sum, guest) => sum + guest.timesShown(text), 0);
-}
 
 export const badKernels: Scene = {
   name: 'bad-kernels',
@@ -58,18 +25,20 @@ export const badKernels: Scene = {
   prepare: (fleet) => repository.start(fleet),
   async play(fleet) {
     // Without its modules, the kernel finds no disk.
-    const [panicking, first] = offerBadKernel(fleet, 1, 'busybox cpio -o -H newc </dev/null');
-    await first;
+    const panicking = await repository.offerBadKernel(
+      fleet,
+      1,
+      'busybox cpio -o -H newc </dev/null',
+    );
     await untilFallenBack(fleet, panicking);
     assert.equal(timesShown(fleet, 'Kernel panic - not syncing'), 1);
 
     const init = `#!/busybox sh\\n/busybox mount -t devtmpfs dev /dev\\necho ${hanging} >/dev/ttyS0\\n/busybox sleep 1d`;
-    const [hangs, second] = offerBadKernel(
+    const hangs = await repository.offerBadKernel(
       fleet,
       2,
       `cd $(mktemp -d); mkdir dev; cp /bin/busybox .; printf '${init}' >init; chmod +x init; ls | busybox cpio -o -H newc`,
     );
-    await second;
     await fleet.until('a host hangs', () => timesShown(fleet, hanging) > 0, longMs);
     for (const guest of fleet.guests.filter((one) => one.timesShown(hanging) > 0)) guest.reset();
     await untilFallenBack(fleet, hangs);
@@ -192,7 +161,11 @@ export const powerCuts: Scene = {
 
     await fleet.during(guest.run('dpkg --remove lockstep'));
     const restored = await guest.run(files);
-    assert.doesNotMatch(restored, /lockstep|panic=|^saved_entry=/m);
+    // What remains keeps GRUB away from the kernel that has failed its trial.
+    const remains = ['lockstep_bad', 'zz-before-lockstep.cfg'];
+    assert.deepEqual(restored.match(/[\w-]*lockstep[\w.]*/g), remains);
+    assert.doesNotMatch(restored, /panic=|^saved_entry=/m);
+    assert.match(restored, new RegExp(`set default=".*${fleet.kernels.old}`));
     assert.equal(await fleet.during(guest.run(`update-grub 2>/dev/null; ${files}`)), restored);
   },
 };

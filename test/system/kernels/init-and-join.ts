@@ -1,0 +1,74 @@
+/** Sets up a fleet as the manual's first page does, from guests that have only the package. */
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+import { codeOf } from '../manual/blocks.ts';
+import { SetUpHost } from '../support/set-up-host.ts';
+import type { Fleet } from './fleet.ts';
+import { endpoint } from './manual.ts';
+import { outside } from './network.ts';
+
+const [initLine = ''] = codeOf('docs/reboots/overview.md: Set up a fleet');
+
+/** What the webhook has received. */
+export const messages: { kind: string; name?: string; id: string }[] = [];
+
+const webhook = `http://${outside}:9000/hook`;
+const joinLinePattern = /lockstep reboot join (\S+).*/;
+
+/** Runs `init` on the first guest, and `join` on all. */
+export async function setUpInGuests(fleet: Fleet): Promise<void> {
+  await startWebhook(fleet);
+  const first = fleet.guest(1);
+  const printed = await first.run(initLine.replace(/https:\S+/, webhook));
+  const password = await first.run('cat /etc/lockstep/root.password');
+  const folder = temporaryDirectory();
+  write(folder, { 'ca.pem': await first.run('cat /etc/lockstep/ca.pem') });
+  fleet.useStore({
+    LOCKSTEP_ENDPOINTS: `${first.address}:2379`,
+    LOCKSTEP_CACERT: join(folder, 'ca.pem'),
+    LOCKSTEP_USER: `root:${password}`,
+  });
+  await joinAll(fleet, printed, '');
+}
+
+/**
+ * Runs `init` in a folder outside of the guests, where the store is fast, and `join` on all guests.
+ * @param options follow the line that `init` prints.
+ */
+export async function setUpWithOutsideStore(fleet: Fleet, options: string): Promise<void> {
+  await startWebhook(fleet);
+  // The member ends with the process of the scene.
+  const host = new SetUpHost({ after: () => {} }, 'store');
+  const { text = [] } = await host.init({ notify: webhook, address: endpoint });
+  fleet.useStore({
+    LOCKSTEP_ENDPOINTS: endpoint,
+    LOCKSTEP_CACERT: host.paths.ca,
+    LOCKSTEP_USER: `root:${readFileSync(host.paths.rootPassword, 'utf8').trim()}`,
+  });
+  await joinAll(fleet, [...text].join('\n'), options);
+}
+
+async function joinAll(fleet: Fleet, printed: string, options: string): Promise<void> {
+  const [joinLine = '', token = ''] = joinLinePattern.exec(printed) ?? [];
+  fleet.print(printed.replace(token, 'TOKEN'));
+  // The only changes to the policy.
+  await fleet.order('groups', 'set', 'web', '--canary-for', '1m', '--soak', '10s');
+  // `join` gives an agent 90 seconds to start, which a guest on a busy machine may miss.
+  const line = `${joinLine} ${options}`;
+  const joins = fleet.guests.map((guest) => guest.run(`${line} || ${line}`));
+  for (const joined of await Promise.all(joins)) fleet.print(joined);
+}
+
+async function startWebhook(fleet: Fleet): Promise<void> {
+  const receiver = createServer(async (request, response) => {
+    const message = JSON.parse(Buffer.concat(await request.toArray()).toString());
+    messages.push(message);
+    fleet.print(`webhook: ${message.text}`);
+    response.end();
+  });
+  await once(receiver.listen(9000, outside), 'listening');
+}
