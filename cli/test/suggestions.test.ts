@@ -98,6 +98,8 @@ async function startStore(t: TestContext, line: string): Promise<CommandOptions>
   if (line.includes('auth enable')) await auth.addUser('root');
   if (!line.includes('role add')) await auth.addRole('x');
   await client.put(new FleetKeys().group('x'), '{"limit":{"count":1}}');
+  if (line.includes('--os-version'))
+    await client.put(new FleetKeys().versionPause('x'), '{"by":"x","reason":"","at":0}');
   const slot = line.includes('reboot release') ? holding('x', 'rebooting') : {};
   await writeHost(client, { id: 'x', group: 'x', ...slot }, { isAlive: false });
   await client.close();

@@ -1,6 +1,6 @@
 import { nameOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
-import { type Stop, versionOption } from './records/records.ts';
+import { type Stop, versionWord } from './records/records.ts';
 
 /** Returns the reason of a stop with the names of its hosts. The record has their ids. */
 export function stopReason({ groups }: FleetState, { reason, failures = [] }: Stop): string {
@@ -14,6 +14,6 @@ export function stopReason({ groups }: FleetState, { reason, failures = [] }: St
 
 /** Waiting comes first, because `resume` lets hosts boot the version that has failed. */
 export function stopCure(version: string): string {
-  const resume = `lockstep reboot resume ${versionOption(version)}`;
+  const resume = `lockstep reboot resume --os-version ${versionWord(version)}`;
   return `hosts take a newer update by themselves; to try this one again: ${resume}`;
 }

@@ -383,10 +383,9 @@ export function givenReason(reason: string | undefined): string {
   return reason === undefined || reason === '' ? 'no reason given' : String(reason);
 }
 
-/** Returns the option that selects a version, quoted for a shell. */
-export function versionOption(version: string): string {
-  const isPlain = /^[\w.+:~@/=-]+$/.test(version);
-  return `--os-version ${isPlain ? version : `'${version.replaceAll("'", "'\\''")}'`}`;
+/** Returns a version, quoted for a shell. */
+export function versionWord(version: string): string {
+  return /^[\w.+:~@/=-]+$/.test(version) ? version : `'${version.replaceAll("'", "'\\''")}'`;
 }
 
 /** `ann: the sale is on`, or `ann` without a reason. */

@@ -14,7 +14,7 @@ import {
 import type { FleetState } from '../fleet-state.ts';
 import { packagesText } from '../records/packages.ts';
 import { requestOf } from '../records/phases.ts';
-import { versionOption } from '../records/records.ts';
+import { versionWord } from '../records/records.ts';
 import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
 import { packagesOf } from '../records/stops.ts';
 import { obstacleOf } from '../steps/unknown-need.ts';
@@ -61,7 +61,7 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
 /** Returns why no host may reboot into a version. */
 export function versionBlocks(fleet: FleetState, version: string, timeZone: string): Block[] {
   const blocks: Block[] = [];
-  const scope = versionOption(version);
+  const scope = `--os-version ${versionWord(version)}`;
   const paused = fleet.pausedVersions.get(version);
   if (paused !== undefined) {
     const block = pausedBlock(`the version ${version}`, paused, scope, timeZone);
