@@ -1,5 +1,4 @@
 /** The reference of the libraries, from the declarations of the build. */
-
 import { type Node, SyntaxKind } from 'typescript/unstable/ast';
 import { type Checker, SymbolFlags } from 'typescript/unstable/sync';
 import {
@@ -13,7 +12,6 @@ import {
 } from '../released/surface/declarations.ts';
 import { publicEntries } from '../released/surface/packages.ts';
 import { code, page, table } from './markdown.ts';
-import { asInterface, fieldsOf, fieldTypes } from './stored-records.ts';
 
 /** The entry points for applications, and what they are for. */
 const libraries = {
@@ -103,8 +101,7 @@ function withUsedTypes(
   const known = new Set(all.map(({ symbol }) => symbol.id));
   const visit = (node: Node): undefined => {
     if (node.kind !== SyntaxKind.Identifier)
-      return isInner(node) ? undefined : (fieldsOf(node) ?? node).forEachChild(visit);
-    if (fieldTypes.includes(node.getText())) return;
+      return isInner(node) ? undefined : node.forEachChild(visit);
     const used = /^[A-Z]/.test(node.getText()) && checker.getSymbolAtLocation(node);
     const symbol = used && originalOf(checker, used);
     if (!symbol || known.has(symbol.id)) return;
@@ -135,8 +132,7 @@ function sectionOf({ name, symbol }: DeclaredExport): string {
 /** Returns a declaration with its own comment, and without the members that applications do not use. */
 function publicText(node: Node): string {
   const { members = [] } = node as { members?: readonly Node[] };
-  const fields = fieldsOf(node);
-  let text = fields === undefined ? node.getText() : asInterface(node, fields);
+  let text = node.getText();
   for (const member of members.filter(isInner)) text = text.replace(member.getFullText(), '');
   return `${commentOf(node)}\n${text}`.trim();
 }

@@ -3,7 +3,6 @@ import {
   isLiteralTypeNode,
   isParameterDeclaration,
   isStringLiteral,
-  isTypeReferenceNode,
   isUnionTypeNode,
 } from 'typescript/unstable/ast/is';
 import {
@@ -117,11 +116,11 @@ export class MemberReader {
 
   /** Adds the members of an inline type. Named types are listed separately. */
   #addUnnamed(found: Members, path: string, type: Type): void {
-    if (isNamed(type)) return;
+    if (type.getAliasSymbol() !== undefined) return;
     if (type.isUnionType()) {
       // Without `undefined`, the type of an optional member has its name.
       const present = this.#checker.getNonNullableType(type) ?? type;
-      if (isNamed(present)) return;
+      if (present.getAliasSymbol() !== undefined) return;
       const parts = present.isUnionType() ? present.getTypes() : [present];
       for (const part of parts) this.#addUnnamed(found, path, part);
     } else if (type.isIntersectionType()) {
@@ -131,12 +130,6 @@ export class MemberReader {
       if (flags & (SymbolFlags.TypeLiteral | SymbolFlags.Method)) this.#add(found, path, type);
     }
   }
-}
-
-/** `RecordOf` only computes the inline type of a stored record. */
-function isNamed(type: Type): boolean {
-  const alias = type.getAliasSymbol();
-  return alias !== undefined && alias.name !== 'RecordOf';
 }
 
 /** Returns false for private members, and for members declared by the language or a library. */
@@ -173,12 +166,9 @@ function isHidden(member: Node | undefined): boolean {
   );
 }
 
-/** Returns the strings in a declared type: `'a' | 'b'`, or `Field<'a' | 'b'>`. */
+/** Returns the strings in a declared type: `'a' | 'b'`. */
 function stringsIn(declaration: Node | undefined): string[] {
-  const { type: declared } = (declaration ?? {}) as { readonly type?: Node };
-  const isField =
-    declared && isTypeReferenceNode(declared) && declared.typeName.getText() === 'Field';
-  const type = isField ? declared.typeArguments?.[0] : declared;
+  const { type } = (declaration ?? {}) as { readonly type?: Node };
   const parts = type !== undefined && isUnionTypeNode(type) ? [...type.types] : [type];
   return parts.flatMap((part) => {
     if (part === undefined || !isLiteralTypeNode(part)) return [];

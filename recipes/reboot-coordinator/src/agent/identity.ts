@@ -1,5 +1,6 @@
 import { type Compare, compare, op, pause, Session } from '@lockstep/client';
-import { type AliveRecord, readAlive } from '../policy/records/records.ts';
+import type { AliveRecord } from '../policy/records/records.ts';
+import { readAlive } from '../policy/records/stored-records.ts';
 import { cloned } from '../policy/steps/refusals.ts';
 import { cloneAdvice } from '../policy/steps/registration.ts';
 import { HostRefusedError } from '../store/errors.ts';

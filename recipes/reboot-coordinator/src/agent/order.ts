@@ -1,7 +1,8 @@
 /** An operator's order to reboot the host. It lasts until a boot has fulfilled it. */
 import { compare, op } from '@lockstep/client';
 import { isHolding, type RegisteredHost } from '../policy/records/phases.ts';
-import { type Order, readOrder } from '../policy/records/records.ts';
+import type { Order } from '../policy/records/records.ts';
+import { readOrder } from '../policy/records/stored-records.ts';
 import { orInvalid } from '../store/fleet-store.ts';
 import type { StoreAccess } from './context.ts';
 

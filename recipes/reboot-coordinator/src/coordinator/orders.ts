@@ -9,17 +9,11 @@ import {
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { isHolding, isPastReboot, stateOf } from '../policy/records/phases.ts';
-import {
-  type HistoryKind,
-  type Order,
-  type RefusedMachine,
-  readFailure,
-  readOrder,
-  readVersionHold,
-} from '../policy/records/records.ts';
+import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { decodeHolds, encodeStop, type Holds } from '../policy/records/stops.ts';
 import { encodeHost, orderedReason } from '../policy/records/stored-host.ts';
+import { readFailure, readOrder, readVersionHold } from '../policy/records/stored-records.ts';
 import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';
 import { forgiven, requested } from '../policy/steps/requests.ts';
 import { released } from '../policy/steps/slots.ts';

@@ -1,7 +1,7 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/fault.ts';
-import { readHost } from '../policy/records/records.ts';
+import { readHost } from '../policy/records/stored-records.ts';
 import { redCanaryFailure } from '../policy/steps/canary-time.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 

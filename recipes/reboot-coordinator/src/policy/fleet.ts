@@ -5,9 +5,12 @@ import { type FleetHost, silentFrom, useOf } from './fleet-host.ts';
 import type { Waiting } from './host-queue.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
 import { isHolding, type Request, requestOf } from './records/phases.ts';
+import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
+import { type FleetPolicy, policyDefaults } from './records/settings.ts';
+import { breakerIn } from './records/stops.ts';
+import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { readFleet, readGroup } from './records/stored-policies.ts';
 import {
-  type Order,
-  type PaceRecord,
   readAlive,
   readFailure,
   readHost,
@@ -15,12 +18,7 @@ import {
   readPace,
   readUnmet,
   readVersionHold,
-  type UnmetCondition,
-} from './records/records.ts';
-import { type FleetPolicy, policyDefaults } from './records/settings.ts';
-import { breakerIn } from './records/stops.ts';
-import { decodeHealth, decodePhase } from './records/stored-host.ts';
-import { readFleet, readGroup } from './records/stored-policies.ts';
+} from './records/stored-records.ts';
 import { ownBlocks } from './rules/rules.ts';
 import { Usage } from './usage.ts';
 import { VersionStops } from './version-stops.ts';

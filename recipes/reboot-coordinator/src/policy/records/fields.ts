@@ -1,21 +1,11 @@
-/** Declares the fields of a stored record once: both its type and its check follow from them. */
+/** The checks from which the check of a stored record is made. */
 import { PolicyError } from '../fault.ts';
 
 export type Field<Value> = (value: unknown) => value is Value;
 export type Fields = Readonly<Record<string, Field<unknown>>>;
 
-type ValueOf<Given> = Given extends Field<infer Value> ? Value : never;
-
-/** The type of a record. A field that accepts `undefined` is optional. */
-export type RecordOf<Given> = {
-  readonly [Name in keyof Given as undefined extends ValueOf<Given[Name]> ? never : Name]: ValueOf<
-    Given[Name]
-  >;
-} & {
-  readonly [Name in keyof Given as undefined extends ValueOf<Given[Name]> ? Name : never]?: ValueOf<
-    Given[Name]
-  >;
-};
+/** A check for each field of a type. */
+export type FieldsOf<Value> = { readonly [Name in keyof Value]-?: Field<Value[Name]> };
 
 export const anyText: Field<string> = (value) => typeof value === 'string';
 export const text: Field<string> = (value): value is string => anyText(value) && value !== '';
@@ -47,15 +37,14 @@ export function listOf<Value>(is: Field<Value>): Field<readonly Value[]> {
 }
 
 /** Accepts further fields, which later versions may write. */
-export function record<Given extends Fields>(fields: Given): Field<RecordOf<Given>> {
-  return (value): value is RecordOf<Given> =>
-    isObject(value) && invalidField(fields, value) === undefined;
+export function record<Value>(fields: FieldsOf<Value>): Field<Value> {
+  return (value): value is Value => isObject(value) && invalidField(fields, value) === undefined;
 }
 
 /** @throws PolicyError for an invalid record, because ignoring the record could permit a reboot. */
 export type Reader<Value> = (json: string) => Value;
 
-export function reader<Given extends Fields>(what: string, fields: Given): Reader<RecordOf<Given>> {
+export function reader<Value>(what: string, fields: FieldsOf<Value> | Fields): Reader<Value> {
   return (json) => {
     let value: unknown;
     try {
@@ -65,7 +54,7 @@ export function reader<Given extends Fields>(what: string, fields: Given): Reade
     }
     if (!isObject(value)) throw new PolicyError(`the ${what} is not a JSON object`);
     const name = invalidField(fields, value);
-    if (name === undefined) return value as RecordOf<Given>;
+    if (name === undefined) return value as Value;
     throw new PolicyError(`the ${what} has an invalid ${name}: ${JSON.stringify(value[name])}`);
   };
 }

@@ -2,24 +2,6 @@
  * The records of a fleet, one JSON document per key. All times are milliseconds since 1970 on the members' clock,
  * never on a host's own.
  */
-import {
-  anyText,
-  count,
-  type Field,
-  flag,
-  isObject,
-  listOf,
-  oneOf,
-  optional,
-  type Reader,
-  type RecordOf,
-  reader,
-  record,
-  text,
-  texts,
-  time,
-  unchecked,
-} from './fields.ts';
 import type { Labels } from './labels.ts';
 
 /**
@@ -39,87 +21,83 @@ export const hostStates = [
 ] as const;
 export type HostState = (typeof hostStates)[number];
 
-export interface RebootRequest extends RecordOf<typeof rebootRequest> {}
-const rebootRequest = {
-  at: time,
+export interface RebootRequest {
+  readonly at: number;
   /**
    * The revision by which the queue is sorted. Default: the revision of the record, which was last written with the
    * request.
    */
-  place: optional(count),
+  readonly place?: number | undefined;
   /** The cause, as text: `/run/reboot-required: linux-image-6.1`. */
-  reason: anyText,
+  readonly reason: string;
   /** Set if the reason of a source begins like that of an operator's order. */
-  isOfSource: unchecked<boolean>(),
+  readonly isOfSource?: boolean | undefined;
   /** The version that the host will run after the reboot, if known. */
-  target: optional(text),
+  readonly target?: string | undefined;
   /** Why the target is not known, although the host should know it. */
-  targetFault: optional(text),
+  readonly targetFault?: string | undefined;
   /** The updates that the host installs with the slot, as `name=version`. Its target is known only afterwards. */
-  packages: optional(texts),
+  readonly packages?: readonly string[] | undefined;
   /** Whether the host gets a slot only when no other host of its group waits or holds one. */
-  isLast: optional(flag),
+  readonly isLast?: boolean | undefined;
   /**
    * Whether a client waits for the slot. False for a FleetLock client that has disconnected; the host keeps its place
    * in the queue.
    */
-  isAsking: flag,
+  readonly isAsking: boolean;
   /** The earliest time of the next grant. Set when the host returns a slot, so that other hosts go first. */
-  notBefore: optional(time),
+  readonly notBefore?: number | undefined;
   /** Why the host returned its last slot. */
-  gaveBack: unchecked<string>(),
+  readonly gaveBack?: string | undefined;
   /** The {@link Verdict.suspects} of the last attempt. */
-  suspects: optional(texts),
-};
+  readonly suspects?: readonly string[] | undefined;
+}
 
 /** The second decision about a slot, which the coordinator makes after the drain. */
-export interface Verdict extends RecordOf<typeof verdict> {}
-const verdict = {
-  at: time,
+export interface Verdict {
+  readonly at: number;
   /** Why the host must not reboot; undefined if it may. */
-  whyNot: optional(text),
+  readonly whyNot?: string | undefined;
   /** The groups whose hosts all turned red during the drain, and why conditions were not met. The drain may be the cause. */
-  suspects: optional(texts),
-};
+  readonly suspects?: readonly string[] | undefined;
+}
 
 /** A granted slot. Each step of the host names the `id`, so that a delayed step of an earlier grant is refused. */
-export interface Grant extends RecordOf<typeof grant> {}
-const grant = {
-  id: text,
-  at: time,
+export interface Grant {
+  readonly id: string;
+  readonly at: number;
   /** The deadline to begin draining. A slot that is unused at that time is released. */
-  startBy: time,
+  readonly startBy: number;
   /** The deadline to begin the reboot: the end of the window. */
-  rebootBy: optional(time),
+  readonly rebootBy?: number | undefined;
   /** The boot id at the time of the grant. A different one proves that the host has rebooted. */
-  bootId: unchecked<string>(),
-  version: unchecked<string>(),
+  readonly bootId?: string | undefined;
+  readonly version?: string | undefined;
   /** Whether the checks were red before the reboot. A failure then says nothing about the update. */
-  wasRed: optional(flag),
+  readonly wasRed?: boolean | undefined;
   /** Whether the agent must wait for a verdict after the drain. Coordinators before 1.1 give none. */
-  needsVerdict: optional(flag),
+  readonly needsVerdict?: boolean | undefined;
   /** Set by the agent to ask for the verdict. `isRed`: whether the checks of the drained host fail. */
-  drained: optional(record({ at: time, isRed: flag })),
-  verdict: optional<Verdict>(record(verdict)),
+  readonly drained?: { readonly at: number; readonly isRed: boolean } | undefined;
+  readonly verdict?: Verdict | undefined;
   /** The services that ran before the drain, and must run after the reboot. */
-  services: optional(texts),
+  readonly services?: readonly string[] | undefined;
   /** The packages whose installation has begun with this slot. */
-  installed: optional(texts),
+  readonly installed?: readonly string[] | undefined;
   /** Set during that installation. Versions before 1.2 take it for a part of the drain. */
-  isInstalling: unchecked<boolean>(),
+  readonly isInstalling?: boolean | undefined;
   /** Set after a kernel has failed its trial, until the host is back in service. The state is `failed` meanwhile. */
-  isFallingBack: unchecked<boolean>(),
+  readonly isFallingBack?: boolean | undefined;
   /** Set while the drain waits, at most until that time. */
-  wait: optional(record({ what: text, until: time })),
-};
+  readonly wait?: { readonly what: string; readonly until: number } | undefined;
+}
 
-export interface Failure extends RecordOf<typeof failure> {}
-const failure = {
-  at: time,
-  reason: anyText,
+export interface Failure {
+  readonly at: number;
+  readonly reason: string;
   /** The version that failed. Too many failures block the version. */
-  version: optional(text),
-};
+  readonly version?: string | undefined;
+}
 
 /** `in-use`: a drained host gets requests. `no-fallback`: the kernel to which a trial would return is missing. */
 export type ObstacleCause =
@@ -132,205 +110,183 @@ export type ObstacleCause =
 
 /** `unanswered`: the sources still run. `outdated`: they ask for no reboot, although the host has a newer version installed. */
 export type DoubtCause = ObstacleCause | 'unanswered' | 'outdated';
-/** Later versions may have further causes. */
-const doubtCause = text as Field<DoubtCause>;
-
-const labels: Field<Labels> = (value): value is Labels =>
-  isObject(value) && Object.values(value).every(text);
 
 /** A machine whose agent was refused, because it could be a clone of the host. */
-export interface RefusedMachine extends RecordOf<typeof refusedMachine> {}
-const refusedMachine = {
+export interface RefusedMachine {
   /** When the machine was refused first. */
-  at: time,
+  readonly at: number;
   /** How the machine differs from the host. */
-  why: text,
-  bootId: text,
-  credential: optional(text),
-  hardware: optional(text),
+  readonly why: string;
+  readonly bootId: string;
+  readonly credential?: string | undefined;
+  readonly hardware?: string | undefined;
   /** Set for a clone, which runs beside the host: its own name, and when its agent last tried to register. */
-  clone: optional(record({ name: text, seenAt: time })),
-};
+  readonly clone?: { readonly name: string; readonly seenAt: number } | undefined;
+}
 
 /**
  * `hosts/<id>`. A host has one record, whatever its group. Each write compares the revision of the record. Decisions use
  * the decoded form, `RegisteredHost`.
  */
-export interface HostRecord extends RecordOf<typeof host> {}
-const host = {
-  id: text,
-  group: text,
+export interface HostRecord {
+  readonly id: string;
+  readonly group: string;
   /** A rack or an availability zone. */
-  zone: optional(text),
+  readonly zone?: string | undefined;
   /** The display name. Default: the id. */
-  name: optional(text),
-  labels: optional(labels),
-  via: oneOf(['agent', 'fleetlock']),
-  state: oneOf<HostState>(hostStates),
+  readonly name?: string | undefined;
+  readonly labels?: Labels | undefined;
+  readonly via: 'agent' | 'fleetlock';
+  readonly state: HostState;
   /** When the host entered this state. */
-  since: time,
-  bootId: optional(text),
-  version: optional(text),
+  readonly since: number;
+  readonly bootId?: string | undefined;
+  readonly version?: string | undefined;
   /** The running version, and since when the host is green on it. Agents before 1.2 write the time of the boot. */
-  running: optional(record({ version: text, since: time })),
+  readonly running?: { readonly version: string; readonly since: number } | undefined;
   /** A hash of a secret that only this machine has, to detect a cloned machine with the same id. */
-  credential: optional(text),
+  readonly credential?: string | undefined;
   /** A hash of the hardware's id, which a cloned machine does not share. */
-  hardware: optional(text),
+  readonly hardware?: string | undefined;
   /** The name of the store member that runs on the host. */
-  member: optional(text),
-  request: optional<RebootRequest>(record(rebootRequest)),
+  readonly member?: string | undefined;
+  readonly request?: RebootRequest | undefined;
   /** Present exactly while the host holds a slot. */
-  grant: optional<Grant>(record(grant)),
+  readonly grant?: Grant | undefined;
   /** For an `overdue` host: the state in which the deadline passed. */
-  overdueIn: unchecked<HostState>(),
+  readonly overdueIn?: HostState | undefined;
   /**
    * Set for a host that may still be drained although it has lost its slot, until the agent has undrained it.
    */
-  isDrained: optional(flag),
+  readonly isDrained?: boolean | undefined;
   /** When another machine with this id was refused. Removed when the agent of this host starts, unless a clone lives. */
-  refusedAt: optional(time),
+  readonly refusedAt?: number | undefined;
   /**
    * The machines that were refused, the newest last, which an operator can confirm. Only valid if the newest was refused at
    * `refusedAt`: agents of 0.1.0 do not write this field.
    */
-  refused: optional(listOf<RefusedMachine>(record(refusedMachine))),
+  readonly refused?: readonly RefusedMachine[] | undefined;
   /** For a FleetLock host: when its client last asked for a slot. Missing before 1.2. */
-  seenAt: optional(time),
+  readonly seenAt?: number | undefined;
   /** When the agent was stopped for good. The coordinator then removes the host. */
-  leftAt: optional(time),
+  readonly leftAt?: number | undefined;
   /** When the coordinator found the agent disconnected, if the group removes such hosts after a time. */
-  lostAt: optional(time),
+  readonly lostAt?: number | undefined;
   /** Why the checks are red. A host without a slot then uses up one. */
-  unfit: optional(text),
+  readonly unfit?: string | undefined;
   /** When the checks turned red. Missing for agents before 1.1. */
-  unfitSince: optional(time),
+  readonly unfitSince?: number | undefined;
   /** The session of the agent in which the checks were green for the soak time. In any other session, the host is down. */
-  provenIn: optional(text),
+  readonly provenIn?: string | undefined;
   /**
    * The session in which the host is asked to run its checks once more. To ask, `provenIn` is removed: agents of 1.0 then
    * answer, too.
    */
-  askedIn: optional(text),
+  readonly askedIn?: string | undefined;
   /** Why the host is not known to be patched, besides a request. `cause` is missing if a source fails, and before 1.2. */
-  unknownNeed: optional(record({ since: time, why: text, cause: optional(doubtCause) })),
+  readonly unknownNeed?:
+    | { readonly since: number; readonly why: string; readonly cause?: DoubtCause | undefined }
+    | undefined;
   /** When the host was last back in service after a reboot for an update. Missing before 1.2. */
-  updatedAt: optional(time),
+  readonly updatedAt?: number | undefined;
   /** The packages of the last installation inside a slot that has succeeded, and when the host was back in service. */
-  installed: optional(record({ at: time, packages: texts })),
+  readonly installed?: { readonly at: number; readonly packages: readonly string[] } | undefined;
   /**
    * Set during the host's canary time: the update that it tries, the services that must keep
    * running, for how long, and since when its checks fail. Missing before 1.3.
    */
-  trying: optional(
-    record({
-      version: text,
-      packages: optional(texts),
-      services: optional(texts),
-      forMs: time,
-      redSince: optional(time),
-    }),
-  ),
+  readonly trying?:
+    | {
+        readonly version: string;
+        readonly packages?: readonly string[] | undefined;
+        readonly services?: readonly string[] | undefined;
+        readonly forMs: number;
+        readonly redSince?: number | undefined;
+      }
+    | undefined;
   /** For how long the host was green on the versions of earlier boots, the newest version first. */
-  earlier: optional(listOf(record({ version: text, ms: time }))),
+  readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** The failure of the last reboot. Removed by the next grant. */
-  failure: unchecked<Failure>(),
+  readonly failure?: Failure | undefined;
   /** The number of consecutive reboots for the same cause. */
-  loop: optional(record({ cause: anyText, boots: count })),
+  readonly loop?: { readonly cause: string; readonly boots: number } | undefined;
   /** The reboots within a day from `since` that brought no other version, whatever their causes. */
-  repeats: optional(record({ since: time, boots: count })),
-};
-export const readHost: Reader<HostRecord> = reader('record of the host', host);
+  readonly repeats?: { readonly since: number; readonly boots: number } | undefined;
+}
 
 /** `alive/<id>`, attached to the lease of the agent's session. */
-export interface AliveRecord extends RecordOf<typeof alive> {}
-const alive = {
-  bootId: text,
+export interface AliveRecord {
+  readonly bootId: string;
   /** Identifies one run of the agent. */
-  instance: text,
+  readonly instance: string;
   /** Missing for agents of 0.1.0, whose hosts count as up as soon as they are connected. */
-  session: optional(text),
+  readonly session?: string | undefined;
   /** Missing for agents before 1.1, which do not record that their sources fail. */
-  tellsFaults: unchecked<boolean>(),
+  readonly tellsFaults?: boolean | undefined;
   /** Whether the agent can tell the version after a reboot. Missing for agents before 1.2. */
-  knowsTarget: unchecked<boolean>(),
+  readonly knowsTarget?: boolean | undefined;
   /** Whether the agent checks anything if its group has no checks. Missing for agents before 1.2. */
-  hasChecks: unchecked<boolean>(),
-};
-export const readAlive: Reader<AliveRecord> = reader('session record of the agent', alive);
+  readonly hasChecks?: boolean | undefined;
+}
 
 /**
  * `pauses/fleet`, `pauses/groups/<name>`, `pauses/hosts/<id>`, `pauses/versions/<version>`, and `now/<id>` for an order to
  * reboot now.
  */
-export interface Order extends RecordOf<typeof order> {}
-export const order = {
-  by: text,
-  reason: anyText,
-  at: time,
+export interface Order {
+  readonly by: string;
+  readonly reason: string;
+  readonly at: number;
   /** When the coordinator ends the order. Default: it lasts until an operator resumes. */
-  until: optional(time),
+  readonly until?: number | undefined;
   /** For an order to reboot now: whether the host may reboot outside of the windows. */
-  ignoresWindows: optional(flag),
+  readonly ignoresWindows?: boolean | undefined;
   /** For an order to reboot now: whether the host was red. It then goes although other hosts are down, too. */
-  isForRedHost: optional(flag),
+  readonly isForRedHost?: boolean | undefined;
   /** For an order to reboot now: whether all hosts of the group got it. They then keep their usual order. */
-  isForGroup: optional(flag),
-};
-export const readOrder: Reader<Order> = reader('order', order);
+  readonly isForGroup?: boolean | undefined;
+}
 
 /** `failures/<group>/<id>`. Counted by the group's breaker and against the version, until the breaker is reset or a week is over. */
-export interface FailureRecord extends RecordOf<typeof failureRecord> {}
-const failureRecord = {
-  ...failure,
-  host: text,
-  group: text,
+export interface FailureRecord extends Failure {
+  readonly host: string;
+  readonly group: string;
   /** Set for a reboot without a slot after an update. Each crash counts, but the failed reboots of a host count once. */
-  isCrash: unchecked<boolean>(),
+  readonly isCrash?: boolean | undefined;
   /** Set if a kernel has failed its trial. That stops the version at once, but not the group: the host has repaired itself. */
-  isFallback: unchecked<boolean>(),
+  readonly isFallback?: boolean | undefined;
   /** The packages that the host has installed. A stop of the version holds them back. */
-  packages: optional(texts),
-};
-export const readFailure: Reader<FailureRecord> = reader('failure', failureRecord);
+  readonly packages?: readonly string[] | undefined;
+}
 
 /** Why a group or a version is stopped. A stop lasts until a person ends it. `breakers/<group>` is such a record. */
-export interface Stop extends RecordOf<typeof stop> {}
-const stop = {
-  at: time,
-  reason: text,
+export interface Stop {
+  readonly at: number;
+  readonly reason: string;
   /** The first failures that have caused the stop. Missing before 1.2. */
-  failures: optional(listOf<FailureRecord>(record(failureRecord))),
-};
-export const readStop: Reader<Stop> = reader('stop', stop);
+  readonly failures?: readonly FailureRecord[] | undefined;
+}
 
 /**
  * `pauses/versions/<version>`: a pause, a stop, or both. Coordinators before 1.2 know no stop of a version, so a stop is
  * written as a pause without an end.
  */
-export interface VersionHold extends RecordOf<typeof versionHold> {}
-const versionHold = {
-  ...order,
-  stop: optional(record({ ...stop, pause: optional<Order>(record(order)) })),
-};
-export const readVersionHold: Reader<VersionHold> = reader('order', versionHold);
+export interface VersionHold extends Order {
+  readonly stop?: (Stop & { readonly pause?: Order | undefined }) | undefined;
+}
 
 /** `paces/fleet` and `paces/groups/<group>`: the times of the last grant and the last release, for `gapMs`. */
-export interface PaceRecord extends RecordOf<typeof pace> {}
-const pace = {
-  grantedAt: optional(time),
-  releasedAt: optional(time),
-};
-export const readPace: Reader<PaceRecord> = reader('pace', pace);
+export interface PaceRecord {
+  readonly grantedAt?: number | undefined;
+  readonly releasedAt?: number | undefined;
+}
 
 /** `conditions/fleet` and `conditions/groups/<name>`: exists while a condition is not met. */
-export interface UnmetCondition extends RecordOf<typeof unmet> {}
-const unmet = {
+export interface UnmetCondition {
   /** When the coordinator last checked the conditions. */
-  at: time,
-  why: text,
-};
-export const readUnmet: Reader<UnmetCondition> = reader('result of the conditions', unmet);
+  readonly at: number;
+  readonly why: string;
+}
 
 export const historyKinds = [
   'granted',

@@ -5,13 +5,8 @@
  * obey. A stop that followed only from its failures would end when they are deleted.
  */
 import { ifValid } from '../fault.ts';
-import {
-  type FailureRecord,
-  type Order,
-  readStop,
-  type Stop,
-  type VersionHold,
-} from './records.ts';
+import type { FailureRecord, Order, Stop, VersionHold } from './records.ts';
+import { readStop } from './stored-records.ts';
 
 const evidenceMax = 10;
 const namedMax = 3;

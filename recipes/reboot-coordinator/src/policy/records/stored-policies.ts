@@ -14,7 +14,6 @@ import {
   time,
 } from './fields.ts';
 import { parseLimit } from './limit.ts';
-import { order } from './records.ts';
 import {
   type FleetPolicy,
   fleetRows,
@@ -25,6 +24,7 @@ import {
   type Rows,
   type SettingKind,
 } from './settings.ts';
+import { order } from './stored-records.ts';
 
 /** Uses `parseLimit` for its error messages. */
 function limit(value: unknown): value is Limit {
