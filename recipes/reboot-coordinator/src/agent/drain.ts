@@ -50,7 +50,8 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   settings.onEvent(`slot ${grant} granted; draining`);
   // The slot may have come before the agent's poll has seen the order.
   const given = await orderOf(own.id, context);
-  const order = given && !(await wouldBootStopped(context)) ? given : undefined;
+  const isHeldUp = given && (await wouldBootStopped(await holdBackStopped(context), context));
+  const order = isHeldUp ? undefined : given;
   await advance(own, context, (host, at) =>
     draining(order === undefined ? host : withoutPackages(host, order), grant, at, services.names),
   );

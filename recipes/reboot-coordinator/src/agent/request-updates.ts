@@ -7,8 +7,8 @@ import {
   type Request,
   requestOf,
 } from '../policy/records/phases.ts';
-import { readOrder } from '../policy/records/records.ts';
 import { orderedReason } from '../policy/records/stored-host.ts';
+import { readOrder } from '../policy/records/stored-records.ts';
 import { downgraded } from '../policy/steps/blame.ts';
 import { requested, withdrawn } from '../policy/steps/requests.ts';
 import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';
@@ -123,12 +123,14 @@ function waitsByOrder(host: RegisteredHost | undefined): boolean {
 
 async function find(own: RegisteredHost, context: AgentContext): Promise<Finding> {
   const { store, settings, until } = context;
-  const order = await store.client.get(store.keys.now(own.id), { signal: until });
+  const [order, stopped] = await Promise.all([
+    store.client.get(store.keys.now(own.id), { signal: until }),
+    holdBackStopped(context),
+  ]);
   const isOrdered = order !== undefined;
-  await holdBackStopped(context);
   const need = await settings.host.needsReboot(until);
   // An order asks only for a reboot. While it cannot run, a newer update may replace what stops it.
-  const canRunOrder = isOrdered && !(await wouldBootStopped(context));
+  const canRunOrder = isOrdered && !(await wouldBootStopped(stopped, context));
   const pending = canRunOrder ? { packages: [] } : await pendingUpdates(context);
   // After the sources, because a package asks for the reboot before its installation has ended.
   const obstacle = await obstacleFor(own, context);

@@ -1,7 +1,7 @@
 /** A stop holds back an update, and not the host: the host learns what to leave out. */
 import { ifValid } from '../policy/fault.ts';
-import { readVersionHold } from '../policy/records/records.ts';
 import { packagesOf } from '../policy/records/stops.ts';
+import { readVersionHold } from '../policy/records/stored-records.ts';
 import type { AgentContext } from './context.ts';
 import type { Stopped } from './host.ts';
 
@@ -24,8 +24,10 @@ export async function holdBackStopped({ store, settings, until }: AgentContext):
 }
 
 /** Returns whether the next boot would start a stopped version, which not even an order permits. */
-export async function wouldBootStopped(context: AgentContext): Promise<boolean> {
-  const { versions } = await holdBackStopped(context);
+export async function wouldBootStopped(
+  { versions }: Stopped,
+  context: AgentContext,
+): Promise<boolean> {
   if (versions.length === 0) return false;
   const { target } = await context.settings.host.nextVersion(context.until);
   return target !== undefined && versions.includes(target);
