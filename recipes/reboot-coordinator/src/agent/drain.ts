@@ -9,18 +9,17 @@ import { unused } from '../policy/steps/deadlines.ts';
 import { drained, draining, installing, rebooting, withWait } from '../policy/steps/slots.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { advance, isAtStepOf } from './advance.ts';
+import { CallOff, notPermitted } from './call-off.ts';
 import { type AgentContext, checksOf, factsOf } from './context.ts';
-import { giveUp } from './give-up.ts';
+import { type GivingUp, giveUp } from './give-up.ts';
 import type { OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
-import { orderOf } from './order.ts';
+import { orderOf, whyNotOrdered } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
 const verdictMsMax = 2 * 60_000;
-
-const notPermitted = 'after draining, the reboot was no longer permitted';
 
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
@@ -72,33 +71,62 @@ function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
 
 /** Drains the host, and asks for the verdict. An agent that was restarted repeats the drain. */
 export async function drain(own: Holder, context: AgentContext): Promise<void> {
-  const { settings, until, record } = context;
-  let objection: Objection = { whyNot: await ownObjection(own, context) };
-  if (objection.whyNot === undefined) {
-    const result = await settings.host.drain(factsOf(own), until, showWait(own, context));
-    if (until.aborted) return;
-    if (!result.isDone)
-      return giveUp(own, { cause: 'fault', reason: `draining failed: ${result.why}` }, context);
-    objection = await decideAgain(own, context);
-  }
+  const { until, record } = context;
+  const callOff = new CallOff(own, context);
+  const givingUp = await drainAndDecide(own, callOff, context);
   if (until.aborted) return;
-  if (objection.whyNot === undefined && (await takePermission(own, context))) return;
+  if (givingUp === undefined) callOff.disarm();
+  else callOff.abort();
+  if (givingUp === undefined && (await takePermission(own, context))) return;
   if (!isAtStepOf(own, await record.read(), context)) return;
   const stopped = 'paused, order cancelled, breaker open, window closed, or the decision too old';
-  const { whyNot: reason = `${notPermitted}: ${stopped}`, suspects } = objection;
-  await giveUp(own, { cause: 'objection', reason, suspects }, context);
+  const reason = `after draining, ${notPermitted}: ${stopped}`;
+  await giveUp(own, givingUp ?? { cause: 'objection', reason }, context);
 }
 
-/** Returns the function by which a drain shows for what it waits. */
+/** Returns why the host gives up its slot; undefined if it is drained and may reboot. */
+async function drainAndDecide(
+  own: Holder,
+  callOff: CallOff,
+  context: AgentContext,
+): Promise<GivingUp | undefined> {
+  const { settings, until } = context;
+  const before = await ownObjection(own, context);
+  if (before !== undefined) return { cause: 'objection', reason: before };
+  const draining = settings.host.drain(factsOf(own), until, showWait(own, context), callOff.signal);
+  const result = await callOff.during(draining);
+  if (until.aborted) return undefined;
+  if (callOff.why !== undefined) return { cause: 'objection', reason: callOff.why };
+  if (!result.isDone) return { cause: 'fault', reason: `draining failed: ${result.why}` };
+  const { whyNot: reason, suspects } = await decideAgain(own, context);
+  return reason === undefined ? undefined : { cause: 'objection', reason, suspects };
+}
+
+/** Returns the function by which a drain shows for what it waits. The coordinator may then call it off. */
 function showWait(own: Holder, context: AgentContext): OnWait {
   const { store, settings } = context;
-  return async (wait) => {
+  const show: OnWait = async (wait) => {
+    const shown = wait && {
+      what: wait.what,
+      until: store.clock.now() + wait.ms,
+      isRed: await hasRedCheck(own, context),
+    };
+    await advance(own, context, (host) => withWait(host, own.phase.slot.id, shown));
+  };
+  return (wait) => {
     if (wait !== undefined)
       settings.onEvent(`waiting up to ${durationText(wait.ms)} for ${wait.what}`);
-    const shown = wait && { what: wait.what, until: store.clock.now() + wait.ms };
     // The drain goes on if the store is away.
-    await advance(own, context, (host) => withWait(host, own.phase.slot.id, shown)).catch(() => {});
+    return show(wait).catch(() => {});
   };
+}
+
+async function hasRedCheck(
+  own: Holder,
+  { store, settings, until }: AgentContext,
+): Promise<boolean> {
+  const policy = await store.readPolicy(own.group, { signal: until });
+  return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
 }
 
 /**
@@ -126,21 +154,20 @@ async function decideAgain(own: Holder, context: AgentContext): Promise<Objectio
   if (held?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
   const verdict = await askForVerdict(own, context);
   if (verdict.whyNot === undefined) return {};
-  return { ...verdict, whyNot: `${notPermitted}: ${verdict.whyNot}` };
+  return { ...verdict, whyNot: `after draining, ${notPermitted}: ${verdict.whyNot}` };
 }
 
 async function askForVerdict(own: Holder, context: AgentContext): Promise<Objection> {
   const { settings, until, store, record } = context;
   const { clock } = store.client;
   const grant = own.phase.slot.id;
-  const policy = await store.readPolicy(own.group, { signal: until });
-  const { isGreen } = await settings.host.check(checksOf(policy, own.id), until);
+  const isRed = await hasRedCheck(own, context);
   await holdBackStopped(context);
   const installs = own.phase.request.packages !== undefined;
   const { packages } = installs ? await pendingUpdates(context) : {};
   if (packages?.length === 0) return { whyNot: 'no updates are pending any more' };
   const next = installs ? { packages } : await settings.host.nextVersion(until);
-  const end = { at: store.clock.now(), isRed: !isGreen, ...next };
+  const end = { at: store.clock.now(), isRed, ...next };
   await advance(own, context, (host) => drained(host, grant, end));
   const timeoutAt = clock.now() + verdictMsMax;
   while (clock.now() < timeoutAt && !until.aborted) {
@@ -154,12 +181,11 @@ async function askForVerdict(own: Holder, context: AgentContext): Promise<Object
 
 /** Returns what speaks against the reboot, as far as the agent knows it without the coordinator. */
 async function ownObjection(own: Holder, context: AgentContext): Promise<string | undefined> {
-  const { store, until } = context;
-  if (own.phase.request.origin === 'order') {
-    const order = await store.client.get(store.keys.now(own.id), { signal: until });
-    if (order === undefined) return 'the order to reboot was cancelled';
-  }
-  return (await obstacleFor(own, context))?.why ?? becameLast(own, context);
+  return (
+    (await whyNotOrdered(own, context)) ??
+    (await obstacleFor(own, context))?.why ??
+    becameLast(own, context)
+  );
 }
 
 /**

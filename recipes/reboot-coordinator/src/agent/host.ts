@@ -147,8 +147,17 @@ export interface Host {
   checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
   isLast?(signal: AbortSignal): Promise<boolean>;
-  /** Moves work off the host before a reboot. */
-  drain(facts: HookFacts, signal: AbortSignal, onWait?: OnWait): Promise<HookResult>;
+  /**
+   * Moves work off the host before a reboot.
+   * @param calledOff aborts when the reboot will not follow, also after the drain has resolved. A
+   * wait should end then. A command should not be interrupted.
+   */
+  drain(
+    facts: HookFacts,
+    signal: AbortSignal,
+    onWait?: OnWait,
+    calledOff?: AbortSignal,
+  ): Promise<HookResult>;
   /** Returns whether the host can take work. The undrain waits for it. Without this method, it does not wait. */
   isReady?(signal: AbortSignal): Promise<CheckResult>;
   /** Lets the host accept work again, after a reboot or when the reboot is cancelled. */
@@ -242,8 +251,8 @@ export class CompleteHost implements Host {
     return (await this.#host.isLast?.(signal)) === true;
   }
 
-  async drain(facts: HookFacts, signal: AbortSignal, onWait?: OnWait): Promise<HookResult> {
-    return reasoned(await this.#host.drain(facts, signal, onWait));
+  async drain(...given: Parameters<Host['drain']>): Promise<HookResult> {
+    return reasoned(await this.#host.drain(...given));
   }
 
   async isReady(signal: AbortSignal): Promise<CheckResult> {

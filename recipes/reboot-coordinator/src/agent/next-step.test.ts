@@ -8,6 +8,7 @@ for (const [phase, inSameBoot, afterReboot] of [
   [{ kind: 'granted' }, 'begin', 'verify'],
   [{ kind: 'draining' }, 'drain', 'verify'],
   [{ kind: 'drained' }, 'drain', 'verify'],
+  [{ kind: 'calledOff' }, 'drain', 'verify'],
   [{ kind: 'judged' }, 'drain', 'verify'],
   [{ kind: 'installing' }, 'install', 'install'],
   [{ kind: 'installed' }, 'drain', 'verify'],

@@ -27,6 +27,7 @@ export function nextAgentStep(phase: Holding, { bootId, mayFallBack }: OwnFacts)
       return inSameBoot('begin');
     case 'draining':
     case 'installed':
+    case 'calledOff':
     case 'drained':
     case 'judged':
       return inSameBoot('drain');

@@ -1,6 +1,6 @@
 /** An operator's order to reboot the host. It lasts until a boot has fulfilled it. */
 import { compare, op } from '@lockstep/client';
-import { isHolding, type RegisteredHost } from '../policy/records/phases.ts';
+import { type Holder, isHolding, type RegisteredHost } from '../policy/records/phases.ts';
 import type { Order } from '../policy/records/records.ts';
 import { readOrder } from '../policy/records/stored-records.ts';
 import { orInvalid } from '../store/fleet-store.ts';
@@ -14,6 +14,16 @@ export async function orderOf(
   const kv = await store.client.get(store.keys.now(id), { signal: until });
   const order = kv && orInvalid(() => readOrder(kv.value));
   return order?.isForGroup === true ? undefined : order;
+}
+
+/** Returns why a host that has got its slot only by an order may no longer reboot. */
+export async function whyNotOrdered(
+  { id, phase }: Holder,
+  { store, until }: StoreAccess,
+): Promise<string | undefined> {
+  if (phase.request.origin !== 'order') return undefined;
+  const order = await store.client.get(store.keys.now(id), { signal: until });
+  return order === undefined ? 'the order to reboot was cancelled' : undefined;
 }
 
 /**

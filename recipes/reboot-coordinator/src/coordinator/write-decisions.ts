@@ -1,12 +1,13 @@
 import { type Compare, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { slotOf, stateOf } from '../policy/records/phases.ts';
+import { type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import type { Granting } from '../policy/rules/decision.ts';
-import { verdictOn } from '../policy/rules/second-decision.ts';
-import { granted, judged, withVerdictNeeded } from '../policy/steps/slots.ts';
+import { callOffOf, verdictOn } from '../policy/rules/second-decision.ts';
+import { calledOff, granted, judged, withVerdictNeeded } from '../policy/steps/slots.ts';
+import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
 import { askNeighbours } from './roll-call.ts';
@@ -79,6 +80,13 @@ export class Decisions {
     const unaware = holders.find(drainsWithoutVerdict);
     if (unaware !== undefined) {
       const outcome = await this.#store.writeAsCoordinator(unaware, withVerdictNeeded, { signal });
+      return outcome.isWritten ? outcome.revision : revision + 1;
+    }
+    for (const host of holders) {
+      const verdict = callOffOf(fleet, host, what);
+      if (verdict === undefined) continue;
+      const make = (own: RegisteredHost): Step => calledOff(own, verdict);
+      const outcome = await this.#store.writeAsCoordinator(host, make, { signal });
       return outcome.isWritten ? outcome.revision : revision + 1;
     }
     const hosts = holders.filter(({ phase }) => phase.kind === 'drained');

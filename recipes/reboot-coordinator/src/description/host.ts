@@ -58,6 +58,7 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
   const absence = problemOf(host, 'absent');
   if (absence !== undefined) return `${absence.why}: start it`;
   if (phase.kind === 'drained') return 'it has drained, and waits for the second decision';
+  if (phase.kind === 'calledOff') return `its reboot is called off: ${phase.verdict.whyNot}`;
   if (phase.kind === 'granted') return obstacleOf(host)?.why ?? red;
   if (!('wait' in phase) || phase.wait === undefined) return red;
   const { what, until } = phase.wait;

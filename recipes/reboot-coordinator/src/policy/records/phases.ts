@@ -26,6 +26,8 @@ export type OverdueStep = 'draining' | 'installing' | 'rebooting' | 'verifying';
 export type SlotStep =
   | { readonly kind: 'granted' }
   | { readonly kind: 'draining'; readonly wait: Grant['wait'] }
+  /** The host may no longer reboot, so its drain must stop waiting. */
+  | { readonly kind: 'calledOff'; readonly verdict: Verdict }
   /** The host waits for the coordinator's verdict. */
   | { readonly kind: 'drained'; readonly drain: Drain }
   | { readonly kind: 'judged'; readonly drain: Drain; readonly verdict: Verdict }
@@ -102,9 +104,19 @@ export function failureOf(phase: Phase): Failure | undefined {
 
 /** Returns the name that records, commands and metrics have for a phase. */
 export function stateOf({ kind }: Pick<Phase, 'kind'>): HostState {
-  if (kind === 'drained' || kind === 'judged' || kind === 'installing' || kind === 'installed')
-    return 'draining';
-  return kind === 'broken' || kind === 'fallingBack' ? 'failed' : kind;
+  switch (kind) {
+    case 'calledOff':
+    case 'drained':
+    case 'judged':
+    case 'installing':
+    case 'installed':
+      return 'draining';
+    case 'broken':
+    case 'fallingBack':
+      return 'failed';
+    default:
+      return kind;
+  }
 }
 
 /** Returns whether the host holds a slot, but has no boot into its target ahead of it. */

@@ -79,6 +79,7 @@ export interface Grant {
   readonly needsVerdict?: boolean | undefined;
   /** Set by the agent to ask for the verdict. `isRed`: whether the checks of the drained host fail. */
   readonly drained?: { readonly at: number; readonly isRed: boolean } | undefined;
+  /** Without `drained`, the verdict calls off a drain that still waits. Agents before 1.3 ignore that. */
   readonly verdict?: Verdict | undefined;
   /** The services that ran before the drain, and must run after the reboot. */
   readonly services?: readonly string[] | undefined;
@@ -88,8 +89,10 @@ export interface Grant {
   readonly isInstalling?: boolean | undefined;
   /** Set after a kernel has failed its trial, until the host is back in service. The state is `failed` meanwhile. */
   readonly isFallingBack?: boolean | undefined;
-  /** Set while the drain waits, at most until that time. */
-  readonly wait?: { readonly what: string; readonly until: number } | undefined;
+  /** Set while the drain waits, at most until that time. `isRed`: whether the host's checks fail. */
+  readonly wait?:
+    | { readonly what: string; readonly until: number; readonly isRed?: boolean | undefined }
+    | undefined;
 }
 
 export interface Failure {

@@ -67,7 +67,8 @@ function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
       return { kind: state };
     case 'draining':
       if (isInstalling === true) return { kind: 'installing' };
-      if (drain === undefined) return drainOf(grant, wait);
+      if (drain === undefined)
+        return verdict ? { kind: 'calledOff', verdict } : drainOf(grant, wait);
       return verdict ? { kind: 'judged', drain, verdict } : { kind: 'drained', drain };
     case 'overdue':
       return { kind: state, step: decodeOverdue(record, grant), failure: decodeFailure(record) };
@@ -107,6 +108,8 @@ function encodeGrant(phase: Holding): Grant {
     case 'draining':
     case 'installed':
       return { ...phase.slot, wait: phase.wait };
+    case 'calledOff':
+      return { ...phase.slot, verdict: phase.verdict };
     case 'drained':
       return { ...phase.slot, drained: phase.drain };
     case 'judged':

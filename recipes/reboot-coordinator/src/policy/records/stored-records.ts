@@ -78,7 +78,7 @@ const grant: FieldsOf<Grant> = {
   installed: optional(texts),
   isInstalling: unchecked(),
   isFallingBack: unchecked(),
-  wait: optional(record({ what: text, until: time })),
+  wait: optional(record({ what: text, until: time, isRed: unchecked<boolean>() })),
 };
 
 const failure: FieldsOf<Failure> = {

@@ -1,9 +1,10 @@
-/** Decides once more about a host that holds a slot, between its drain and its reboot command. */
+/** Decides once more about a host that holds a slot, between its grant and its reboot command. */
 
 import type { Fleet } from '../fleet.ts';
 import { type FleetHost, isAsked } from '../fleet-host.ts';
 import { isHolding } from '../records/phases.ts';
 import type { Verdict } from '../records/records.ts';
+import type { Ignored } from '../usage.ts';
 import type { Circumstances } from './circumstances.ts';
 import { budgetInDoubt, budgetsOf, doubtText, ignoredBy } from './limit-blocks.ts';
 import { blocksOf } from './rules.ts';
@@ -42,13 +43,9 @@ export function verdictOn(
   // A machine may have died after it turned red.
   const excused = amongDown.filter((one) => isExcused(groupText(one)) && !owesAnswer(one));
   const ignored = { ...ignoredBy(host), ids: [host, ...excused].map((one) => one.record.id) };
-  const group = fleet.group(record.group);
   const budgets = budgetsOf(fleet, record);
-  // The agent asks the members of the store themselves.
-  const known = { ...what, memberFault: undefined };
-  const blocks = blocksOf({ ...known, fleet, group, host, ignored, trials: new Map() }, 'verdict');
   const reasons = [
-    ...blocks.map(({ message }) => message),
+    ...reasonsAgainst(fleet, host, what, ignored),
     ...unmet.filter((why) => !isExcused(why)).map((why) => `a condition is not met: ${why}`),
   ];
   const doubt = budgetInDoubt(budgets, ignored);
@@ -58,8 +55,39 @@ export function verdictOn(
   const isAwaited = red.some(owesAnswer) || budgets.some(({ usage }) => usage.count('asked') > 0);
   if (isAwaited && !isLate) return undefined;
   if (reasons.length === 0 && doubt !== undefined) reasons.push(doubtText(doubt, ignored));
-  const whyNot = reasons.join('; ').slice(0, 1_000);
-  return { at: what.now, whyNot, suspects };
+  return { at: what.now, whyNot: joined(reasons), suspects };
+}
+
+/**
+ * Returns the verdict that ends the wait of a drain at once; undefined unless a rule forbids the
+ * reboot by now. The hosts that are down do not count against a host whose own checks fail. That
+ * host could not serve in their place, and only {@link verdictOn} finds out whether its drain is
+ * the cause.
+ */
+export function callOffOf(fleet: Fleet, host: FleetHost, what: Circumstances): Verdict | undefined {
+  const { phase } = host;
+  if (!('wait' in phase) || phase.wait === undefined) return undefined;
+  const own = ignoredBy(host);
+  const ignored = phase.wait.isRed === true ? { ...own, allDown: true } : own;
+  const reasons = reasonsAgainst(fleet, host, what, ignored);
+  return reasons.length === 0 ? undefined : { at: what.now, whyNot: joined(reasons) };
+}
+
+function reasonsAgainst(
+  fleet: Fleet,
+  host: FleetHost,
+  what: Circumstances,
+  ignored: Ignored,
+): string[] {
+  const group = fleet.group(host.record.group);
+  // The agent asks the members of the store themselves.
+  const known = { ...what, memberFault: undefined };
+  const blocks = blocksOf({ ...known, fleet, group, host, ignored, trials: new Map() }, 'verdict');
+  return blocks.map(({ message }) => message);
+}
+
+function joined(reasons: readonly string[]): string {
+  return reasons.join('; ').slice(0, 1_000);
 }
 
 function excusesOf({ phase }: FleetHost): readonly string[] {

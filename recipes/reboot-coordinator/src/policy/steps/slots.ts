@@ -31,7 +31,7 @@ import type { Step } from './step.ts';
 type Kind = Phase['kind'];
 
 /** The phases in which a drain runs. An agent that was restarted repeats the drain. */
-const inDrain: readonly Kind[] = ['draining', 'installed', 'drained', 'judged'];
+const inDrain: readonly Kind[] = ['draining', 'installed', 'calledOff', 'drained', 'judged'];
 
 export function granted(host: RegisteredHost, grant: Slot): Step {
   const { phase, bootId, version } = host;
@@ -121,9 +121,15 @@ export function judged(host: RegisteredHost, verdict: Verdict): Step {
   return { host: { ...host, phase: { ...phase, kind: 'judged', verdict } } };
 }
 
+export function calledOff(host: RegisteredHost, verdict: Verdict): Step {
+  const phase = held(host, holding(host).slot.id, ['draining', 'installed']);
+  return { host: { ...host, phase: moved(phase, { kind: 'calledOff', verdict }) } };
+}
+
 /** @throws PolicyError if the host may no longer begin what cannot be undone. */
 function permitted(host: RegisteredHost, grant: string, at: number): Holding {
   const phase = held(host, grant, ['granted', ...inDrain]);
+  if (phase.kind === 'calledOff') throw new PolicyError('the reboot was called off');
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
   if (by !== undefined && at > by)
     throw new PolicyError('the deadline to begin the reboot has passed');

@@ -1,0 +1,72 @@
+/** The one signal by which a drain learns that no reboot will follow. */
+import { pause } from '@lockstep/client';
+import { LinkedController } from '@lockstep/client/internal';
+import type { Holder } from '../policy/records/phases.ts';
+import { HostRefusedError } from '../store/errors.ts';
+import { isAtStepOf } from './advance.ts';
+import type { AgentContext } from './context.ts';
+import { whyNotOrdered } from './order.ts';
+
+export const notPermitted = 'the reboot was no longer permitted';
+
+/** Aborts when the agent's session ends, the slot is released, or the reboot is no longer permitted. */
+export class CallOff {
+  readonly signal: AbortSignal;
+  /** Why the records have called the reboot off. */
+  why: string | undefined;
+  readonly #controller: LinkedController;
+  readonly #own: Holder;
+  readonly #context: AgentContext;
+
+  constructor(own: Holder, context: AgentContext) {
+    this.#own = own;
+    this.#context = context;
+    this.#controller = new LinkedController(context.until);
+    this.signal = this.#controller.signal;
+  }
+
+  /** Follows the records of the host until the drain has ended. */
+  async during<Result>(drain: Promise<Result>): Promise<Result> {
+    const { record, settings, until } = this.#context;
+    let isOver = false;
+    const follow = async (): Promise<void> => {
+      while (!isOver && !until.aborted && !this.signal.aborted) {
+        if (!(await record.nextChange(settings.pollMs)) || isOver) continue;
+        this.why = await this.#whyCalledOff();
+        if (this.why !== undefined) this.abort();
+      }
+    };
+    const following = follow();
+    try {
+      return await drain;
+    } finally {
+      isOver = true;
+      record.wake();
+      await following;
+    }
+  }
+
+  abort(): void {
+    this.#controller.abort();
+  }
+
+  /** Keeps the signal from aborting. From then on the host may go down, even if its agent stops. */
+  disarm(): void {
+    this.#controller.unlink();
+  }
+
+  async #whyCalledOff(): Promise<string | undefined> {
+    const [own, context] = [this.#own, this.#context];
+    try {
+      const now = await context.record.read();
+      if (!isAtStepOf(own, now, context)) return 'the slot was released';
+      if (now.phase.kind === 'calledOff') return `${notPermitted}: ${now.phase.verdict.whyNot}`;
+      return await whyNotOrdered(own, context);
+    } catch (error) {
+      if (error instanceof HostRefusedError) return error.message;
+      // The drain goes on while the store is away.
+      await pause(context.store.client.clock, context.settings.checkEveryMs, context.until);
+      return undefined;
+    }
+  }
+}

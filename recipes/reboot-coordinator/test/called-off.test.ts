@@ -1,0 +1,74 @@
+/** A wait of a drain ends at once when its reason is gone, and the host serves again. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { pause } from '@lockstep/client';
+import { startFleet } from './support/fleet.ts';
+
+const waitMs = 600_000;
+const red = { isGreen: false, why: 'a host is missing' } as const;
+
+/** The drain of `a` waits for a download. */
+async function startDrain(t, prepare = (_scene) => {}) {
+  const fleet = await startFleet(t, { members: 1, heartbeatMs: 1_000 });
+  await fleet.group('web', { limit: { count: 1 } });
+  const [a, b] = ['a', 'b'].map((id) => fleet.add(id, { group: 'web' }));
+  const scene = { fleet, a, b, isDrained: false, calledOff: undefined };
+  a.drain = async (_facts, _signal, onWait, calledOff) => {
+    Object.assign(scene, { isDrained: true, calledOff });
+    await onWait({ what: 'a download', ms: waitMs });
+    await pause(fleet.cluster.clock, waitMs, calledOff);
+    return calledOff.aborted ? { isDone: false, why: 'aborted' } : { isDone: true };
+  };
+  a.habits.undrains = () => {
+    scene.isDrained = false;
+    return { isDone: true };
+  };
+  prepare(scene);
+  await fleet.pass(60_000);
+  await fleet.run(fleet.operator.now('a', 'a test'));
+  await fleet.inState('a', 'draining');
+  await fleet.pass(3_000);
+  return scene;
+}
+
+const reasons = {
+  'a release': ({ fleet }) => fleet.run(fleet.operator.release('a', 'the site is down')),
+  'a pause of the fleet': ({ fleet }) => fleet.run(fleet.operator.pause('fleet')),
+  'a pause of the group': ({ fleet }) => fleet.run(fleet.operator.pause({ group: 'web' })),
+  'a pause of the host': ({ fleet }) => fleet.run(fleet.operator.pause({ host: 'a' })),
+  'the end of the order': ({ fleet }) => fleet.run(fleet.operator.resume({ host: 'a' })),
+  'a blackout': ({ fleet }) => fleet.group('web', { blackouts: ['daily 00:00-24:00'] }),
+  'the failure of a neighbour': async ({ fleet, b }) => {
+    b.turnRed('too much load');
+    await fleet.until(({ hosts }) => hosts.some(({ unfit }) => unfit !== undefined));
+  },
+};
+
+for (const [reason, happen] of Object.entries(reasons)) {
+  test(`${reason} ends the wait of a drain, and no reboot follows`, async (t) => {
+    const scene = await startDrain(t);
+    const { fleet, a } = scene;
+    await happen(scene);
+    await fleet.pass(2_000);
+    assert.deepEqual([scene.isDrained, (await fleet.host('a')).grant], [false, undefined]);
+    await fleet.pass(2 * waitMs);
+    assert.equal(a.boots, 1);
+  });
+}
+
+test('a drain that nothing calls off waits to its end, and stays when the host goes down', async (t) => {
+  const scene = await startDrain(t);
+  await scene.fleet.pass(waitMs - 10_000);
+  assert.deepEqual([scene.isDrained, scene.a.boots], [true, 1]);
+  await scene.fleet.inState('a', 'done');
+  assert.deepEqual([scene.a.boots, scene.calledOff.aborted], [2, false]);
+});
+
+test('a check of the whole group, which the drain itself fails, does not call off each drain', async (t) => {
+  const { fleet, a } = await startDrain(t, (scene) => {
+    for (const { habits } of [scene.a, scene.b])
+      habits.checks = () => (scene.isDrained ? red : { isGreen: true });
+  });
+  await fleet.until(() => a.boots === 2, 4 * waitMs);
+  assert.equal(a.boots, 2);
+});
