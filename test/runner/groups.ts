@@ -151,6 +151,7 @@ export const groups: readonly Group[] = [
       'toolchains',
       'patroni',
       'reboots-behind-haproxy',
+      'balancer-views',
       'kubernetes-api',
     ],
     onRequest: true,

@@ -106,12 +106,38 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     assert.doesNotMatch(describe(), new RegExp(`${decodeToken(token)?.login?.password}|rights`));
   });
 
+  test('init and join succeed before the balancer is changed, and say what is missing', async (t) => {
+    const { web, first, token } = await startFleet(t);
+    const ports = await freePortRun(2);
+    const page = `http://127.0.0.1:${ports}/`;
+    const { text: steps, warnings } = await first.init({ balancer: [page] });
+    assert.match(
+      String(steps),
+      RegExp(`option redispatch.*bind 127.0.0.1:${ports},.*show-legends`),
+    );
+    assert.match(String(warnings), RegExp(`cannot read ${page}: connect ECONNREFUSED`));
+    const host = new SetUpHost(t, 'web-2');
+    const serves = [...host.pretence, '--serves', `${web.url}/health`];
+    const { text } = await host.join(token, [...serves, '--agent-check', `${ports + 1}`]);
+    assert.match(String(text), /web-2 is not up yet \(cannot read .*listen statistics/);
+
+    await on(first, 'reboot', 'groups', 'set', 'web', '--no-balancers');
+    await host.join(token, [...serves, '--health-port', `${ports + 1}`]);
+    const isNamed = async () =>
+      /no balancer asks on port/.test((await on(first, 'reboot', 'status')).output);
+    await until('status says what is missing', isNamed);
+    await first.stop(memberUnit);
+    await host.run('systemctl', 'restart', agentUnit);
+    const ask = async () => (await fetch(`http://127.0.0.1:${ports + 1}/any`)).status;
+    assert.equal(await until('the agent answers without the store', ask), 200);
+  });
+
   test('a second join changes nothing, and keeps the options when the token is replaced', async (t) => {
     const { web, first, token } = await startFleet(t);
     const host = new SetUpHost(t, 'web-2');
     const serves = ['--serves', `${web.url}/health`, '--agent-check', `${await freePortRun(1)}`];
     const { text } = await host.join(token, [...host.pretence, ...serves]);
-    assert.match(String(text), /web-2 is up.*does not reboot until HAProxy asks it/);
+    assert.match(String(text), /web-2 is up.*does not reboot yet.*agent-check agent-port/);
     const [files, agent] = [filesOf(host), host.services.get(agentUnit)];
     assert.match(String((await host.join(token)).text), /nothing was changed/);
     assert.deepEqual([filesOf(host), host.services.get(agentUnit) === agent], [files, true]);

@@ -1,5 +1,9 @@
 import type { HostStatus, Operator, Order, Scope } from '@lockstep/reboot-coordinator';
-import { durationOption, orderText } from '@lockstep/reboot-coordinator/internal/description';
+import {
+  durationOption,
+  orderText,
+  redCheckOf,
+} from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Answer,
   type Context,
@@ -321,8 +325,10 @@ async function hostNow(
   const done = `is the next host of its group to reboot; ${rules} and checks still apply${until}`;
   return toHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
     const status = await operator.status().catch(() => undefined);
-    const { paused, unfit, grant } = status?.hosts.find((one) => one.id === id) ?? {};
-    if (unfit !== undefined && grant === undefined) await agreeToRed(context, host, unfit);
+    const known = status?.hosts.find((one) => one.id === id);
+    const { paused, grant } = known ?? {};
+    const red = known && redCheckOf(known);
+    if (red !== undefined && grant === undefined) await agreeToRed(context, host, red);
     await operator.now(id, reason, { ignoresWindows, ...time });
     if (paused === undefined) return;
     const advice = `lockstep reboot resume --host ${id}, and then give this order again`;

@@ -1,6 +1,6 @@
 /** The orders of `lockstep reboot` that the console can give. */
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { hostName, orderText } from '@lockstep/reboot-coordinator/internal/description';
+import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/internal/description';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { type Action, rechecked } from '../actions/action.ts';
@@ -170,7 +170,7 @@ function resumeHost(host: HostStatus): Action {
 }
 
 function rebootNow(host: HostStatus): Action {
-  const [{ id, group, unfit, paused }, name] = [host, hostName(host)];
+  const [{ id, group, paused }, name, red] = [host, hostName(host), redCheckOf(host)];
   return {
     label: 'Reboot now',
     title: `Reboot ${name} now`,
@@ -180,8 +180,8 @@ function rebootNow(host: HostStatus): Action {
       ...(paused === undefined ? [] : ['It is paused: resume it first, and then give this order.']),
     ],
     risk:
-      unfit &&
-      `A check is red (${unfit}), so it goes although other hosts are down, and even if it still serves.`,
+      red &&
+      `A check is red (${red}), so it goes although other hosts are down, and even if it still serves.`,
     key: keys.now(id),
     deed: `ordered a reboot of ${name}`,
     run: order(

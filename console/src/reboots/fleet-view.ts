@@ -248,9 +248,9 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: Shown): 
 }
 
 /** Returns what is wrong with a host whose state does not say so. */
-function doubtOf({ grant, problems }: HostStatus): string | undefined {
+function doubtOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
   if (grant !== undefined) return undefined;
-  if (firstOf(problems, 'red')) return 'a check is red';
+  if (firstOf(problems, 'red')) return unfitCause ? 'out of its balancer' : 'a check is red';
   return firstOf(problems, ...doubtKinds) && 'cannot tell';
 }
 

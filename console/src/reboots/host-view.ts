@@ -164,7 +164,7 @@ function facts(console: Console, host: HostStatus): readonly (TemplateResult | t
         ? undefined
         : failure && `${failure.reason} (${momentText(failure.at)})`,
     ),
-    fact('Red check', host.unfit),
+    fact(host.unfitCause === undefined ? 'Red check' : 'Balancer', host.unfit),
     fact('Gave back', request?.gaveBack),
     fact('Paused by', paused && orderText(paused)),
     fact('Reboots', loop && loop.boots > 0 ? `${loop.boots} for ${loop.cause}` : undefined),

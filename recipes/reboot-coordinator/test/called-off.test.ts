@@ -72,3 +72,23 @@ test('a check of the whole group, which the drain itself fails, does not call of
   await fleet.until(() => a.boots === 2, 4 * waitMs);
   assert.equal(a.boots, 2);
 });
+
+test('a host keeps its slot while its balancer cannot be seen, and that blames no update', async (t) => {
+  const fleet = await startFleet(t, { members: 1, heartbeatMs: 1_000 });
+  const times = { canary: 'web', canaryForMs: 60_000, overdueAfterMs: 300_000 };
+  await fleet.group('web', { limit: { count: 1 }, ...times });
+  const a = fleet.add('a', { group: 'web', verifyWithinMs: 60_000, checkEveryMs: 10_000 });
+  let isAway = true;
+  a.inRotation = async () =>
+    isAway && a.boots > 1 ? { isGreen: false, why: 'the page is away' } : { isGreen: true };
+  a.habits.installed = 'v2';
+  await fleet.inState('a', 'verifying');
+  await fleet.pass(400_000);
+  const { groups, stoppedVersions, hosts } = await fleet.status();
+  assert.deepEqual(
+    [hosts[0].state, hosts[0].unfit, groups[0].isBreakerOpen, stoppedVersions],
+    ['overdue', 'the page is away', false, []],
+  );
+  isAway = false;
+  await fleet.inState('a', 'done');
+});

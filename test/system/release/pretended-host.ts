@@ -80,6 +80,12 @@ export class PretendedHost {
     );
   }
 
+  /** Stops only the agent, as a service manager does. */
+  async stopAgent(): Promise<void> {
+    this.#agent?.kill('SIGTERM');
+    await this.#agent?.ended();
+  }
+
   async kill(): Promise<void> {
     this.#agent?.kill('SIGKILL');
     await Promise.all([this.#agent?.ended(), this.#plan.application.kill()]);

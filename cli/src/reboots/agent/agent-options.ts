@@ -15,9 +15,13 @@ export const agentOptions = {
     collect: repeated,
   },
   '--serves <url>':
-    'health URL of the service on this host: a --check and a --ready; the drain waits for the connections to its port',
+    'health URL of the service on this host: a --check and a --ready; the drain waits for its requests',
   '--agent-check <address>':
-    'PORT or HOST:PORT at which HAProxy asks whether to send requests; for --serves without --drain (2382)',
+    'PORT or HOST:PORT at which HAProxy asks whether to send requests (2382, unless there is a --health-port or a --drain)',
+  '--health-port <port>':
+    'port at which balancers ask by HTTP; answers 200 while the service is healthy and not drained, and 503 otherwise',
+  '--balancer-delay <duration>':
+    'time that those balancers need to act on a changed answer: their interval times their threshold (150s)',
   '--check <check>': {
     help: 'check that passes while this host serves; can be repeated (its services run again after the reboot)',
     collect: repeated,

@@ -5,6 +5,7 @@ import {
   applicationMachineId,
   parseCheck,
   readMachineId,
+  servedAddress,
 } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, type LinuxHostOptions, parseSource } from '@lockstep/reboot-coordinator/node';
 import { PolicyError } from '@lockstep/reboot-coordinator/policy';
@@ -50,6 +51,7 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
     install: options.install,
     trialBoot: options.trialBoot,
     agentCheck: agentCheckOf(options),
+    ...healthPortOf(options),
     checks: check,
     readyChecks: ready,
     runsStoreCommands: options.storeCommands,
@@ -92,10 +94,25 @@ function checkOwnMachine(options: AgentOptions): void {
     );
 }
 
-function agentCheckOf({ agentCheck, serves, drain }: AgentOptions): LinuxHostOptions['agentCheck'] {
+function healthPortOf({ healthPort, balancerDelay, serves }: AgentOptions): LinuxHostOptions {
+  if (healthPort === undefined) {
+    if (balancerDelay !== undefined) throw new UsageError('--balancer-delay needs --health-port');
+    return {};
+  }
+  if (serves === undefined) throw new UsageError('--health-port needs --serves');
+  const port = /^\d{1,5}$/.test(healthPort) ? Number(healthPort) : 0;
+  if (port === 0 || port >= 2 ** 16)
+    throw new UsageError(`--health-port is "${healthPort}"; use a port from 1 to 65535`);
+  if (port === orUsageError(() => servedAddress(serves), '--serves').port)
+    throw new UsageError(`--health-port is the port of the service; the agent needs a free port`);
+  const balancerDelayMs =
+    balancerDelay === undefined ? undefined : timeOf(balancerDelay, '--balancer-delay');
+  return { healthPort: port, balancerDelayMs };
+}
+
+function agentCheckOf({ agentCheck, serves }: AgentOptions): LinuxHostOptions['agentCheck'] {
   if (agentCheck === undefined) return undefined;
-  if (serves === undefined || drain !== undefined)
-    throw new UsageError('--agent-check needs --serves, and has no use beside --drain');
+  if (serves === undefined) throw new UsageError('--agent-check needs --serves');
   const [, host, port = '0'] = /^(?:\[?(.+?)\]?:)?(\d{1,5})$/.exec(agentCheck) ?? [];
   if (Number(port) > 0 && Number(port) < 2 ** 16) return { host, port: Number(port) };
   throw new UsageError(`--agent-check is "${agentCheck}"; use a port, or HOST:PORT`);

@@ -85,7 +85,7 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
 /** @throws Error with the next step. */
 export async function answerBalancers(host: LinuxHost, signal: AbortSignal): Promise<void> {
   await host.answerBalancers(signal).catch((error: Error) => {
-    const next = 'free that port, or choose another one with --agent-check';
+    const next = 'free that port, or choose another one with --agent-check or --health-port';
     throw new Error(`cannot answer balancers (${error.message}): ${next}`, { cause: error });
   });
 }

@@ -3,9 +3,11 @@ import type { FleetPolicy, GroupPolicy, PolicyPreview } from '@lockstep/reboot-c
 import {
   parseWindow,
   Schedule,
+  shownPolicy,
   summerTimeWarning,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
+import { pageWarnings } from '../haproxy-set-up.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
 import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './policy-effects.ts';
@@ -36,6 +38,7 @@ export async function changeGroup(
     await show(context, { json: groupValue(name, policy), text: textOf(policy) });
     if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
     if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
+    for (const warning of await pageWarnings(change.balancers)) warn(io, warning);
     warnOfZones(context, policy);
     warnIfNeverOpen(context, `the group ${name}`, [await operator.fleetPolicy(), policy]);
     return exitCodes.ok;
@@ -62,7 +65,10 @@ function previewAnswer<Policy extends object>(
   if (preview === undefined) throw new Error('--dry-run needs the right to read the hosts');
   const { policy, raises, next } = preview;
   const lines = previewLines(preview, group).map((line) => `${line}\n`);
-  return { json: { policy, raises, next }, text: textOf(policy) + lines.join('') };
+  return {
+    json: { policy: shownPolicy(policy), raises, next },
+    text: textOf(policy) + lines.join(''),
+  };
 }
 
 export async function changeFleet(

@@ -6,6 +6,7 @@ import {
   settingLines,
   unknownGroupText,
 } from '@lockstep/reboot-coordinator/internal/description';
+import { shownPolicy } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Answer, printableText } from '../../shell/index.ts';
 import type { Webhooks } from './shown-webhooks.ts';
 
@@ -54,7 +55,7 @@ export function groupValue(
   name: string,
   { unconfirmedCount: _, keepsOneUp: __, ...policy }: GroupPolicy,
 ): object {
-  return { name, ...policy };
+  return { name, ...shownPolicy(policy) };
 }
 
 export function groupText(name: string, policy: GroupPolicy): string {

@@ -21,6 +21,7 @@ const argumentNames: Readonly<Record<SettingKind, string>> = {
   windows: 'window',
   checks: 'check',
   conditions: 'check',
+  pages: 'url',
   zone: 'zone',
   group: 'group',
   token: 'file',

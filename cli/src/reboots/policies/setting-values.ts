@@ -80,6 +80,11 @@ const readers: Readonly<Record<SettingKind, Reader>> = {
     for (const one of given) orUsageError(() => parseCondition(one), flag);
     return given;
   },
+  pages: async (given, flag) => {
+    const { pageUrl } = await import('@lockstep/reboot-coordinator/internal/node');
+    for (const one of given) orUsageError(() => pageUrl(one), flag);
+    return [...new Set(given)];
+  },
   zone: asGiven,
   group: asGiven,
   token: (given, flag) => tokenHashIn(String(given), flag),

@@ -5,6 +5,7 @@ import { Auth, type Client, LockstepError, Members } from '@lockstep/client';
 import { checkedGroup, setSharedAgentRole } from '@lockstep/reboot-coordinator/internal';
 import {
   agentCheckPort,
+  pageUrl,
   readWebhooks,
   sendTrialMessage,
   webhookUrl,
@@ -12,7 +13,9 @@ import {
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
 import { type Answer, type Context, UsageError, withClient } from '../../shell/index.ts';
+import { haproxyLines, pageWarnings } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
+import { orUsageError } from '../usage-errors.ts';
 import { Changes, readIfAny, secretMode } from './changes.ts';
 import { firstPolicy } from './first-policy.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from './machine.ts';
@@ -22,6 +25,7 @@ import { contextOf, decodeToken, encodeToken, isSameStore, type Token } from './
 export interface InitOptions {
   /** False for `--no-notify`. */
   readonly notify?: string | boolean;
+  readonly balancer?: readonly string[];
   readonly group?: string;
   readonly address?: string;
   readonly newToken?: boolean;
@@ -42,12 +46,14 @@ interface Plan {
 interface Found {
   readonly hasUsers: boolean;
   readonly groups: readonly string[];
+  /** The statistics pages of the group. */
+  readonly pages: readonly string[];
   readonly webhooks: readonly string[];
 }
 
 const userName = 'reboot-agents';
 const lostText = 'the store has lost its policies, pauses and stops';
-const newStore: Found = { hasUsers: true, groups: [], webhooks: [] };
+const newStore: Found = { hasUsers: true, groups: [], pages: [], webhooks: [] };
 
 export async function init(
   given: Context,
@@ -75,11 +81,14 @@ export async function init(
       const operator = await operatorOf(client);
       if (hasLostFleet(plan, found)) await operator.pause('fleet', lostText);
       if (!found.groups.includes(group)) await operator.setGroup(group, firstPolicy(group));
+      const balancers = pagesOf(plan, found);
+      if (String(balancers) !== String(found.pages)) await operator.setGroup(group, { balancers });
       const webhook = newWebhook(plan, found);
       if (webhook !== undefined) await operator.setWebhooks([webhook]);
       await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
       await setLogin(context, client, token);
-      return answerOf(plan, found, { token, text, written: changes.written });
+      const ofPages = await pageWarnings(balancers);
+      return answerOf(plan, found, { token, text, written: changes.written, ofPages });
     });
   });
 }
@@ -87,6 +96,7 @@ export async function init(
 async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<Plan> {
   const { notify, address, dryRun } = options;
   if (typeof notify === 'string') webhookUrl(notify);
+  for (const page of options.balancer ?? []) orUsageError(() => pageUrl(page), '--balancer');
   // The shell may have read the file of the administrator.
   const hasStore =
     context.endpointsFrom !== undefined && !(await isOwnMember(machine.paths, context.endpoints));
@@ -119,7 +129,7 @@ function storeOf({ endpoints, tls }: Context): Pick<Token, 'endpoints' | 'ca'> {
 }
 
 /** @throws Error if the agents' user exists, and this host has not made it. */
-async function inspect(client: Client, { earlier, options }: Plan): Promise<Found> {
+async function inspect(client: Client, { earlier, options, group }: Plan): Promise<Found> {
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
   const users = isEnabled === false ? [] : await auth.users();
@@ -128,9 +138,11 @@ async function inspect(client: Client, { earlier, options }: Plan): Promise<Foun
       `the store has the user ${userName} from an init on another host: take the token from there, or replace it with --new-token`,
     );
   }
+  const policies = await (await operatorOf(client)).groups();
   return {
     hasUsers: isEnabled ?? users.includes('root'),
-    groups: [...(await (await operatorOf(client)).groups()).keys()],
+    groups: [...policies.keys()],
+    pages: policies.get(group)?.balancers ?? [],
     webhooks: (await readWebhooks(client, keys, {})).urls,
   };
 }
@@ -138,6 +150,10 @@ async function inspect(client: Client, { earlier, options }: Plan): Promise<Foun
 /** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
 function hasLostFleet({ earlier }: Plan, { groups }: Found): boolean {
   return earlier !== undefined && groups.length === 0;
+}
+
+function pagesOf({ options: { balancer } }: Plan, { pages }: Found): readonly string[] {
+  return balancer === undefined ? pages : [...new Set(balancer)];
 }
 
 function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string | undefined {
@@ -219,6 +235,7 @@ function fleetLines(plan: Plan, found: Found): string[] {
     found.groups.includes(group)
       ? `group    ${group}, which keeps its policy`
       : `group    ${group}: one host at a time; the first host tries each update for an hour`,
+    ...pagesOf(plan, found).map((page) => `balancer ${new URL(page).origin}`),
     `webhook  ${origins.join(', ') || 'none'}`,
     ...(found.hasUsers ? [`user     ${userName}, for the agents`] : []),
   ];
@@ -236,10 +253,13 @@ interface Outcome {
   readonly token: Token;
   readonly text: string;
   readonly written: readonly string[];
+  /** The warnings about the statistics pages. */
+  readonly ofPages: readonly string[];
 }
 
-function answerOf(plan: Plan, found: Found, { token, text, written }: Outcome): Answer {
+function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: Outcome): Answer {
   const { endpoints, group, login } = token;
+  const pages = pagesOf(plan, found);
   const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));
   const isReplaced = plan.options.newToken === true && login !== undefined;
   return {
@@ -251,10 +271,18 @@ function answerOf(plan: Plan, found: Found, { token, text, written }: Outcome): 
       'Run this as root on each host, with the health URL of its service. The token is a secret.',
       `  lockstep reboot join ${text} --serves http://127.0.0.1:8080/health`,
       '',
-      'Then add this line to HAProxy, above the servers:',
-      `  default-server check agent-check agent-port ${agentCheckPort}`,
+      'HAProxy needs these lines. For any other balancer, give join a --health-port instead.',
+      ...haproxyLines(agentCheckPort, pages),
+      ...(pages.length === 0
+        ? [
+            `Then name that page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
+          ]
+        : []),
+      '',
+      'Finally check that no host is down: lockstep reboot status',
     ],
     warnings: [
+      ...ofPages,
       ...(hasLostFleet(plan, found)
         ? [
             `the fleet is paused, because ${lostText}: set them anew, then run "lockstep reboot resume --all"`,

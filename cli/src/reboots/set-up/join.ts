@@ -9,7 +9,7 @@ import {
   unknownGroupText,
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
-  agentCheckPort,
+  agentCheckOf,
   isLocalAddress,
   parseCheck,
   runCheck,
@@ -30,6 +30,7 @@ import {
 import { type AgentSettings, agentSettings } from '../agent/agent-settings.ts';
 import { optionWarnings } from '../agent/agent-warnings.ts';
 import { answerBalancers } from '../agent/run-agent.ts';
+import { haproxyLines } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { type AgentFiles, planAgentFiles } from './agent-files.ts';
 import { Changes } from './changes.ts';
@@ -40,6 +41,8 @@ import { contextOf, type Token } from './token.ts';
 export interface JoinOptions {
   readonly token: string;
   readonly serves?: string;
+  readonly healthPort?: string;
+  readonly balancerDelay?: string;
   readonly install?: string;
   readonly trialBoot?: boolean;
   /** Further options of the agent. */
@@ -71,8 +74,12 @@ export async function join(
   requireRoot(machine);
   await requireUnit(machine, agentUnit);
   const words = [
-    ...(options.serves === undefined ? [] : ['--serves', options.serves]),
-    ...(options.install === undefined ? [] : ['--install', options.install]),
+    ...Object.entries({
+      '--serves': options.serves,
+      '--health-port': options.healthPort,
+      '--balancer-delay': options.balancerDelay,
+      '--install': options.install,
+    }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value])),
     ...(options.trialBoot === true ? ['--trial-boot'] : []),
     ...options.options,
   ];
@@ -98,7 +105,7 @@ export async function join(
       const isChanged = !wasActive || changes.written.length > 0;
       if (isChanged) await restart(machine);
       const host = await untilUp(joining, policy);
-      return answerOf(settings, planned, { host, written: changes.written, isChanged });
+      return answerOf(settings, planned, { host, policy, written: changes.written, isChanged });
     });
   });
 }
@@ -208,7 +215,10 @@ async function untilUp(joining: Joining, policy: GroupPolicy): Promise<HostStatu
       // The boot may wait for the script that runs this command.
       const isBooting = !(await system.isReady(never)).isGreen;
       const isSlow = soakMs > soakMsMax && host.unfit === undefined;
-      if (!isDown(host) || host.grant !== undefined || isBooting || isSlow) return host;
+      // The checks pass. The balancer may be changed after this command.
+      const isLeftOut = host.unfitCause !== undefined;
+      if (!isDown(host) || host.grant !== undefined || isBooting || isSlow || isLeftOut)
+        return host;
       if (!isAnnounced && context.output === 'simple')
         warn(
           context.io,
@@ -224,6 +234,7 @@ async function untilUp(joining: Joining, policy: GroupPolicy): Promise<HostStatu
 
 interface Outcome {
   readonly host: HostStatus;
+  readonly policy: GroupPolicy;
   readonly written: readonly string[];
   readonly isChanged: boolean;
 }
@@ -231,10 +242,10 @@ interface Outcome {
 async function answerOf(
   settings: AgentSettings,
   { options, replaced }: AgentFiles,
-  { host, written, isChanged }: Outcome,
+  { host, policy, written, isChanged }: Outcome,
 ): Promise<Answer> {
   const { id, name, group } = settings;
-  const { serves, drainCommand, agentCheck: { port = agentCheckPort } = {} } = settings.host;
+  const { serves, drainCommand } = settings.host;
   const isUp = !isDown(host) && host.grant === undefined;
   const state = isUp
     ? 'is up'
@@ -243,12 +254,7 @@ async function answerOf(
     ...written.map((path) => `wrote ${path}`),
     `${name} ${state} in the group ${group}${isChanged ? '' : '; nothing was changed'}`,
     ...(host.state === 'waiting' ? ['It has an update, and waits for its turn.'] : []),
-    ...(host.unknownNeed?.cause === 'no-balancer'
-      ? [
-          `It does not reboot until HAProxy asks it. Open port ${port}, and add this line above the servers:`,
-          `  default-server check agent-check agent-port ${port}`,
-        ]
-      : []),
+    ...missingLines(host, settings, policy),
   ];
   const warnings = [
     ...(replaced === undefined ? [] : [`the earlier options of the agent were: ${replaced}`]),
@@ -263,4 +269,18 @@ async function answerOf(
     text: lines.map(printableText),
     warnings,
   };
+}
+
+/** Says what the balancer still lacks. */
+function missingLines(
+  { unknownNeed, unfit }: HostStatus,
+  { host }: AgentSettings,
+  { balancers }: GroupPolicy,
+): string[] {
+  if (unknownNeed?.cause !== 'no-balancer') return [];
+  const reason = unknownNeed.why === unfit ? [] : [`It does not reboot yet: ${unknownNeed.why}`];
+  const { port } = agentCheckOf(host) ?? {};
+  if (port === undefined) return reason;
+  const title = `HAProxy must reach port ${port} of this host, and needs these lines:`;
+  return [...reason, title, ...haproxyLines(port, balancers)];
 }

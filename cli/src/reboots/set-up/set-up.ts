@@ -1,4 +1,4 @@
-import { verb } from '../../shell/index.ts';
+import { repeated, verb } from '../../shell/index.ts';
 import { agentOptions } from '../agent/agent-options.ts';
 
 export const setUpVerbs = [
@@ -13,6 +13,10 @@ export const setUpVerbs = [
     options: {
       '--notify <url>': 'webhook for messages about reboots; it gets a first message at once',
       '--no-notify': 'set no webhook',
+      '--balancer <url>': {
+        help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve; can be repeated",
+        collect: repeated,
+      },
       '--group <name>': 'group of the hosts (web)',
       '--address <address>':
         'HOST or HOST:PORT at which other hosts reach the new member (the address of the default route)',
@@ -46,7 +50,9 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
     },
     options: {
       '--serves <url>':
-        'health URL of the service on this host; the agent checks it, and drains it through HAProxy',
+        'health URL of the service on this host; the agent checks it, and drains it through its balancer',
+      '--health-port <port>': agentOptions['--health-port <port>'],
+      '--balancer-delay <duration>': agentOptions['--balancer-delay <duration>'],
       '--install <how>': agentOptions['--install <how>'],
       '--trial-boot': agentOptions['--trial-boot'],
     },

@@ -22,6 +22,7 @@ import {
   doubtKinds,
   firstOf,
   type HostProblem,
+  problemText,
   showLimit,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Colours, counted, printableText } from '../../shell/index.ts';
@@ -105,6 +106,8 @@ function groupLines(
   const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
   if (group.heldBack !== undefined)
     lines.push(colours.yellow(printableText(`  ${group.heldBack}`)));
+  const unseen = firstOf(group.problems, 'unseen-balancer');
+  if (unseen !== undefined) lines.push(printableText(`  ${problemText(unseen)}`));
   lines.push(...blockLines(group.blocks, at, colours));
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   lines.push(...aligned(holders.map((host) => holderCells(host, at))));
@@ -138,7 +141,10 @@ function groupLines(
   const shownDown = down.slice(0, shownMax);
   lines.push(
     ...aligned(
-      shownDown.map((host) => ['down', hostName(host), `${downText(host, at)}; ${cureText(host)}`]),
+      shownDown.map((host) => {
+        const notes = [downText(host, at), cureText(host)].filter((text) => text !== '');
+        return ['down', hostName(host), notes.join('; ')];
+      }),
       colours.red,
     ),
   );

@@ -9,7 +9,7 @@ import { type HostFacts, left, registered } from '../policy/steps/registration.t
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
-import { type AgentContext, isUnderRepair } from './context.ts';
+import { type AgentContext, isUnderRepair, policyOf } from './context.ts';
 import { Fitness } from './fitness.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
@@ -217,6 +217,7 @@ export class Agent {
     const own = await context.record.read();
     const { phase } = own;
     this.#retryPause.follow(phase);
+    if (context.abilities.askedBy !== undefined) await policyOf(own, context).catch(unlessInvalid);
     await (isHolding(phase) ? runStep({ ...own, phase }, context) : this.#rest(own, context));
   }
 
@@ -243,7 +244,7 @@ export class Agent {
         await pause(this.#client.clock, this.#settings.checkEveryMs, signal);
         if (signal.aborted) return;
         const own = await context.record.read();
-        await this.#fitness.run(own, await this.#store.readPolicy(own.group), context);
+        await this.#fitness.run(own, await policyOf(own, context), context);
       }
     };
     const results = await Promise.allSettled([task.finally(() => over.abort()), checking()]);
@@ -260,7 +261,7 @@ export class Agent {
     const pollAt = (): number =>
       polledAt + (this.#isPollDue ? Math.min(checkEveryMs, pollMs) : pollMs);
     let own = await record.read();
-    const policy = await this.#store.readPolicy(own.group, { signal: until });
+    let policy = await policyOf(own, context);
     while (!isHolding(own.phase)) {
       const waitMs = await this.#fitness.run(own, policy, context);
       const isChanged = await record.nextChange(
@@ -268,7 +269,9 @@ export class Agent {
       );
       if (until.aborted || clock.now() >= pollAt()) return;
       own = isChanged ? await record.read() : (record.latest ?? own);
-      if (isChanged && !awaitsAnswer(own, identity)) return;
+      if (!isChanged) continue;
+      if (!awaitsAnswer(own, identity)) return;
+      policy = await policyOf(own, context);
     }
   }
 
@@ -320,6 +323,11 @@ function isNewKernel(host: RegisteredHost | undefined): boolean {
 
 function awaitsAnswer({ phase, health }: RegisteredHost, { session }: Identity): boolean {
   return !isHolding(phase) && health.kind === 'asked' && health.session === session.leaseId;
+}
+
+/** An invalid policy must not keep a host from being undrained. */
+function unlessInvalid(error: unknown): void {
+  if (!(error instanceof InvalidError)) throw error;
 }
 
 function isPermanent(error: LockstepError): boolean {

@@ -1,11 +1,17 @@
 import { ifValid } from '../policy/fault.ts';
-import { type Holder, type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
+import {
+  type Holder,
+  type Red,
+  type RegisteredHost,
+  requestOf,
+  slotOf,
+} from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
 import type { NewBoot } from '../policy/steps/canary-time.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import type { Abilities, CheckResult, HookFacts } from './host.ts';
+import type { Abilities, HookFacts } from './host.ts';
 import type { Identity } from './identity.ts';
 import type { AgentSettings } from './options.ts';
 import type { OwnRecord } from './own-record.ts';
@@ -35,14 +41,36 @@ export function checksOf(policy: GroupPolicy | undefined, id: string): string[] 
   return (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
 }
 
-/** Runs the checks of the host and its group, and tests that these services run. */
-export async function checkAll(
-  ofGroup: readonly string[],
-  services: readonly string[] | undefined,
+/** Reads the policy of the host's group, and tells the host its balancers. @throws as `readPolicy`. */
+export async function policyOf(
+  { group }: RegisteredHost,
+  { store, settings, until }: AgentContext,
+): Promise<GroupPolicy | undefined> {
+  const policy = await store.readPolicy(group, { signal: until });
+  settings.host.setBalancers(policy?.balancers ?? [], settings.name ?? settings.id);
+  return policy;
+}
+
+export interface Examination {
+  /** The checks of the group. */
+  readonly checks: readonly string[];
+  /** The services that must run. */
+  readonly services: readonly string[] | undefined;
+  /** Whether a decision waits for the result. */
+  readonly isDecisive: boolean;
+}
+
+/** Runs the checks, and then looks at the balancers. Returns undefined if the host serves. */
+export async function examine(
+  { checks, services = [], isDecisive }: Examination,
   { settings: { host }, until }: AgentContext,
-): Promise<CheckResult> {
-  const found = await host.check(ofGroup, until);
-  return found.isGreen ? host.checkServices(services ?? [], until) : found;
+): Promise<Red | undefined> {
+  const ofChecks = await host.check(checks, until);
+  const checked = ofChecks.isGreen ? await host.checkServices(services, until) : ofChecks;
+  if (!checked.isGreen) return { cause: 'check', why: checked.why };
+  const rotation = await host.inRotation(until, isDecisive);
+  if (rotation.isGreen) return undefined;
+  return { cause: rotation.isReturning === true ? 'returning' : 'balancer', why: rotation.why };
 }
 
 export function factsOf({ id, group, phase }: RegisteredHost): HookFacts {

@@ -10,7 +10,7 @@ import { drained, draining, installing, rebooting, withWait } from '../policy/st
 import { memberFaultOf } from '../store/member-health.ts';
 import { advance, isAtStepOf } from './advance.ts';
 import { CallOff, notPermitted } from './call-off.ts';
-import { type AgentContext, checksOf, factsOf } from './context.ts';
+import { type AgentContext, checksOf, factsOf, policyOf } from './context.ts';
 import { type GivingUp, giveUp } from './give-up.ts';
 import type { OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
@@ -121,11 +121,9 @@ function showWait(own: Holder, context: AgentContext): OnWait {
   };
 }
 
-async function hasRedCheck(
-  own: Holder,
-  { store, settings, until }: AgentContext,
-): Promise<boolean> {
-  const policy = await store.readPolicy(own.group, { signal: until });
+async function hasRedCheck(own: Holder, context: AgentContext): Promise<boolean> {
+  const { settings, until } = context;
+  const policy = await policyOf(own, context);
   return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
 }
 

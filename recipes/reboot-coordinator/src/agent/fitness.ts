@@ -1,10 +1,9 @@
 import { isAsked } from '../policy/fleet-host.ts';
-import { isHolding, type RegisteredHost } from '../policy/records/phases.ts';
+import { isHolding, type Red, type RegisteredHost } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { canaryChecked } from '../policy/steps/canary-time.ts';
 import { fit } from '../policy/steps/health.ts';
-import { type AgentContext, checkAll, checksOf, isUnderRepair, keepKernel } from './context.ts';
-import type { CheckResult } from './host.ts';
+import { type AgentContext, checksOf, examine, isUnderRepair, keepKernel } from './context.ts';
 
 /** A single red check may be a restart of a service. */
 const redMin = 2;
@@ -13,10 +12,10 @@ const steadyMs = 10_000;
 /** No checks run without a session. A shorter gap, as during a restart of the store, does not end the host's green time. */
 const gapMsMax = 5 * 60_000;
 /** The checks may pass on a host that gets no work. */
-const stillDrained = {
-  isGreen: false,
+const stillDrained: Red = {
+  cause: 'check',
   why: 'the host is still drained, because its undrain fails',
-} as const;
+};
 
 /**
  * Runs the checks of a host that holds no slot. The host is up once they have been green for the soak time, and until they
@@ -43,24 +42,25 @@ export class Fitness {
     const { settings, until, store, identity } = context;
     const { checkEveryMs, onEvent } = settings;
     if (isHolding(own.phase)) return steadyMs;
-    const checked = own.isDrained
-      ? stillDrained
-      : await checkAll(checksOf(policy, own.id), own.trying?.services, context);
-    const found = checked.isGreen ? await settings.host.inRotation() : checked;
-    if (until.aborted) return steadyMs;
-    if (own.trying !== undefined)
-      await followCanaryTime(own, own.isDrained ? undefined : checked, context);
-    const now = store.client.clock.now();
-    this.#red = found.isGreen ? 0 : this.#red + 1;
-    this.#greenSince = found.isGreen ? (this.#greenSince ?? now) : undefined;
-    const { health } = own;
+    const { health, trying } = own;
     const session = identity.session.leaseId;
-    if (!found.isGreen) {
+    const [checks, isDecisive] = [checksOf(policy, own.id), isAsked(health, session)];
+    const found = own.isDrained
+      ? stillDrained
+      : await examine({ checks, services: trying?.services, isDecisive }, context);
+    if (until.aborted) return steadyMs;
+    if (trying !== undefined)
+      await followCanaryTime(own, own.isDrained ? undefined : found, context);
+    const now = store.client.clock.now();
+    this.#red = found === undefined ? 0 : this.#red + 1;
+    this.#greenSince = found === undefined ? (this.#greenSince ?? now) : undefined;
+    if (found !== undefined) {
       if (health.kind === 'red')
-        return isAsked(health, session) ? write(found.why, context) : steadyMs;
+        return isDecisive || isNews(found, health) ? write(found, context) : steadyMs;
       if (this.#red < redMin) return checkEveryMs;
-      onEvent(`a check is red, so the host uses up a slot: ${found.why}`);
-      return write(found.why, context);
+      const what = found.cause === 'check' ? 'a check is red' : 'it is not known to get requests';
+      onEvent(`${what}, so the host uses up a slot: ${found.why}`);
+      return write(found, context);
     }
     if ('session' in health && health.session === session) {
       this.#provenAt = now;
@@ -69,7 +69,7 @@ export class Fitness {
     const leftMs = (this.#greenSince ?? now) + (policy?.soakMs ?? policyDefaults.soakMs) - now;
     if (leftMs > 0) return Math.min(checkEveryMs, leftMs);
     await keepKernel(context);
-    const hasChecks = context.abilities.hasChecks || checksOf(policy, own.id).length > 0;
+    const hasChecks = context.abilities.hasChecks || checks.length > 0;
     onEvent(
       hasChecks
         ? 'the checks are green, so the host is up'
@@ -79,15 +79,21 @@ export class Fitness {
   }
 }
 
+/** The reason of a red check may differ with each run. That of a balancer names the next step. */
+function isNews(found: Red, shown: Red): boolean {
+  if (found.cause !== shown.cause) return true;
+  return found.cause !== 'check' && !found.why.startsWith(shown.why);
+}
+
 /** A balancer that leaves the host out says nothing about the update, and neither does a host under repair. */
 async function followCanaryTime(
   own: RegisteredHost,
-  checked: CheckResult | undefined,
+  found: Red | undefined,
   context: AgentContext,
 ): Promise<void> {
   const { record, store, settings, identity } = context;
-  const isAtFault = checked?.isGreen === false && !(await isUnderRepair(own.id, context));
-  const fault = isAtFault ? checked.why : undefined;
+  const isAtFault = found?.cause === 'check' && !(await isUnderRepair(own.id, context));
+  const fault = isAtFault ? found.why : undefined;
   const { verifyWithinMs } = settings;
   const check = { at: store.clock.now(), session: identity.session.leaseId, fault, verifyWithinMs };
   if (canaryChecked(own, check) === undefined) return;
@@ -95,12 +101,12 @@ async function followCanaryTime(
 }
 
 async function write(
-  why: string | undefined,
+  found: Red | undefined,
   context: AgentContext,
   wasGreen = false,
 ): Promise<number> {
   const { record, identity, store } = context;
   const when = { session: identity.session.leaseId, at: store.clock.now(), wasGreen };
-  await record.change((now) => (isHolding(now.phase) ? undefined : fit(now, why, when)));
+  await record.change((now) => (isHolding(now.phase) ? undefined : fit(now, found, when)));
   return steadyMs;
 }

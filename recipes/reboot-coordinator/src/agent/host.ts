@@ -1,4 +1,4 @@
-import { givenReason, type ObstacleCause } from '../policy/records/records.ts';
+import { type AliveRecord, givenReason, type ObstacleCause } from '../policy/records/records.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 /** Whether a host needs a reboot. `unknown` never causes a reboot. */
@@ -27,6 +27,8 @@ export interface Abilities {
   readonly knowsTarget: boolean;
   /** Whether anything is checked if the group has no checks. */
   readonly hasChecks: boolean;
+  /** How balancers ask the host. Set only by a host that has `setBalancers`. */
+  readonly askedBy?: AliveRecord['askedBy'];
 }
 
 /** The services that must run again after a reboot, or why the host cannot tell them. */
@@ -40,6 +42,9 @@ export type OnWait = (
 export type CheckResult =
   | { readonly isGreen: true }
   | { readonly isGreen: false; readonly why: string };
+
+/** `isReturning`: the balancers are expected to send requests soon. */
+export type Rotation = CheckResult & { readonly isReturning?: boolean | undefined };
 
 export type HookResult =
   | { readonly isDone: true }
@@ -164,8 +169,13 @@ export interface Host {
   undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
   /** Runs the checks of the host and the given checks of its group. Green if all of them pass. */
   check(extra: readonly string[], signal: AbortSignal): Promise<CheckResult>;
-  /** Fails while balancers do not use the host. Asked only of a host without a slot, because the update is not at fault. */
-  inRotation?(): Promise<CheckResult>;
+  /** Called with the statistics pages of the host's group before each step, and with the name of the host. */
+  setBalancers?(pages: readonly string[], name: string): void;
+  /**
+   * Fails while balancers are not known to use the host. That blames no update.
+   * @param isDecisive whether a decision waits for the answer, which must then be fresh.
+   */
+  inRotation?(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation>;
   /** Starts the reboot. `isDone` means that the command was accepted; the host may take a while to go down. */
   reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult>;
   /** Returns whether a shutdown is scheduled. The host then keeps its slot beyond `leaveWithinMs`. */
@@ -267,8 +277,13 @@ export class CompleteHost implements Host {
     return explained(await this.#host.check(extra, signal));
   }
 
-  async inRotation(): Promise<CheckResult> {
-    return explained((await this.#host.inRotation?.()) ?? { isGreen: true });
+  setBalancers(pages: readonly string[], name: string): void {
+    this.#host.setBalancers?.(pages, name);
+  }
+
+  async inRotation(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation> {
+    const found = (await this.#host.inRotation?.(signal, isDecisive)) ?? { isGreen: true };
+    return { ...explained(found), isReturning: found.isReturning };
   }
 
   async reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {

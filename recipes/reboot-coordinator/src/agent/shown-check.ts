@@ -1,4 +1,5 @@
 import type { Clock } from '@lockstep/client';
+import type { Red } from '../policy/records/phases.ts';
 
 /** The reason of a red check may differ with each run, and each change is a write. */
 const reasonEveryMs = 10_000;
@@ -6,21 +7,21 @@ const reasonEveryMs = 10_000;
 /** The result of a repeated check that the record of a host shows. */
 export class ShownCheck {
   readonly #clock: Clock;
-  #why: string | undefined;
+  #shown: Red | undefined;
   #changedAt = Number.NEGATIVE_INFINITY;
 
-  /** @param why the reason that the record has; undefined for green. */
-  constructor(why: string | undefined, clock: Clock) {
-    this.#why = why;
+  /** @param shown what the record has; undefined for green. */
+  constructor(shown: Red | undefined, clock: Clock) {
+    this.#shown = shown;
     this.#clock = clock;
   }
 
   /** Returns whether the record must get this result now. */
-  changeTo(why: string | undefined): boolean {
+  changeTo(found: Red | undefined): boolean {
     const now = this.#clock.now();
-    const staysRed = why !== undefined && this.#why !== undefined;
-    if (why === this.#why || (staysRed && now < this.#changedAt + reasonEveryMs)) return false;
-    this.#why = why;
+    const isKnown = found?.why === this.#shown?.why || now < this.#changedAt + reasonEveryMs;
+    if (found?.cause === this.#shown?.cause && isKnown) return false;
+    this.#shown = found;
     this.#changedAt = now;
     return true;
   }

@@ -1,5 +1,5 @@
 import { pause } from '@lockstep/client';
-import { isHolding, type RegisteredHost, redReasonOf } from '../policy/records/phases.ts';
+import { isHolding, type Red, type RegisteredHost, redOf } from '../policy/records/phases.ts';
 import { checkedAfterUpdate } from '../policy/steps/health.ts';
 import { type AgentContext, factsOf } from './context.ts';
 import { ShownCheck } from './shown-check.ts';
@@ -19,9 +19,9 @@ export async function undrainWhenReady(
   const { clock } = store.client;
   const timeoutAt = clock.now() + verifyWithinMs;
   // A host without a slot shows the results of its checks there.
-  const show = (why: string | undefined): Promise<unknown> =>
+  const show = (found: Red | undefined): Promise<unknown> =>
     context.record.change((now) =>
-      isHolding(now.phase) ? checkedAfterUpdate(now, why, store.clock.now()) : undefined,
+      isHolding(now.phase) ? checkedAfterUpdate(now, found, store.clock.now()) : undefined,
     );
   const shown = new ShownCheck(undefined, clock);
   for (;;) {
@@ -30,13 +30,13 @@ export async function undrainWhenReady(
     if (found.isGreen) break;
     const why = `not ready: ${found.why}`;
     if (clock.now() >= timeoutAt) return { isDone: false, cause: 'notReady', why };
-    if (shown.changeTo(why)) {
+    if (shown.changeTo({ cause: 'check', why })) {
       onEvent(`the undrain waits, because the host is ${why}`);
-      await show(why);
+      await show({ cause: 'check', why });
     }
     await pause(clock, checkEveryMs, until);
   }
-  if (shown.changeTo(undefined)) await show(redReasonOf(own.health));
+  if (shown.changeTo(undefined)) await show(redOf(own.health));
   const result = await host.undrain(factsOf(own), until);
   return result.isDone ? result : { ...result, cause: 'refused' };
 }

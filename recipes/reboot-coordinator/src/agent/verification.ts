@@ -4,8 +4,9 @@ import {
   failureOf,
   type Holder,
   isPastReboot,
+  type Red,
   type RegisteredHost,
-  redReasonOf,
+  redOf,
   slotOf,
   stateOf,
 } from '../policy/records/phases.ts';
@@ -25,11 +26,12 @@ import { doubted, unanswered } from '../policy/steps/unknown-need.ts';
 import {
   type AgentContext,
   changeInSlot,
-  checkAll,
   checksOf,
+  examine,
   isUnderRepair,
   keepKernel,
   newBootOf,
+  policyOf,
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
 import { ShownCheck } from './shown-check.ts';
@@ -107,7 +109,7 @@ export class Verification {
       }
       if (attempt === 0) {
         settings.onEvent(`${reason}; retrying`);
-        await this.#change((host) => checked(host, reason));
+        await this.#change((host) => checked(host, { cause: 'balancer', why: reason }));
       }
       await pause(clock, backoffMs(attempt, settings.checkEveryMs, retryMsMax), until);
     }
@@ -139,7 +141,7 @@ export class Verification {
   }
 
   /**
-   * Waits until all checks have been green for the soak time. @returns false if the agent was stopped or the slot was
+   * Waits until the host has passed its checks, and has been in rotation, for the soak time. @returns false if the agent was stopped or the slot was
    * released.
    */
   async #isGreen(): Promise<boolean> {
@@ -150,29 +152,22 @@ export class Verification {
     let redMs = 0;
     let greenSince: number | undefined;
     let isFailed = own.phase.kind === 'broken';
-    const shown = new ShownCheck(redReasonOf((record.latest ?? own).health), clock);
+    const shown = new ShownCheck(redOf((record.latest ?? own).health), clock);
     for (;;) {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
-      const policy = await store.readPolicy(own.group, { signal: until });
+      const policy = await policyOf(own, this.#context);
       const soakMs = policy?.soakMs ?? policyDefaults.soakMs;
-      const found = await checkAll(
-        checksOf(policy, own.id),
-        own.phase.slot.services,
-        this.#context,
-      );
+      const [checks, { services }] = [checksOf(policy, own.id), own.phase.slot];
+      const found = await examine({ checks, services, isDecisive: true }, this.#context);
       if (until.aborted) return false;
       const now = clock.now();
-      const why = found.isGreen ? undefined : found.why;
-      if (shown.changeTo(why)) {
-        settings.onEvent(
-          why === undefined
-            ? 'no check is red any more'
-            : `a check is red after the reboot: ${why}`,
-        );
-        await this.#change((host, at) => checkedAfterUpdate(host, why, at));
+      if (shown.changeTo(found)) {
+        settings.onEvent(findingText(found));
+        await this.#change((host, at) => checkedAfterUpdate(host, found, at));
       }
-      if (!found.isGreen) {
-        greenSince = undefined;
+      greenSince = found === undefined ? (greenSince ?? now) : undefined;
+      if (greenSince !== undefined && now - greenSince >= soakMs) return true;
+      if (found?.cause === 'check') {
         redMs += now - checkedAt;
         if (redMs > settings.verifyWithinMs) {
           if (await this.#fallsBack(found.why)) return false;
@@ -180,9 +175,6 @@ export class Verification {
             await this.#fail({ reason: found.why, isInService: false, blames: 'update' });
           isFailed = true;
         }
-      } else {
-        greenSince ??= now;
-        if (now - greenSince >= soakMs) return true;
       }
       checkedAt = now;
       const leftMs = greenSince === undefined ? settings.checkEveryMs : soakMs - (now - greenSince);
@@ -228,4 +220,10 @@ export class Verification {
   #change(make: (now: RegisteredHost, at: number) => Step): Promise<void> {
     return changeInSlot(this.#grant, this.#context, make);
   }
+}
+
+function findingText(found: Red | undefined): string {
+  if (found === undefined) return 'no check is red any more';
+  const what = found.cause === 'check' ? 'a check is red after the reboot' : 'keeping the slot';
+  return `${what}: ${found.why}`;
 }

@@ -8,7 +8,7 @@ import {
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
-import { isHolding, isPastReboot, stateOf } from '../policy/records/phases.ts';
+import { isHolding, isPastReboot, redOf, stateOf } from '../policy/records/phases.ts';
 import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
 import { decodeHolds, encodeStop, type Holds } from '../policy/records/stops.ts';
@@ -197,7 +197,8 @@ export class Orders {
         reason,
         at,
         ignoresWindows: ignoresWindows || undefined,
-        isForRedHost: (known.health.kind === 'red' && !isHolding(known.phase)) || undefined,
+        isForRedHost:
+          (redOf(known.health)?.cause === 'check' && !isHolding(known.phase)) || undefined,
         until: forMs === undefined ? undefined : at + forMs,
       };
       // Request the reboot here, without waiting for the agent's next poll.

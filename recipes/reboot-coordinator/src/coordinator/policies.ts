@@ -8,7 +8,13 @@ import { ifValid } from '../policy/fault.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import { nameOf } from '../policy/fleet-host.ts';
 import type { HistoryEntry, Order } from '../policy/records/records.ts';
-import type { Calendar, FleetPolicy, GroupPolicy, PastLimits } from '../policy/records/settings.ts';
+import {
+  type Calendar,
+  type FleetPolicy,
+  type GroupPolicy,
+  type PastLimits,
+  shownPolicy,
+} from '../policy/records/settings.ts';
 import { heldBackForOld, readFleet, readGroup } from '../policy/records/stored-policies.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { decide } from '../policy/rules/decision.ts';
@@ -221,8 +227,8 @@ export class Policies {
     for (;;) {
       const kv = await client.get(key, call);
       const policy = orInvalid(() => make(kv?.value));
-      const text = JSON.stringify(policy);
-      const entry = { reason: text, ...about, at: clock.now(), by: this.#by };
+      const reason = JSON.stringify(shownPolicy(policy));
+      const entry = { reason, ...about, at: clock.now(), by: this.#by };
       const reply = await client.txn(
         {
           compare: [compare.modRevision(key, '=', kv?.modRevision ?? 0)],

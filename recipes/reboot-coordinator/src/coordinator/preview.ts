@@ -35,7 +35,7 @@ export function previewHost(
   const revision = Number.MAX_SAFE_INTEGER;
   try {
     const joined = registered(host && decodeHost(host.record), facts, what.now);
-    const seen = red === undefined ? joined : checked(joined.host, red);
+    const seen = red === undefined ? joined : checked(joined.host, { cause: 'check', why: red });
     const known = doubted(seen.host, obstacle, what.now) ?? seen;
     const place = host?.revision ?? revision;
     const next = wish && requested(known.host, { ...wish, origin: 'source' }, what.now);

@@ -8,6 +8,7 @@ import {
   hostName,
   noChecksText,
   reasonText,
+  redCheckOf,
   refusalTexts,
   stateText,
   unknownNeedText,
@@ -38,19 +39,20 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   if (host.hasNoChecks) lines.push(`  ${noChecksText(host)}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
-  if (host.unfit !== undefined && grant === undefined) {
-    lines.push(`  a check is red, so the host uses up a slot of its group: ${host.unfit}`);
-  }
+  const red = firstOf(hostProblems(host, now), 'red');
+  if (red !== undefined && grant === undefined)
+    lines.push(`  the host uses up a slot of its group, because ${red.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
   const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
   return [...lines, 'why it does not reboot:', ...reasons, ...orderLines(host)];
 }
 
 /** Returns the orders that let a waiting host go earlier. */
-function orderLines({ id, unfit, isAlive, whyNot = [] }: HostStatus): string[] {
+function orderLines(host: HostStatus): string[] {
+  const { id, isAlive, whyNot = [] } = host;
   const lines: string[] = [];
   const isAmongDown = whyNot.some(({ kind, isLasting }) => kind.endsWith('full') && isLasting);
-  if (unfit !== undefined && isAlive && isAmongDown) {
+  if (redCheckOf(host) !== undefined && isAlive && isAmongDown) {
     lines.push(`only if it serves nothing: lockstep reboot now ${id}`);
   }
   // A host whose agent has just started has nothing to try again.

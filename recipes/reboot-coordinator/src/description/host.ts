@@ -77,6 +77,11 @@ export function unknownNeedText(host: HostStatus): string | undefined {
     : `cannot tell whether it needs a reboot: ${why}`;
 }
 
+/** Returns why a check of the host fails. On an order, such a host goes although others are down. */
+export function redCheckOf({ unfit, unfitCause }: HostStatus): string | undefined {
+  return unfitCause === undefined ? unfit : undefined;
+}
+
 export function noChecksText(host: HostStatus): string | undefined {
   const problem = problemOf(host, 'no-checks');
   return problem && `no checks: ${problem.why}`;

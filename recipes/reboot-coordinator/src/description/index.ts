@@ -24,6 +24,7 @@ export {
   noChecksText,
   ownReasons,
   reasonText,
+  redCheckOf,
   refusalTexts,
   stateText,
   unknownNeedText,

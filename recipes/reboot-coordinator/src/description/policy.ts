@@ -10,6 +10,7 @@ import {
   type Rows,
   type SettingRow,
   settingWords,
+  shownPage,
 } from '../policy/records/settings.ts';
 import { durationOption } from './time.ts';
 
@@ -66,6 +67,8 @@ function givenText({ kind }: SettingRow, value: unknown): string {
       return showLimit(value as Limit);
     case 'duration':
       return durationOption(Number(value));
+    case 'pages':
+      return (value as readonly string[]).map(shownPage).join('; ');
     case 'token':
       return `SHA-256 ${String(value).slice(0, 12)}…`;
     default:

@@ -6,8 +6,10 @@ export { previewAgent } from './agent/preview.ts';
 export { StateDirectory } from './agent/state-directory.ts';
 export { agentCheckPort } from './balancer/agent-check.ts';
 export { servedAddress } from './balancer/served-address.ts';
+export { pageUrl, readPage } from './balancer/statistics-page.ts';
 export { parseCheck, runCheck } from './host/checks.ts';
 export { parseCondition } from './host/conditions.ts';
+export { agentCheckOf } from './host/linux-host.ts';
 export {
   applicationMachineId,
   type ImportedHolder,

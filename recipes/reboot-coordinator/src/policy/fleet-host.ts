@@ -33,6 +33,11 @@ export function isUnproven({ phase, health, alive }: FleetHost): boolean {
   return health.kind === 'unproven' || health.session !== alive.session;
 }
 
+/** Returns whether the checks of the host pass, but its balancers are not known to send it requests. */
+export function isLeftOut({ health }: Pick<FleetHost, 'health'>): boolean {
+  return health.kind === 'red' && health.cause !== 'check';
+}
+
 /** Returns whether the host must run its checks once more in this session of its agent. */
 export function isAsked(health: Health, session: string | undefined): boolean {
   const proof = proofOf(health);

@@ -9,7 +9,7 @@ export { doubtKinds, firstOf, type HostProblem, problemText } from './problems-o
 export { FleetKeys } from './records/keys.ts';
 export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
 export { parseLimit, showLimit } from './records/limit.ts';
-export { policyDefaults } from './records/settings.ts';
+export { policyDefaults, shownPolicy } from './records/settings.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,

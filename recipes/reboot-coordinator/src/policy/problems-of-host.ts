@@ -2,7 +2,7 @@
 import { localTimeText } from './calendar/shown-time.ts';
 import { removalTimeOf } from './departure.ts';
 import { type FleetHost, isQuarantined, isUnproven, useOf } from './fleet-host.ts';
-import { isHolding, type Phase, requestOf } from './records/phases.ts';
+import { type Health, isHolding, type Phase, requestOf } from './records/phases.ts';
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { type GroupPolicy, policyDefaults } from './records/settings.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
@@ -197,14 +197,24 @@ function absenceOf({ id, isAlive }: HostView, phase: Phase): HostProblem | undef
 }
 
 function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
+  const health = decodeHealth(host);
   if (host.isUnproven) {
     const cure = 'it counts as up when its checks have stayed green';
-    return { kind: 'starting', why: 'its agent has just connected', cure, needsPerson: false };
+    return { kind: 'starting', why: startReasonOf(host, health), cure, needsPerson: false };
   }
-  const health = decodeHealth(host);
   if (health.kind !== 'red') return undefined;
-  const why = `a check is red: ${health.why}`;
-  return { kind: 'red', since: health.since, why, cure: repair, needsPerson: !isHolding(phase) };
+  const { cause, since, why } = health;
+  const needsPerson = !isHolding(phase) && cause !== 'returning';
+  if (cause !== 'check') return { kind: 'red', since, why, needsPerson };
+  return { kind: 'red', since, why: `a check is red: ${why}`, cure: repair, needsPerson };
+}
+
+/** A host has no proof at all when it is new, and after an operator has released its slot. */
+function startReasonOf({ isDrained }: HostView, health: Health): string {
+  if (isDrained === true) return 'it is still drained';
+  return health.kind === 'unproven'
+    ? 'it has just gone into service'
+    : 'its agent has just connected';
 }
 
 /** The systems that use FleetLock publish an update every two to four weeks. */

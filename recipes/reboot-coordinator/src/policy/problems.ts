@@ -4,6 +4,8 @@ import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
+import { redOf } from './records/phases.ts';
+import type { AliveRecord } from './records/records.ts';
 import type { Block, BlockKind } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
@@ -13,7 +15,8 @@ import { standstillsOf } from './standstill.ts';
 import { stopCure, stopReason } from './stop-text.ts';
 import type { Usage } from './usage.ts';
 
-export interface GroupProblem extends Problem<'breaker-open' | 'stands-still' | 'undeclared'> {
+export interface GroupProblem
+  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'> {
   /** The id and the name of the host that has waited longest because of the problem. */
   readonly host?: string | undefined;
   readonly name?: string | undefined;
@@ -36,9 +39,12 @@ export function groupProblems(
     const needsPerson = !endsSoon(fleet, block, group.usage);
     return { kind: 'stands-still', ...first, why: block.message, needsPerson, block: block.kind };
   });
-  return [breakerOf(fleet, group, what), ...standstills, undeclaredOf(group)].filter(
-    (one) => one !== undefined,
-  );
+  return [
+    breakerOf(fleet, group, what),
+    ...standstills,
+    undeclaredOf(group),
+    unseenBalancerOf(group),
+  ].filter((one) => one !== undefined);
 }
 
 function breakerOf(fleet: Fleet, group: FleetGroup, what: Circumstances): GroupProblem | undefined {
@@ -64,11 +70,34 @@ function undeclaredOf({ name, title, policy, hosts }: FleetGroup): GroupProblem 
   };
 }
 
-/** Returns whether a limit is used up only by hosts whose agents have just started, or left. */
+function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | undefined {
+  const askedBy = (how: AliveRecord['askedBy']): FleetHost | undefined => {
+    for (const host of hosts.values()) if (host.alive && host.alive.askedBy === how) return host;
+    return undefined;
+  };
+  const problem = (why: string, cure?: string): GroupProblem => {
+    return { kind: 'unseen-balancer', why, cure, needsPerson: false };
+  };
+  if (policy?.balancers?.length) {
+    const old = askedBy(undefined);
+    const cure = 'upgrade that agent, and restart it';
+    return old && problem(`the agent of ${nameOf(old)} cannot read HAProxy's page`, cure);
+  }
+  const unseen = 'Lockstep cannot see the balancer, so a host may count as up without requests';
+  if (askedBy('agent-check') !== undefined) {
+    const command = `lockstep reboot groups set ${name} --balancer http://HAPROXY:8404/`;
+    return problem(unseen, `give HAProxy a statistics page, then: ${command}`);
+  }
+  return askedBy('http') && problem(unseen);
+}
+
+/** Returns whether a limit is used up only by hosts that have just started, return to their balancer, or have left. */
 function endsSoon(fleet: Fleet, { kind }: Block, ofGroup?: Usage): boolean {
   const usage = kind === 'full' ? ofGroup : kind === 'fleet_full' ? fleet.usage : undefined;
   const down = usage?.entries('lost').flatMap(([id]) => fleet.hosts.get(id) ?? []);
-  return down?.every((host) => isUnproven(host) || hasLeft(host)) ?? false;
+  const isPassing = (host: FleetHost): boolean =>
+    isUnproven(host) || hasLeft(host) || redOf(host.health)?.cause === 'returning';
+  return down?.every(isPassing) ?? false;
 }
 
 /** Returns what is wrong with a fleet as a whole. */

@@ -7,7 +7,12 @@ import { type FleetProblem, fleetProblems, type GroupProblem, groupProblems } fr
 import { type HostProblem, type HostView, hostProblems, viewOf } from './problems-of-host.ts';
 import { showLimit } from './records/limit.ts';
 import type { Order, Stop } from './records/records.ts';
-import { type FleetPolicy, type GroupPolicy, policyDefaults } from './records/settings.ts';
+import {
+  type FleetPolicy,
+  type GroupPolicy,
+  policyDefaults,
+  shownPolicy,
+} from './records/settings.ts';
 import type { Block } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
@@ -27,7 +32,7 @@ export interface HostStatus extends HostView {
 
 export interface GroupStatus {
   readonly name: string;
-  /** Undefined if hosts name the group but no operator has declared it. */
+  /** Without passwords. Undefined if hosts name the group but no operator has declared it. */
   readonly policy?: GroupPolicy | undefined;
   readonly slots: number;
   /** The number of slots in use, including those used up by failed, overdue and disconnected hosts. */
@@ -115,7 +120,7 @@ function groupStatus(fleet: Fleet, group: FleetGroup, what: Circumstances): Grou
   for (const { phase } of group.hosts.values()) if (phase.kind === 'waiting') waiting++;
   return {
     name,
-    ...(policy === undefined ? {} : { policy }),
+    ...(policy === undefined ? {} : { policy: shownPolicy(policy) }),
     slots: group.slots,
     taken: usage.taken(writeOff),
     hosts: usage.hosts,

@@ -69,7 +69,8 @@ export class RebootScript {
     },
     red: (command) => {
       const when = { session: '', at: this.#now };
-      for (const id of command.words()) this.#write(fit(this.#host(id), 'it answers 500', when));
+      for (const id of command.words())
+        this.#write(fit(this.#host(id), { cause: 'check', why: 'it answers 500' }, when));
     },
     ask: (command) => {
       const target = command.option('target');

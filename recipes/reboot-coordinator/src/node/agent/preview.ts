@@ -2,11 +2,16 @@ import type { Client } from '@lockstep/client';
 import type { NextVersion, Obstacle, Services } from '../../agent/host.ts';
 import { Operator } from '../../coordinator/operator.ts';
 import { groupSettings } from '../../description/policy.ts';
+import { shownPolicy } from '../../policy/records/settings.ts';
 import type { HostStatus } from '../../policy/status.ts';
 import type { HostFacts } from '../../policy/steps/registration.ts';
-import { agentCheckPort } from '../balancer/agent-check.ts';
 import { servedAddress } from '../balancer/served-address.ts';
-import { LinuxHost, type LinuxHostOptions, systemReboot } from '../host/linux-host.ts';
+import {
+  agentCheckOf,
+  LinuxHost,
+  type LinuxHostOptions,
+  systemReboot,
+} from '../host/linux-host.ts';
 import { disabledService } from '../host/own-service.ts';
 import { findRivals } from '../host/rivals.ts';
 import { runProgram } from '../host/shell-command.ts';
@@ -149,8 +154,9 @@ async function* hookFindings(host: LinuxHostOptions): AsyncGenerator<Finding, vo
     ['undrain', host.undrainCommand],
   ] as const;
   if (host.serves !== undefined) {
-    const { port = agentCheckPort } = host.agentCheck ?? {};
-    const answers = host.drainCommand === undefined ? `answer balancers on port ${port}, and ` : '';
+    const ports = [agentCheckOf(host)?.port, host.healthPort].filter((port) => port !== undefined);
+    const answers =
+      ports.length === 0 ? '' : `answer balancers on port ${ports.join(' and ')}, and `;
     const waits = `drain the connections to port ${servedAddress(host.serves).port}`;
     yield finding('serves', host.serves, `would ${answers}${waits}`);
   }
@@ -178,12 +184,17 @@ async function runText(line: string, { env }: LinuxHostOptions): Promise<string>
 async function* policyFindings(
   operator: Operator,
   host: LinuxHost,
-  { id, group, host: options }: AgentPreviewOptions,
+  { id, group, name = id, host: options }: AgentPreviewOptions,
 ): AsyncGenerator<Finding, string | undefined> {
   const policy = (await operator.groups()).get(group);
   const settings = policy === undefined ? [] : groupSettings(policy, group);
   const rules = settings.map(([name, value]) => `${name}: ${value}`);
-  yield finding('policy', policy ?? null, ...(rules.length === 0 ? ['not declared'] : rules));
+  yield finding(
+    'policy',
+    policy ? shownPolicy(policy) : null,
+    ...(rules.length === 0 ? ['not declared'] : rules),
+  );
+  if (policy?.balancers?.length) yield await balancerFinding(options, policy.balancers, name);
   const extra = (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
   const checks = await host.check(extra, never);
   const hasChecks =
@@ -194,6 +205,22 @@ async function* policyFindings(
   const none = 'no checks: nothing notices if an update breaks this host; add one with --check';
   yield finding('checks', { ...checks, services }, ...(lines.length === 0 ? [none] : lines));
   return checks.isGreen ? undefined : checks.why;
+}
+
+async function balancerFinding(
+  { serves }: LinuxHostOptions,
+  pages: readonly string[],
+  name: string,
+): Promise<Finding> {
+  // Only the running agent can answer balancers.
+  const host = new LinuxHost({ serves });
+  host.setBalancers(pages, name);
+  const found = await host.inRotation(never);
+  return finding(
+    'balancer',
+    found,
+    found.isGreen ? 'HAProxy sends requests to this host' : found.why,
+  );
 }
 
 function servicesLines(services: Services): string[] {

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { plainAddress } from './connections.ts';
 
 export interface AgentCheckOptions {
   /** Default: all addresses of the host. */
@@ -97,8 +98,8 @@ export class AgentCheck {
     socket.on('error', () => {});
     const closing = setTimeout(() => socket.destroy(), closeMsMax).unref();
     socket.on('close', () => clearTimeout(closing));
-    const [address, at] = [socket.remoteAddress, socket.localAddress].map((one) =>
-      one?.replace(/^::ffff:(?=.*\.)/, ''),
+    const [address, at] = [socket.remoteAddress, socket.localAddress].map(
+      (one) => one && plainAddress(one),
     );
     socket
       .unref()

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { connectionsTo } from './connections.ts';
+import { connectionsTo, containerConnections } from './connections.ts';
 
 test('the kernel lists a connection to a port, also of a service that no longer listens', {
   skip: process.platform !== 'linux' && 'the agent needs Linux',
@@ -13,18 +13,18 @@ test('the kernel lists a connection to a port, also of a service that no longer 
   const server = createServer().listen(0);
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  assert.deepEqual(await connectionsTo({ port }, []), []);
+  assert.deepEqual(await connectionsTo([port]), []);
   const client = connect(port, '127.0.0.1');
   const [accepted] = await once(server, 'connection');
   t.after(() => [client.destroy(), accepted.destroy()]);
   server.close();
   assert.deepEqual(
-    (await connectionsTo({ port }, [])).map(({ from }) => from),
+    (await connectionsTo([port])).map(({ from }) => from),
     ['127.0.0.1'],
   );
 });
 
-test('a connection counts while data is on its way, and so does one from a balancer to a container', async (t) => {
+test('a connection counts while data is on its way, and so does one from a balancer to a container, but none to another port', async (t) => {
   const root = new FakeRoot(t);
   const table = (...rows: string[]) =>
     rows.map((row, at) => `   ${at}: ${row} 00000000\n`).join('');
@@ -45,17 +45,18 @@ test('a connection counts while data is on its way, and so does one from a balan
       `020011AC:0050 ${balancer}:A003 01`,
       `020011AC:0050 ${other}:A004 01`,
       `020011AC:A005 ${balancer}:1538 01`,
-      '00000000:0016 00000000:0000 0A',
-      `020011AC:0016 ${balancer}:A006 01`,
     ),
   );
   for (const name of ['self', '7']) {
     mkdirSync(join(root.path, name, 'ns'));
     symlinkSync(`net:[${name}]`, join(root.path, name, 'ns/net'));
   }
-  const found = await connectionsTo({ port: 8080, agentPort: 0x1000 }, ['10.0.0.1'], root.path);
+  const found = [
+    ...(await connectionsTo([8080], root.path)),
+    ...(await containerConnections(['10.0.0.1'], root.path)),
+  ];
   assert.deepEqual(
-    found.map(({ from }) => from),
-    ['10.0.0.9', '10.0.0.1'],
+    found.map(({ from, port }) => `${from} to ${port}`),
+    ['10.0.0.9 to 8080', '10.0.0.1 to 80'],
   );
 });

@@ -1,7 +1,7 @@
 /** The TCP connections of a service, as Linux lists them in `/proc`. */
 
 import { readdir, readFile, readlink } from 'node:fs/promises';
-import { isIPv4, SocketAddress } from 'node:net';
+import { SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 import { join } from 'node:path';
 
@@ -10,16 +10,10 @@ export interface Connection {
   readonly id: string;
   /** The address of the client. */
   readonly from: string;
-}
-
-export interface Ports {
   readonly port: number;
-  /** The port at which balancers ask the agent. These connections are no requests. */
-  readonly agentPort?: number | undefined;
 }
 
 interface TcpSocket extends Connection {
-  readonly port: number;
   readonly state: string;
 }
 
@@ -27,38 +21,46 @@ const listening = '0A';
 /** FIN_WAIT2, TIME_WAIT and CLOSE: the client has confirmed all that the service has sent. */
 const finishedStates = ['05', '06', '07'];
 
-/** A balancer's host may also log in here, or use the store. */
-const otherUses = [22, 2379, 2380];
-
-/**
- * Returns the open connections to a port of this host, and those of the balancers to any other service or container. The
- * requests may have another port than the health check, and Docker passes them straight into a container.
- * @throws Error if the connections cannot be listed.
- */
+/** Returns the open connections to these ports of this host. @throws Error if they cannot be listed. */
 export async function connectionsTo(
-  { port, agentPort }: Ports,
+  ports: readonly number[],
+  proc = '/proc',
+): Promise<Connection[]> {
+  const all = await socketsOf(join(proc, 'self')).catch((error: Error) => {
+    throw new Error(`cannot list the connections: ${error.message}`, { cause: error });
+  });
+  return open(all.filter(({ port }) => ports.includes(port)));
+}
+
+/** Returns the open connections from these balancers into containers, to which Docker passes requests directly. */
+export async function containerConnections(
   balancers: readonly string[],
   proc = '/proc',
 ): Promise<Connection[]> {
-  const own = await socketsOf(join(proc, 'self'));
-  // All programs of a host or a container use its loopback addresses.
-  const remote = balancers.filter((address) => !/^(127\.|::1$)/.test(address));
+  // All programs of a container use its loopback addresses.
+  const remote = balancers.filter((address) => !isLoopback(address));
   const containers = remote.length === 0 ? [] : await otherNetworks(proc);
   // A process may end at any time.
   const lists = await Promise.all(containers.map((one) => socketsOf(one).catch(() => [])));
-  const ofBalancers = [own, ...lists]
-    .flatMap(acceptedIn)
-    .filter((one) => one.port !== agentPort && !otherUses.includes(one.port))
-    .filter(({ from }) => remote.includes(from));
-  const all = new Set([...own.filter((one) => one.port === port), ...ofBalancers]);
-  return [...all].filter(isOpen).map(({ id, from }) => ({ id, from }));
+  return open(lists.flatMap(acceptedIn).filter(({ from }) => remote.includes(from)));
 }
 
-function isOpen({ state }: TcpSocket): boolean {
-  return state !== listening && !finishedStates.includes(state);
+export function isLoopback(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
 }
 
-/** The host may also be a client of the balancer's host. */
+/** Returns an address of IPv4 as such, also if a socket of IPv6 has it. */
+export function plainAddress(address: string): string {
+  return address.replace(/^::ffff:(?=.*\.)/, '');
+}
+
+function open(sockets: readonly TcpSocket[]): Connection[] {
+  return sockets
+    .filter(({ state }) => state !== listening && !finishedStates.includes(state))
+    .map(({ id, from, port }) => ({ id, from, port }));
+}
+
+/** A container may also be a client of the balancer's host. */
 function acceptedIn(sockets: readonly TcpSocket[]): TcpSocket[] {
   const ports = new Set(sockets.filter(({ state }) => state === listening).map(({ port }) => port));
   return sockets.filter(({ port }) => ports.has(port));
@@ -97,7 +99,5 @@ function addressOf(hex: string): string {
   if (endianness() === 'LE') bytes.swap32();
   if (bytes.length === 4) return bytes.join('.');
   const groups = bytes.toString('hex').replace(/(.{4})(?!$)/g, '$1:');
-  const { address } = new SocketAddress({ address: groups, family: 'ipv6' });
-  const mapped = address.replace(/^::ffff:/, '');
-  return isIPv4(mapped) ? mapped : address;
+  return plainAddress(new SocketAddress({ address: groups, family: 'ipv6' }).address);
 }

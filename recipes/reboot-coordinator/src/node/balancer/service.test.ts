@@ -1,155 +1,264 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
+import { virtualTime } from '../../../test/support/virtual-time.ts';
 import { Service } from './service.ts';
 
 const { signal } = new AbortController();
 const minuteMs = 60_000;
+const always = [0, Number.POSITIVE_INFINITY];
+const onWait = async () => {};
+const done = { isDone: true };
+const context = { env: {}, timeoutMs: 1_000, signal };
 
-/** A host in virtual time. Each balancer asks at its own interval, and each connection is open from one time to another. */
-function hostWith(
-  intervals: Record<string, number>,
-  connections: (readonly [from: number, to: number])[] = [],
-  isDrained = false,
-  hadRequests = false,
-  hadBalancer = false,
-) {
-  const world = { now: 0, changedAt: 0, isDrained: false, intervals, connections };
-  const check = {
-    setDrained(is: boolean) {
-      if (is !== world.isDrained) Object.assign(world, { isDrained: is, changedAt: world.now });
-    },
-    ownAddresses: ['10.0.1.1', 'fd00::1'],
-    get balancers() {
-      return Object.keys(world.intervals);
-    },
-    get informed() {
-      return this.balancers.filter(
-        (one) => world.now >= world.changedAt + (world.intervals[one] ?? 0),
-      );
-    },
+/** A host in virtual time. Each request and connection is open from one time to another. */
+function hostWith(options = {}) {
+  const time = virtualTime();
+  const world = {
+    time,
+    requests: [],
+    connections: [],
+    /** Replaces the fields of the host's row. */
+    row: {},
+    otherRows: [],
+    isAway: false,
+    reads: 0,
   };
-  const service = new Service({
-    port: 8080,
-    announcement: { by: 'agent-check', check, port: 2382 },
-    drainMs: 10 * minuteMs,
-    isDrained,
-    hadRequests,
-    hadBalancer,
-    log: () => {},
-    surroundings: {
-      now: () => world.now,
-      pause: async (ms) => {
-        world.now += ms;
-      },
-      connections: async () =>
-        world.connections
-          .filter(([from, to]) => from <= world.now && world.now < to)
-          .map((times) => ({ id: String(times), from: 'a' })),
-    },
+  const open = (all) => all.filter(([from, to]) => from <= time.ms && time.ms < to);
+  const row = () => ({
+    ...{ backend: 'web', name: 'a', address: { host: '10.0.1.1', port: 8080 }, status: 'UP' },
+    ...{ weight: service.isServing ? 1 : 0, check: 'L7OK', agent: 'CHECKED' },
+    ...{ requests: open(world.requests).length, connections: open(world.requests).length },
+    ...world.row,
   });
-  return { world, service };
+  const service = new Service({
+    served: { host: '127.0.0.1', port: 8080 },
+    agentCheck: { port: 2382 },
+    ...{ hasDrainCommand: false, drainMs: 10 * minuteMs, isDrained: false },
+    notes: { has: () => false, keep: async () => {} },
+    ...{ log: () => {}, onChange: () => {} },
+    surroundings: {
+      time,
+      addresses: () => ['127.0.0.1', '10.0.1.1'],
+      containerConnections: async () => [],
+      connections: async () =>
+        open([...world.connections, ...world.requests]).map((times) => {
+          return { id: String(times), from: '10.0.0.1', port: 8080 };
+        }),
+      read: async () => {
+        world.reads++;
+        if (world.isAway) return { kind: 'unreadable', why: 'cannot read the page' };
+        return { kind: 'read', from: '10.0.0.1', rows: [row(), ...world.otherRows] };
+      },
+    },
+    ...options,
+  });
+  return { world, service, row };
 }
 
-test('a drain waits for the slowest balancer, and then for the last connection', async () => {
-  const { world, service } = hostWith({ a: 2_000, b: 20_000 }, [[19_000, 50_000]]);
-  assert.deepEqual(await service.drain(signal), { isDone: true });
-  assert.deepEqual([world.now, world.isDrained], [50_000, true]);
-});
+function hostWithPage(options = {}) {
+  const host = hostWith(options);
+  host.service.setPages(['http://10.0.0.1:8404/'], 'web-1');
+  return host;
+}
 
-test('a drain gives up on an endless stream, which then stops no reboot', async () => {
-  const { world, service } = hostWith({ a: 2_000 }, [[0, Number.POSITIVE_INFINITY]]);
-  assert.deepEqual(await service.drain(signal), { isDone: true });
-  assert.equal(Math.floor(world.now / minuteMs), 10);
-  assert.equal(await service.obstacle(signal), undefined);
-});
+const byCommand = () => hostWith({ agentCheck: undefined, hasDrainCommand: true });
 
-test('a drain fails while new requests keep arriving', async () => {
-  const flow = Array.from({ length: 7_000 }, (_, at) => [at * 100, at * 100 + 200] as const);
-  const result = await hostWith({ a: 2_000 }, flow).service.drain(signal);
-  const why = 'port 8080 has got requests from a after the drain';
-  assert.deepEqual(result, { isDone: false, why });
-});
+for (const [how, start] of Object.entries({ 'a page': hostWithPage, 'a command': byCommand })) {
+  describe(`a drain with ${how}`, () => {
+    test('waits for the last request', async () => {
+      const { world, service } = start();
+      world.requests.push([0, 50_000]);
+      assert.deepEqual(await service.drain(signal, onWait), done);
+      assert.deepEqual([world.time.ms, service.isServing], [50_000, false]);
+    });
 
-test('a download that begins after the drain stops the reboot, and a short request does not', async () => {
-  const { world, service } = hostWith({ a: 2_000 });
-  await service.drain(signal);
-  world.connections.push([world.now, world.now + 500]);
-  assert.equal(await service.obstacle(signal), undefined);
-  world.connections.push([world.now, world.now + minuteMs]);
-  assert.equal((await service.obstacle(signal))?.cause, 'in-use');
-});
+    test('gives up on an endless stream, which then stops no reboot', async () => {
+      const { world, service } = start();
+      world.requests.push(always);
+      assert.deepEqual(await service.drain(signal, onWait), done);
+      assert.equal(Math.floor(world.time.ms / minuteMs), 10);
+      assert.equal(await service.obstacle(signal), undefined);
+    });
 
-test('a host that no balancer asks is not drained, and needs no balancer to undrain', async () => {
-  const { service } = hostWith({});
-  assert.equal((await service.obstacle(signal))?.cause, 'no-balancer');
-  assert.deepEqual(service.inRotation(), { isGreen: true });
-  assert.match(
-    JSON.stringify(await service.drain(signal)),
-    /false.*no balancer has asked on port 2382/,
-  );
-  assert.deepEqual(await service.undrain(signal), { isDone: true });
-});
+    test('fails if a download has begun meanwhile, and outlasts the deadline', async () => {
+      const { world, service } = start();
+      world.requests.push(always, [minuteMs, 20 * minuteMs]);
+      assert.match((await service.drain(signal, onWait)).why, /^the host is in use .*: 1 /);
+    });
 
-test('a host whose balancers have stopped asking is out of rotation', () => {
-  const { world, service } = hostWith({ a: 2_000 });
-  assert.deepEqual(service.inRotation(), { isGreen: true });
-  world.intervals = {};
-  assert.match(JSON.stringify(service.inRotation()), /false.*no longer uses this server/);
-});
+    test('is followed by no reboot during a later download, but during a short request', async () => {
+      const { world, service } = start();
+      await service.drain(signal, onWait);
+      world.requests.push([world.time.ms, world.time.ms + 500]);
+      assert.equal(await service.obstacle(signal), undefined);
+      world.requests.push([world.time.ms, world.time.ms + minuteMs]);
+      assert.equal((await service.obstacle(signal))?.cause, 'in-use');
+    });
 
-test('a host stays out of rotation after a restart, once its balancers have had time to ask', () => {
-  const { world, service } = hostWith({}, [], false, false, true);
-  assert.equal(service.inRotation().isGreen, true);
-  world.now = 30_000;
-  assert.equal(service.inRotation().isGreen, false);
-  world.intervals = { a: 2_000 };
-  assert.equal(service.inRotation().isGreen, true);
-});
+    test('ends with its signal, and is not done then', async () => {
+      const { world, service } = start();
+      const calledOff = new AbortController();
+      world.requests.push(always);
+      world.time.onPause = () => world.time.ms >= 5_000 && calledOff.abort();
+      assert.equal((await service.drain(calledOff.signal, onWait)).isDone, false);
+      assert.deepEqual([await service.undrain(signal), service.isServing], [done, true]);
+      assert.equal(world.time.ms, 5_000);
+    });
+  });
+}
 
-test('a host that had requests before its installation is undrained only when it gets one again', async () => {
-  const { world, service } = hostWith({ a: 2_000 }, [[1_000, 1_100]]);
-  await service.drain(signal);
-  service.prepareInstallation();
-  assert.equal((await service.undrain(signal)).isDone, false);
-  world.connections.push([world.now + 9_000, world.now + 9_100]);
-  assert.deepEqual(await service.undrain(signal), { isDone: true });
-});
-
-test('after its reboot, a host stays drained, and is undrained only when a balancer has heard it', async () => {
-  const { world, service } = hostWith({}, [], true);
-  assert.equal(world.isDrained, true);
-  assert.equal((await service.undrain(signal)).isDone, false);
-  world.intervals = { a: 2_000 };
-  assert.deepEqual([await service.undrain(signal), world.isDrained], [{ isDone: true }, false]);
-});
-
-test('a host that had requests before its reboot is undrained only when it gets one again', async () => {
-  const [busy, quiet] = [hostWith({ a: 2_000 }, [[1_000, 1_100]]), hostWith({ a: 2_000 })];
-  for (const { service } of [busy, quiet]) await service.drain(signal);
-  assert.deepEqual([busy.service.hadRequests, quiet.service.hadRequests], [true, false]);
-  const { world, service } = hostWith({ a: 2_000 }, [], true, true);
-  assert.match(
-    JSON.stringify(await service.undrain(signal)),
-    /false.*HAProxy has this server down/,
-  );
-  world.connections.push([world.now + 9_000, world.now + 9_100]);
-  assert.deepEqual(await service.undrain(signal), { isDone: true });
-});
-
-test('the port is checked at each address by which a balancer knows the host', () => {
-  assert.deepEqual(hostWith({}).service.checks, ['tcp:10.0.1.1:8080', 'tcp:[fd00::1]:8080']);
-});
-
-test('an agent that is stopped during its drain puts the host back, unless the host is going down', async () => {
-  for (const isShuttingDown of [false, true]) {
-    const { world, service } = hostWith({ a: 2_000 }, [[0, minuteMs]]);
-    await service.drain(AbortSignal.abort());
-    assert.deepEqual(
-      [await service.abandon(isShuttingDown), world.isDrained],
-      [isShuttingDown, isShuttingDown],
-    );
+describe('a host behind a statistics page', () => {
+  const rows = [
+    [{ status: 'UP' }, 'up'],
+    [{ status: 'UP 1/3' }, 'up'],
+    [{ status: 'no check' }, 'up'],
+    [{ status: 'UP', weight: 0 }, 'left out', 'web/a at the weight 0'],
+    [{ status: 'MAINT' }, 'left out', 'web/a in MAINT'],
+    [{ status: 'MAINT(via)' }, 'left out', 'web/a in MAINT'],
+    [{ status: 'DRAIN (agent)' }, 'left out', 'web/a in DRAIN'],
+    [{ status: 'NOLB' }, 'left out', 'web/a in NOLB'],
+    [{ status: 'DOWN', check: 'L7TOUT' }, 'red', 'web/a DOWN (L7TOUT)'],
+    [{ status: 'DOWN 1/2' }, 'red', 'web/a DOWN (L7OK)'],
+  ];
+  for (const [row, expected, text] of rows) {
+    test(`is ${expected} with the row ${JSON.stringify(row)}`, async () => {
+      const { world, service } = hostWithPage();
+      world.row = row;
+      const { why } = await service.rotation(signal, true);
+      assert.equal(why, text && `HAProxy at 10.0.0.1:8404 has ${text}`);
+      assert.equal((await service.check(context)).isGreen, expected !== 'red');
+    });
   }
-  const { service } = hostWith({ a: 2_000 });
-  await service.drain(signal);
-  assert.equal(await service.abandon(false), true, 'the reboot command may have run');
+
+  for (const [what, change, why] of [
+    ['has no row', { row: { address: { host: '10.0.1.2', port: 8080 } } }, /no server with the/],
+    ['shows no addresses', { row: { address: undefined } }, /stats show-legends/],
+    ['does not answer', { isAway: true }, /cannot read/],
+  ]) {
+    test(`is not up, does not reboot, and blames nothing if the page ${what}`, async () => {
+      const { world, service } = hostWithPage();
+      Object.assign(world, change);
+      assert.match((await service.rotation(signal, true)).why, why);
+      assert.match((await service.obstacle(signal)).why, why);
+      assert.equal((await service.check(context)).isGreen, true);
+    });
+  }
+
+  test('is found by its name if no row has its address', async () => {
+    const { world, service } = hostWithPage();
+    world.row = { name: 'WEB-1.example.com', address: { host: '192.0.2.7', port: 80 } };
+    assert.equal((await service.rotation(signal, true)).isGreen, true);
+  });
+
+  test('is not found by the loopback address of another machine', async () => {
+    const { world, service } = hostWithPage();
+    world.row = { address: { host: '127.0.0.1', port: 8080 } };
+    assert.equal((await service.rotation(signal, true)).isGreen, false);
+  });
+
+  test('needs each of its backends to serve, and to ask the agent', async () => {
+    const { world, service, row } = hostWithPage();
+    const api = { ...row(), backend: 'api', address: { host: '10.0.1.1', port: 9000 } };
+    world.otherRows = [{ ...api, status: 'MAINT', agent: '' }];
+    assert.match((await service.rotation(signal, true)).why, /has api\/a in MAINT$/);
+    assert.match((await service.obstacle(signal)).why, /does not ask the agent about api\/a/);
+    world.otherRows = [api];
+    assert.match((await service.drain(signal, onWait)).why, /still sends requests to api\/a$/);
+  });
+
+  test('does not wait for an idle connection', async () => {
+    const { world, service } = hostWithPage();
+    Object.assign(world, { connections: [always], row: { connections: 1 } });
+    assert.deepEqual([await service.drain(signal, onWait), world.time.ms], [done, 0]);
+  });
+
+  test('waits for a download in the old process of HAProxy, which no page shows', async () => {
+    const { world, service } = hostWithPage();
+    Object.assign(world, { connections: [always, [0, minuteMs]], row: { connections: 1 } });
+    assert.deepEqual([await service.drain(signal, onWait), world.time.ms], [done, minuteMs]);
+  });
+
+  test('does not reboot while HAProxy has forgotten the drain', async () => {
+    const { world, service } = hostWithPage();
+    await service.drain(signal, onWait);
+    world.row = { weight: 1 };
+    assert.match((await service.obstacle(signal)).why, /1 server that HAProxy uses again/);
+  });
+
+  test('ends its drain when the page stays away, and serves again', async () => {
+    const { world, service } = hostWithPage();
+    world.requests.push(always);
+    world.time.onPause = () => Object.assign(world, { isAway: world.time.ms > 2_000 });
+    assert.equal((await service.drain(signal, onWait)).why, 'cannot read the page');
+    assert.ok(world.time.ms < 10_000);
+    assert.deepEqual([await service.undrain(signal), service.isServing], [done, true]);
+  });
+
+  test('reads a page of 1,000 servers every 50 seconds, and at once for a decision', async () => {
+    const { world, service, row } = hostWithPage();
+    world.otherRows = Array(999).fill({ ...row(), address: { host: '10.0.2.1', port: 8080 } });
+    for (; world.time.ms < 100_000; world.time.ms += 10_000) await service.rotation(signal, false);
+    await service.rotation(signal, true);
+    await service.rotation(signal, true);
+    assert.equal(world.reads, 2 + 2);
+  });
+});
+
+describe('a host with a health port', () => {
+  /** The balancer asks every 30 seconds. */
+  function start() {
+    const health = { isGreen: true };
+    const healthPort = { port: 8081, delayMs: 150_000, checkService: async () => health };
+    const { world, service } = hostWith({ agentCheck: undefined, healthPort });
+    const answers = [];
+    const ask = async () => answers.push((await service.healthPort.answer()).status);
+    world.time.onPause = () => world.time.ms % 30_000 === 0 && !world.isAway && ask();
+    const pass = async (seconds) => {
+      for (let second = 0; second < seconds; second++) await world.time.pause(1_000);
+    };
+    return { world, service, health, answers, pass };
+  }
+
+  test('is up only when its balancers have had the delay to act on the first 200', async () => {
+    const { service, pass } = start();
+    await pass(30 + 149);
+    assert.equal((await service.rotation(signal, true)).isReturning, true);
+    await pass(1);
+    assert.equal((await service.rotation(signal, true)).isGreen, true);
+  });
+
+  test('is drained only when they have had the delay to act on the first 503', async () => {
+    const { world, service, answers, pass } = start();
+    await pass(181);
+    assert.deepEqual(await service.drain(signal, onWait), done);
+    assert.deepEqual([world.time.ms, answers.at(-1)], [210_000 + 150_000, 503]);
+    await service.undrain(signal);
+    await pass(30 + 149);
+    assert.deepEqual(
+      [(await service.rotation(signal, true)).isGreen, answers.at(-1)],
+      [false, 200],
+    );
+  });
+
+  test('answers 503 while its service fails, and needs the delay again afterwards', async () => {
+    const { service, health, answers, pass } = start();
+    await pass(180);
+    health.isGreen = false;
+    await pass(30);
+    health.isGreen = true;
+    await pass(30);
+    assert.deepEqual(answers.slice(-3), [200, 503, 200]);
+    assert.equal((await service.rotation(signal, true)).isGreen, false);
+  });
+
+  test('is not up, and does not reboot, if nobody asks', async () => {
+    const { world, service, pass } = start();
+    await pass(180);
+    const draining = service.drain(signal, onWait);
+    world.isAway = true;
+    assert.match((await draining).why, /no balancer asks on port 8081/);
+    await service.undrain(signal);
+    assert.equal((await service.obstacle(signal))?.cause, 'no-balancer');
+    assert.equal((await service.rotation(signal, true)).isReturning, false);
+  });
 });

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { LinkedController } from '@lockstep/client/internal';
 import {
   type Abilities,
   type CheckResult,
@@ -13,6 +14,7 @@ import {
   type NextVersion,
   type Obstacle,
   type OnWait,
+  type Rotation,
   type Services,
   type Stopped,
   unknownVersion,
@@ -20,9 +22,10 @@ import {
 import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/fault.ts';
 import { isObject } from '../../policy/records/fields.ts';
-import { AgentCheck, agentCheckPort } from '../balancer/agent-check.ts';
+import { agentCheckPort } from '../balancer/agent-check.ts';
+import { balancerDelayMsDefault } from '../balancer/health-port.ts';
 import { servedAddress } from '../balancer/served-address.ts';
-import { Service } from '../balancer/service.ts';
+import { Service, type ServiceOptions } from '../balancer/service.ts';
 import { DetachedJob } from '../install/detached-job.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
@@ -85,12 +88,16 @@ export interface LinuxHostOptions {
   /** A command that exits with 0 while the other hosts of the group must reboot before this one. */
   readonly lastCommand?: string | undefined;
   /**
-   * The URL of the host's service: a check, and a ready check. The drain waits for the connections to its port. Without a
-   * `drainCommand`, balancers learn of the drain through {@link LinuxHost.answerBalancers}.
+   * The URL of the host's service: a check, and a ready check. The drain waits for its requests.
+   * Balancers learn of the drain through {@link LinuxHost.answerBalancers}.
    */
   readonly serves?: string | undefined;
-  /** Where balancers ask. Default: the port 2382 of all addresses. */
+  /** Where HAProxy asks. Default, unless there is a `drainCommand` or a `healthPort`: the port 2382 of all addresses. */
   readonly agentCheck?: { readonly host?: string | undefined; readonly port: number } | undefined;
+  /** Where balancers ask by HTTP. The answer is 200 while `serves` passes and the host is not drained, and 503 otherwise. */
+  readonly healthPort?: number | undefined;
+  /** The time that those balancers need to act on a changed answer. Default 150 s. */
+  readonly balancerDelayMs?: number | undefined;
   readonly drainCommand?: string | undefined;
   readonly undrainCommand?: string | undefined;
   /** The time after which the drain, undrain and reboot commands get SIGTERM, and a drain gives up on connections. Default 10 min. */
@@ -138,11 +145,15 @@ const timesDefault = {
   hookGraceMs: 5_000,
   checkTimeoutMs: 10_000,
   userGraceMs: 5 * 60_000,
+  balancerDelayMs: balancerDelayMsDefault,
 } as const;
 type Times = { readonly [name in keyof typeof timesDefault]: number };
 
 /** Node's timers fire immediately if the delay is more than 2^31 ms. */
 const msMax = 24 * 24 * 3_600_000;
+
+/** systemd gives the agent 30 seconds to stop. */
+const leaveMsMax = 15_000;
 
 const never = new AbortController().signal;
 const done: HookResult = { isDone: true };
@@ -161,7 +172,10 @@ export class LinuxHost implements Host {
   readonly #log: (line: string) => void;
   readonly #installer: LinuxInstaller | undefined;
   readonly #need: RebootNeed;
-  #service: Service | undefined;
+  readonly #service: Service;
+  #isAnswering = false;
+  /** Of the last drain. */
+  #calledOff: AbortSignal | undefined;
   #onNeedChange = (): void => {};
   #bootId: string | undefined;
   #isDrained = false;
@@ -172,7 +186,7 @@ export class LinuxHost implements Host {
     this.#options = options;
     this.#times = checkedTimes(options);
     const { serves, checks = [], readyChecks = [] } = options;
-    if (serves !== undefined) servedAddress(serves);
+    const address = serves === undefined ? undefined : servedAddress(serves);
     const served = serves === undefined ? [] : [serves];
     this.#checks = [...new Set([...served, ...checks])].map(parseCheck);
     this.#readyChecks = [...new Set([...served, ...readyChecks])].map(parseCheck);
@@ -183,6 +197,7 @@ export class LinuxHost implements Host {
       if (options[name]?.trim() === '')
         throw new PolicyError(`${name} is empty; omit the option instead`);
     }
+    this.#service = this.#newService(address);
     this.#installer =
       options.install === undefined ? undefined : this.#installerOf(options.install);
     this.installer = this.#installer;
@@ -218,47 +233,66 @@ export class LinuxHost implements Host {
     return new LinuxInstaller({ system, job, root: this.#root, env, restartsServices });
   }
 
-  /**
-   * Prepares the drain of `serves`, and answers balancers until the signal aborts. Call it before the agent runs.
-   * @throws Error if the address of `agentCheck` cannot be used.
-   */
-  async answerBalancers(signal: AbortSignal): Promise<void> {
-    const { serves, drainCommand, agentCheck = { port: agentCheckPort } } = this.#options;
-    if (serves === undefined) return;
-    const isDrained = this.#hasFile(drainedName);
-    const askedName = `asked-on-${agentCheck.port}`;
-    let writing = Promise.resolve();
-    const onBalancer = (address: string): void => {
-      writing = writing.then(() => this.#keepFile(askedName, true));
-      this.#log(`the balancer ${address} asks this host`);
-      this.#onNeedChange();
-    };
-    const check = new AgentCheck({ ...agentCheck, isDrained, onBalancer });
-    this.#service = new Service({
-      port: servedAddress(serves).port,
-      announcement:
-        drainCommand === undefined
-          ? { by: 'agent-check', check, port: await check.listen(signal) }
-          : { by: 'command' },
+  #newService(served: ServiceOptions['served']): Service {
+    const { serves, drainCommand, healthPort: port } = this.#options;
+    if (
+      port !== undefined &&
+      !(serves !== undefined && Number.isInteger(port) && port > 0 && port < 2 ** 16)
+    )
+      throw new PolicyError('healthPort needs serves, and must be a port from 1 to 65535');
+    const checkService = (): Promise<CheckResult> =>
+      runChecks(this.#checks.slice(0, 1), this.#checkContext(never));
+    const delayMs = this.#times.balancerDelayMs;
+    return new Service({
+      served,
+      agentCheck: agentCheckOf(this.#options),
+      healthPort: port === undefined ? undefined : { port, delayMs, checkService },
+      hasDrainCommand: drainCommand !== undefined,
       drainMs: this.#times.hookTimeoutMs,
-      isDrained,
-      hadRequests: this.#hasFile(requestsName),
-      hadBalancer: this.#hasFile(askedName),
+      isDrained: this.#hasFile(drainedName),
+      notes: { has: (name) => this.#hasFile(name), keep: (name, is) => this.#keepFile(name, is) },
       log: this.#log,
+      onChange: () => this.#onNeedChange(),
     });
   }
 
-  /** Call it when the agent has stopped, while balancers still get answers. */
-  async leaveBalancers(): Promise<void> {
-    if (this.#service === undefined) return;
-    const system = this.#system(never);
-    const isShuttingDown = (await hasSystemd(system)) && (await isStopping(system));
-    if ((await this.#service.abandon(isShuttingDown)) && !isShuttingDown)
-      this.#log('this host is still drained: HAProxy sends no requests until the agent runs again');
+  /**
+   * Answers balancers until the signal aborts. Call it before the agent runs.
+   * @throws Error if the address of `agentCheck` or the `healthPort` cannot be used.
+   */
+  async answerBalancers(signal: AbortSignal): Promise<void> {
+    await this.#service.healthPort?.listen(signal);
+    await this.#service.agentCheck?.listen(signal);
+    this.#isAnswering = true;
   }
 
-  async inRotation(): Promise<CheckResult> {
-    return this.#service?.inRotation() ?? { isGreen: true };
+  /**
+   * Call it when the agent has stopped, while balancers still get answers. Takes back a drain that
+   * no reboot follows, because HAProxy keeps the last answer.
+   */
+  async leaveBalancers(): Promise<void> {
+    if (this.#service.agentCheck === undefined || this.#service.isServing) return;
+    const signal = AbortSignal.timeout(leaveMsMax);
+    const system = this.#system(signal);
+    if ((await hasSystemd(system)) && (await isStopping(system))) return;
+    const mayServe =
+      this.#calledOff?.aborted === true &&
+      (await runChecks(this.#readyChecks, this.#checkContext(signal))).isGreen;
+    if (!mayServe || !(await this.#service.undrain(signal)).isDone)
+      return this.#log(
+        'this host is still drained: HAProxy sends no requests until the agent runs again',
+      );
+    this.#log('the drain is taken back');
+    // The next agent must still run the undrain command.
+    if (this.#options.drainCommand === undefined) await this.#keepDrained(false);
+  }
+
+  setBalancers(pages: readonly string[], name: string): void {
+    this.#service.setPages(pages, name);
+  }
+
+  inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {
+    return this.#service.rotation(signal, isDecisive);
   }
 
   #hasFile(name: string): boolean {
@@ -311,7 +345,7 @@ export class LinuxHost implements Host {
 
   async obstacle(signal: AbortSignal): Promise<Obstacle | undefined> {
     // A running installation comes first, because it also holds back a reboot that falls back.
-    const ofService = await this.#service?.obstacle(signal);
+    const ofService = this.#isAnswering ? await this.#service.obstacle(signal) : undefined;
     const ofPackages = await (this.#installer?.obstacle() ?? packageObstacle(this.#root));
     const found =
       (ofPackages?.cause === 'installing' ? ofPackages : (ofService ?? ofPackages)) ??
@@ -339,6 +373,7 @@ export class LinuxHost implements Host {
     return {
       knowsTarget: (this.#options.targetCommand ?? (await this.#nextKernel())) !== undefined,
       hasChecks: hasOwnChecks || (await reachesSystemd(this.#system(never))),
+      askedBy: this.#service.askedBy,
     };
   }
 
@@ -380,48 +415,76 @@ export class LinuxHost implements Host {
     return !isKnown || end.code === 0;
   }
 
-  async drain(facts: HookFacts, signal: AbortSignal, onWait?: OnWait): Promise<HookResult> {
-    const { rebootCommand, dryRun } = this.#options;
-    const warning = await this.disabledService(signal);
+  async drain(
+    facts: HookFacts,
+    signal: AbortSignal,
+    onWait: OnWait = async () => {},
+    calledOff?: AbortSignal,
+  ): Promise<HookResult> {
+    this.#calledOff = calledOff;
+    const wanted = new LinkedController(signal, calledOff);
+    let isShown = false;
+    const show: OnWait = async (wait) => {
+      if (wait !== undefined || isShown) await onWait(wait);
+      isShown = wait !== undefined;
+    };
+    try {
+      return await this.#drain(facts, { ofCommand: signal, ofWaits: wanted.signal }, show);
+    } finally {
+      wanted.unlink();
+      if (!wanted.signal.aborted) await show(undefined);
+    }
+  }
+
+  async #drain(
+    facts: HookFacts,
+    { ofCommand, ofWaits }: { readonly ofCommand: AbortSignal; readonly ofWaits: AbortSignal },
+    onWait: OnWait,
+  ): Promise<HookResult> {
+    const { rebootCommand, dryRun, serves, drainCommand } = this.#options;
+    const warning = await this.disabledService(ofWaits);
     if (warning !== undefined) this.#log(warning);
     if (rebootCommand === undefined && dryRun !== true && facts.packages === undefined) {
-      const why = await whyInhibited(this.#system(signal));
+      const why = await whyInhibited(this.#system(ofWaits));
       if (why !== undefined) return { isDone: false, why };
-      await this.#awaitUsers(signal, onWait);
-      if (signal.aborted) return { isDone: false, why: 'aborted' };
+      await this.#awaitUsers(ofWaits, onWait);
+      if (ofWaits.aborted) return { isDone: false, why: 'aborted' };
     }
-    const { serves, drainCommand } = this.#options;
     if ((serves ?? drainCommand) !== undefined) await this.#keepDrained(true);
-    const ofCommand = await this.#runHook('drain', drainCommand, facts, signal);
-    if (!ofCommand.isDone || dryRun === true) return ofCommand;
-    const result = serves === undefined ? ofCommand : await this.#drainService(signal, onWait);
-    if (result.isDone && facts.packages !== undefined) await this.#prepareInstallation(signal);
-    return result;
+    const runCommand = (): Promise<HookResult> =>
+      this.#runHook('drain', drainCommand, facts, ofCommand);
+    if (dryRun === true) return runCommand();
+    const drainService = async (): Promise<HookResult> => {
+      if (this.#isAnswering) return this.#service.drain(ofWaits, onWait);
+      const why = 'the program has not called answerBalancers()';
+      return serves === undefined ? done : { isDone: false, why };
+    };
+    // The command may stop the service. So it runs last, unless it is what takes the requests away.
+    const isAsked = this.#service.askedBy !== 'nobody';
+    for (const step of isAsked ? [drainService, runCommand] : [runCommand, drainService]) {
+      const result = await step();
+      if (!result.isDone) return result;
+    }
+    if (facts.packages !== undefined) await this.#prepareInstallation(ofCommand);
+    return done;
   }
 
   /** Notes what works before an installation, so that the undrain can require it afterwards. */
   async #prepareInstallation(signal: AbortSignal): Promise<void> {
-    this.#service?.prepareInstallation();
+    this.#service.prepareInstallation();
     const { isGreen } = await runChecks(this.#readyChecks, this.#checkContext(signal));
     await this.#keepFile(readyName, isGreen);
   }
 
-  async #drainService(signal: AbortSignal, onWait: OnWait | undefined): Promise<HookResult> {
-    const why = 'the program has not called answerBalancers()';
-    const drained = await this.#service?.drain(signal, onWait);
-    await this.#keepFile(requestsName, this.#service?.hadRequests === true);
-    return drained ?? { isDone: false, why };
-  }
-
-  async #awaitUsers(signal: AbortSignal, onWait: OnWait | undefined): Promise<void> {
+  async #awaitUsers(signal: AbortSignal, onWait: OnWait): Promise<void> {
     const options = { ...this.#hookOptions(signal), env: { ...this.#env, LC_ALL: 'C' } };
     const users = await loggedIn(options);
     if (users.length === 0) return;
     const ms = this.#times.userGraceMs;
     this.#log(`logged-in users were warned: ${users.join('; ')}`);
-    await onWait?.({ what: `logged-in users to leave (${namesText(users)})`, ms });
+    await onWait({ what: `logged-in users to leave (${namesText(users)})`, ms });
     await awaitUsers(ms, options);
-    await onWait?.(undefined);
+    if (!signal.aborted) await onWait(undefined);
   }
 
   async isReady(signal: AbortSignal): Promise<CheckResult> {
@@ -430,11 +493,14 @@ export class LinuxHost implements Host {
     // Without a boot, only the undrain starts again what the drain command has stopped.
     const mayBeStopped = this.#options.drainCommand !== undefined && !this.#hasFile(readyName);
     if (mayBeStopped && (await this.#wasDrainedInThisBoot())) return { isGreen: true };
-    return runChecks([...this.#readyChecks, ...this.#portChecks()], this.#checkContext(signal));
+    return this.#runWithBalancers(this.#readyChecks, signal);
   }
 
-  #portChecks(): Check[] {
-    return (this.#service?.checks ?? []).map(parseCheck);
+  /** Runs the checks, and if they pass, asks whether the balancers can use the service. */
+  async #runWithBalancers(checks: readonly Check[], signal: AbortSignal): Promise<CheckResult> {
+    const context = this.#checkContext(signal);
+    const result = await runChecks(checks, context);
+    return result.isGreen ? this.#service.check(context) : result;
   }
 
   async #wasDrainedInThisBoot(): Promise<boolean> {
@@ -448,7 +514,7 @@ export class LinuxHost implements Host {
     const disarmed = await this.trialBoot?.disarm();
     if (disarmed?.isDone === false) this.#log(`cannot change GRUB's environment: ${disarmed.why}`);
     const ofCommand = await this.#runHook('undrain', this.#options.undrainCommand, facts, signal);
-    const result = (ofCommand.isDone && (await this.#service?.undrain(signal))) || ofCommand;
+    const result = ofCommand.isDone ? await this.#service.undrain(signal) : ofCommand;
     if (result.isDone) await this.#keepDrained(false);
     return result;
   }
@@ -485,10 +551,7 @@ export class LinuxHost implements Host {
         return [];
       }
     });
-    const result = await runChecks(
-      [...this.#checks, ...this.#portChecks(), ...more],
-      this.#checkContext(signal),
-    );
+    const result = await this.#runWithBalancers([...this.#checks, ...more], signal);
     if (faults.length === 0) return result;
     const why = [...faults, ...(result.isGreen ? [] : [result.why])].join('; ');
     return { isGreen: false, why };
@@ -604,6 +667,14 @@ export class LinuxHost implements Host {
   }
 }
 
+/** Returns where the host answers HAProxy; undefined if something else drains the host. */
+export function agentCheckOf(options: LinuxHostOptions): LinuxHostOptions['agentCheck'] {
+  const { serves, agentCheck, drainCommand, healthPort } = options;
+  if (serves === undefined) return undefined;
+  const isDefault = drainCommand === undefined && healthPort === undefined;
+  return agentCheck ?? (isDefault ? { port: agentCheckPort } : undefined);
+}
+
 const commandOptions = [
   'versionCommand',
   'targetCommand',
@@ -646,8 +717,6 @@ type LastReboot = NonNullable<MachineFacts['lastReboot']>;
 const fileName = 'last-reboot.json';
 /** Exists from the drain to the undrain, and holds the boot id of the drain. */
 const drainedName = 'drained';
-/** Exists if balancers were sending requests before the last drain. */
-const requestsName = 'had-requests';
 /** Exists until the undrain if the ready checks passed between the drain and an installation. */
 const readyName = 'was-ready';
 

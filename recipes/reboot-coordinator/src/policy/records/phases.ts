@@ -59,18 +59,23 @@ export type Proof =
   /** A decision waits until the agent has run the checks once more. */
   | { readonly kind: 'asked'; readonly session: string };
 
+/** Why a host does not serve. Only the cause `check` can blame an update. */
+export interface Red {
+  readonly cause: 'check' | NonNullable<HostRecord['unfitCause']>;
+  readonly why: string;
+}
+
 export type Health =
   | Proof
-  | {
+  | (Red & {
       readonly kind: 'red';
-      readonly why: string;
       /** Unknown for agents before 1.1, and for checks that ran during a slot. */
       readonly since: number | undefined;
       readonly proof: Proof;
-    };
+    });
 
 export type PhaseField = 'state' | 'since' | 'request' | 'grant' | 'overdueIn' | 'failure';
-export type HealthField = 'unfit' | 'unfitSince' | 'provenIn' | 'askedIn';
+export type HealthField = 'unfit' | 'unfitSince' | 'unfitCause' | 'provenIn' | 'askedIn';
 
 export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthField> {
   readonly phase: Phase;
@@ -129,6 +134,6 @@ export function proofOf(health: Health): Proof {
   return health.kind === 'red' ? health.proof : health;
 }
 
-export function redReasonOf(health: Health): string | undefined {
-  return health.kind === 'red' ? health.why : undefined;
+export function redOf(health: Health): Red | undefined {
+  return health.kind === 'red' ? health : undefined;
 }

@@ -179,6 +179,11 @@ export interface HostRecord {
   readonly unfit?: string | undefined;
   /** When the checks turned red. Missing for agents before 1.1. */
   readonly unfitSince?: number | undefined;
+  /**
+   * Set if the checks pass, and `unfit` says why the balancers are not known to send requests.
+   * `returning` is expected to end by itself. Missing before 1.3.
+   */
+  readonly unfitCause?: 'balancer' | 'returning' | undefined;
   /** The session of the agent in which the checks were green for the soak time. In any other session, the host is down. */
   readonly provenIn?: string | undefined;
   /**
@@ -230,6 +235,8 @@ export interface AliveRecord {
   readonly knowsTarget?: boolean | undefined;
   /** Whether the agent checks anything if its group has no checks. Missing for agents before 1.2. */
   readonly hasChecks?: boolean | undefined;
+  /** How balancers ask the agent. Missing if the agent reads no statistics page, as before 1.3. */
+  readonly askedBy?: 'agent-check' | 'http' | 'nobody' | undefined;
 }
 
 /**

@@ -47,6 +47,8 @@ export interface GroupPolicy extends Calendar {
   readonly checks?: readonly string[] | undefined;
   /** Checks that must pass before each grant and after each drain, run by the coordinator. */
   readonly conditions?: readonly string[] | undefined;
+  /** The URLs of HAProxy's statistics pages. A host is up only while each page shows that it serves. */
+  readonly balancers?: readonly string[] | undefined;
   /** The SHA-256, in hexadecimal, of the token that FleetLock clients of this group must send. */
   readonly tokenSha256?: string | undefined;
   /** Until the end of this order, hosts may reboot outside of the windows, too. */
@@ -134,6 +136,8 @@ interface SettingValues {
   readonly checks: readonly string[];
   /** Checks that the coordinator runs. */
   readonly conditions: readonly string[];
+  /** URLs, which may have a password. */
+  readonly pages: readonly string[];
   readonly zone: string;
   readonly group: string;
   /** The SHA-256 of a token, in hexadecimal. */
@@ -276,6 +280,11 @@ export const groupRows = {
     remove: 'remove the checks of the group',
   },
   conditions: conditionsRow,
+  balancers: {
+    kind: 'pages',
+    help: "URL of HAProxy's statistics page, at which the agents read whether their hosts serve",
+    remove: 'read no statistics page',
+  },
   tokenSha256: {
     kind: 'token',
     help: 'file with the token that FleetLock clients must send',
@@ -320,5 +329,18 @@ export function settingWords(name: string): string {
 
 /** Returns whether the setting has several values, each given by an option of its own. */
 export function isList({ kind }: SettingRow): boolean {
-  return kind === 'windows' || kind === 'checks' || kind === 'conditions';
+  return kind === 'windows' || kind === 'checks' || kind === 'conditions' || kind === 'pages';
+}
+
+/** Hides the password of a URL. */
+export function shownPage(url: string): string {
+  return url.replace(/^(\w+:\/\/[^:/]*):[^/]*@/, '$1:***@');
+}
+
+/** Returns the policy as it may be printed. */
+export function shownPolicy<Policy extends object>(
+  policy: Policy & Pick<GroupPolicy, 'balancers'>,
+): Policy {
+  const { balancers } = policy;
+  return balancers === undefined ? policy : { ...policy, balancers: balancers.map(shownPage) };
 }

@@ -38,7 +38,7 @@ type StoredHealth = Pick<HostRecord, HealthField>;
 /** Keeps the fields of later versions, so that a write does not remove them. */
 export function decodeHost(record: HostRecord): RegisteredHost {
   const { state, since, request, grant, overdueIn, failure, ...others } = record;
-  const { unfit, unfitSince, provenIn, askedIn, ...rest } = others;
+  const { unfit, unfitSince, unfitCause, provenIn, askedIn, ...rest } = others;
   return { ...rest, phase: decodePhase(record), health: decodeHealth(record) };
 }
 
@@ -146,9 +146,11 @@ function encodeRequest({ origin, ...request }: Request): RebootRequest {
 }
 
 export function decodeHealth(record: StoredHealth): Health {
-  const { unfit: why, unfitSince: since } = record;
+  const { unfit: why, unfitSince: since, unfitCause } = record;
   const proof = decodeProof(record);
-  return why === undefined ? proof : { kind: 'red', why, since, proof };
+  return why === undefined
+    ? proof
+    : { kind: 'red', cause: unfitCause ?? 'check', why, since, proof };
 }
 
 /** A question removes `provenIn`. An agent of 1.0 answers by writing it again, and leaves `askedIn`. */
@@ -163,6 +165,7 @@ function encodeHealth(health: Health): StoredHealth {
   return {
     unfit: red?.why,
     unfitSince: red?.since,
+    unfitCause: red?.cause === 'check' ? undefined : red?.cause,
     provenIn: proof.kind === 'green' ? proof.session : undefined,
     askedIn: proof.kind === 'asked' ? proof.session : undefined,
   };

@@ -42,6 +42,7 @@ const settingFields: Readonly<Record<SettingKind, Field<unknown>>> = {
   windows: texts,
   checks: texts,
   conditions: texts,
+  pages: texts,
   zone: text,
   group: text,
   token: text,

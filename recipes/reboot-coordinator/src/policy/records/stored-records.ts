@@ -122,6 +122,7 @@ const host: FieldsOf<HostRecord> = {
   lostAt: optional(time),
   unfit: optional(text),
   unfitSince: optional(time),
+  unfitCause: unchecked(),
   provenIn: optional(text),
   askedIn: optional(text),
   unknownNeed: optional(record({ since: time, why: text, cause: optional(doubtCause) })),
@@ -150,6 +151,7 @@ const alive: FieldsOf<AliveRecord> = {
   tellsFaults: unchecked(),
   knowsTarget: unchecked(),
   hasChecks: unchecked(),
+  askedBy: unchecked(),
 };
 export const readAlive: Reader<AliveRecord> = reader('session record of the agent', alive);
 

@@ -112,6 +112,8 @@ export function unprovenText(policy: GroupPolicy | undefined): string {
 /** Somebody may be at work on a host whose checks are red, so only a person decides that it reboots. */
 export function red({ host: { health, ordered, record } }: OwnCase): Block | undefined {
   if (health.kind !== 'red' || ordered !== undefined) return undefined;
+  if (health.cause === 'returning') return { kind: 'later', message: health.why };
+  if (health.cause === 'balancer') return lasting('red', health.why);
   const cure = `repair it, or if a reboot is the repair, lockstep reboot now ${record.id}`;
   return lasting('red', `a check is red (${health.why}): ${cure}`);
 }

@@ -1,6 +1,6 @@
 import type { Fleet } from '../fleet.ts';
 import type { FleetGroup } from '../fleet-group.ts';
-import type { FleetHost } from '../fleet-host.ts';
+import { type FleetHost, isLeftOut } from '../fleet-host.ts';
 import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { decodeHost } from '../records/stored-host.ts';
@@ -54,8 +54,10 @@ function timedStepOf({ phase }: FleetHost): OverdueStep | undefined {
 function stepOf(host: FleetHost, now: number): Step {
   const [late, step] = [decodeHost(host.record), timedStepOf(host)];
   if (step === undefined) return unused(late, now);
+  const waitsForBalancer = step === 'verifying' && host.alive !== undefined && isLeftOut(host);
   // A slow installation may still succeed.
-  const isExcused = host.paused !== undefined || host.phase.kind === 'installing';
+  const isExcused =
+    host.paused !== undefined || host.phase.kind === 'installing' || waitsForBalancer;
   return overdue(late, step, { at: now, blames: isExcused ? 'nothing' : 'update' });
 }
 

@@ -5,6 +5,7 @@ import {
   isHolding,
   type Proof,
   proofOf,
+  type Red,
   type RegisteredHost,
 } from '../records/phases.ts';
 import { withRedSince } from './canary-time.ts';
@@ -21,42 +22,38 @@ export interface CheckRun {
 
 /**
  * Records the result of the checks of a host without a slot. This answers a question of the coordinator.
- * @param why the checks are red; undefined if they have been green for the soak time.
+ * @param found is undefined if they have been green for the soak time.
  */
 export function fit(
   host: RegisteredHost,
-  why: string | undefined,
+  found: Red | undefined,
   { session, at, wasGreen = false }: CheckRun,
 ): Step {
   const { health } = host;
-  if (why === undefined) {
+  if (found === undefined) {
     const isUnbroken = 'session' in health && (health.session === session || wasGreen);
     return {
       host: { ...(isUnbroken ? host : greenSince(host, at)), health: { kind: 'green', session } },
     };
   }
   const since = (health.kind === 'red' ? health.since : undefined) ?? at;
-  return { host: { ...withTimeLost(host, at), health: red(why, since, unasked(health)) } };
+  return { host: { ...withTimeLost(host, at), health: red(found, since, unasked(health)) } };
 }
 
-/** Shows why the checks of a host with a slot are red; undefined if they are green. */
-export function checked(host: RegisteredHost, why: string | undefined): Step {
+/** Shows why a host with a slot does not serve; undefined if it does. */
+export function checked(host: RegisteredHost, found: Red | undefined): Step {
   const proof = proofOf(host.health);
-  return { host: { ...host, health: why === undefined ? proof : red(why, undefined, proof) } };
+  return { host: { ...host, health: found === undefined ? proof : red(found, undefined, proof) } };
 }
 
 /** Like {@link checked}, for checks whose failure blames the update. */
-export function checkedAfterUpdate(
-  host: RegisteredHost,
-  why: string | undefined,
-  at: number,
-): Step {
-  const redSince = why === undefined ? undefined : (host.trying?.redSince ?? at);
-  return checked(withRedSince(host, redSince), why);
+export function checkedAfterUpdate(host: RegisteredHost, found: Red | undefined, at: number): Step {
+  const redSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
+  return checked(withRedSince(host, redSince), found);
 }
 
-function red(why: string, since: number | undefined, proof: Proof): Health {
-  return { kind: 'red', why: why.slice(0, 500) || 'red', since, proof };
+function red({ cause, why }: Red, since: number | undefined, proof: Proof): Health {
+  return { kind: 'red', cause, why: why.slice(0, 500) || 'red', since, proof };
 }
 
 /** Returns the proof of a host, without an open question. */

@@ -1,0 +1,59 @@
+/** Waits for the work that a reboot would cut. */
+import type { OnWait } from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
+import { namesText } from '../host/sentence.ts';
+import { type Time, until, type Work } from './balancer.ts';
+
+export interface WorkWatch {
+  /** @throws Error if the work cannot be listed. */
+  readonly list: () => Promise<readonly Work[]>;
+  readonly time: Time;
+  readonly signal: AbortSignal;
+}
+
+/** A health check keeps a connection open for a moment, and HAProxy forgets the drain for two seconds after a reload. */
+const passingMs = 5_000;
+
+/**
+ * Waits until no work is open.
+ * @returns the ids of the endless work, which has been open all the time until the deadline.
+ */
+export async function awaitWork(
+  { list, time, signal }: WorkWatch,
+  { withinMs, onWait, log }: { withinMs: number; onWait: OnWait; log: (line: string) => void },
+): Promise<ReadonlySet<string>> {
+  let open = await list();
+  if (open.length === 0) return new Set();
+  const first = new Set(open.map(({ id }) => id));
+  const isIdle = async (): Promise<boolean> => {
+    open = await list();
+    return open.length === 0;
+  };
+  await onWait({ what: workText(open), ms: withinMs });
+  if (!(await until(isIdle, { time, withinMs, signal })) && !signal.aborted)
+    log(`after ${durationText(withinMs)}, the drain no longer waits for ${workText(open)}`);
+  return new Set(open.map(({ id }) => id).filter((id) => first.has(id)));
+}
+
+/** Returns undefined as soon as no other work is open than the endless. */
+export async function whyInUse(
+  { list, time, signal }: WorkWatch,
+  endless: ReadonlySet<string>,
+): Promise<string | undefined> {
+  let others: readonly Work[] = [];
+  const isIdle = async (): Promise<boolean> => {
+    others = (await list()).filter(({ id }) => !endless.has(id));
+    return others.length === 0;
+  };
+  if (await until(isIdle, { time, withinMs: passingMs, signal })) return undefined;
+  return signal.aborted ? 'aborted' : `the host is in use after the drain: ${workText(others)}`;
+}
+
+/** `2 requests at web/web-1, 1 connection to port 8080 from 10.0.0.1` */
+function workText(all: readonly Work[]): string {
+  const counts = new Map<string, number>();
+  for (const { what } of all) counts.set(what, (counts.get(what) ?? 0) + 1);
+  return namesText(
+    [...counts].map(([what, count]) => `${count} ${count === 1 ? what.replace(/s\b/, '') : what}`),
+  );
+}

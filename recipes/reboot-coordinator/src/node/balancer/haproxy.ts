@@ -1,0 +1,210 @@
+/** HAProxy, as its statistics pages show it. */
+import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
+import { shownPage } from '../../policy/records/settings.ts';
+import type { CheckContext } from '../host/checks.ts';
+import { namesText } from '../host/sentence.ts';
+import { type Balancer, type Time, until, type Work } from './balancer.ts';
+import type { Connection } from './connections.ts';
+import { type OwnNames, ownRows, rowName, rowText, stateOfRow } from './own-rows.ts';
+import type { Reading, ServerRow } from './statistics-page.ts';
+
+/** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
+export type Lever =
+  | { readonly by: 'agent-check'; readonly port: number }
+  | { readonly by: 'other' | 'nothing' };
+
+export interface HaproxyOptions {
+  readonly pages: readonly string[];
+  readonly own: () => OwnNames;
+  readonly lever: Lever;
+  /** Returns the addresses that ask the agent. */
+  readonly askers: () => readonly string[];
+  /** Called when {@link Haproxy.whyUndrainable} has another answer. */
+  readonly onChange: () => void;
+  readonly time: Time;
+  readonly read: (page: string, signal: AbortSignal) => Promise<Reading>;
+  readonly connections: (ports: readonly number[]) => Promise<readonly Connection[]>;
+}
+
+/** The rows of this host on all pages, or why they are not known. */
+type View =
+  | { readonly kind: 'seen'; readonly rows: readonly OwnRow[]; readonly from: readonly string[] }
+  | { readonly kind: 'unseen'; readonly why: string };
+
+interface OwnRow extends ServerRow {
+  /** The host and port of its page. */
+  readonly at: string;
+}
+
+/**
+ * Each host reads the whole page, so a reading is used for longer on a larger page. HAProxy then
+ * sends at most 20 pages a second to 1,000 hosts.
+ */
+const freshMsPerRow = 50;
+const freshMsMax = 50_000;
+/** HAProxy asks the agent every two seconds, unless it has another `agent-inter`. */
+const hearsWithinMs = 60_000;
+const returnsWithinMs = 10_000;
+/** A page may be away for a moment while HAProxy restarts. */
+const unseenMsMax = 3_000;
+const agentFailures = ['L4CON', 'L4TOUT', 'L7TOUT', 'SOCKERR'];
+
+export class Haproxy implements Balancer {
+  readonly #options: HaproxyOptions;
+  #last: { readonly view: View; readonly freshUntil: number } | undefined;
+
+  constructor(options: HaproxyOptions) {
+    this.#options = options;
+  }
+
+  async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
+    const view = await (isDecisive ? this.#read(signal) : this.#recent(signal));
+    if (view.kind === 'unseen') return { isGreen: false, why: view.why };
+    return unless(view.rows.filter((row) => stateOfRow(row) !== 'serving'));
+  }
+
+  /** A page that does not answer blames nothing. And a drain may work by failing the health check. */
+  async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckResult> {
+    const view = isDrained ? undefined : await this.#recent(signal);
+    const rows = view?.kind === 'seen' ? view.rows : [];
+    return unless(rows.filter((row) => stateOfRow(row) === 'down'));
+  }
+
+  async whyUndrainable(signal: AbortSignal): Promise<string | undefined> {
+    return this.#whyUndrainable(await this.#recent(signal));
+  }
+
+  #whyUndrainable(view: View): string | undefined {
+    const { lever } = this.#options;
+    if (view.kind === 'unseen') return view.why;
+    if (lever.by === 'nothing') return 'nothing takes this host out of HAProxy: give it --serves';
+    if (lever.by !== 'agent-check') return undefined;
+    const deaf = view.rows.find(({ agent }) => agent === '');
+    if (deaf !== undefined) {
+      const line = `agent-check agent-port ${lever.port}`;
+      return `HAProxy at ${deaf.at} does not ask the agent about ${rowName(deaf)}: give that server "${line}"`;
+    }
+    const cut = view.rows.find(({ agent }) => agentFailures.includes(agent));
+    return (
+      cut && `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}): open port ${lever.port}`
+    );
+  }
+
+  async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
+    const { time, lever } = this.#options;
+    let view: View | undefined;
+    const inUse = (): OwnRow[] =>
+      view?.kind === 'seen' ? view.rows.filter((row) => stateOfRow(row) === 'serving') : [];
+    const isDecided = async (): Promise<boolean> => {
+      view = await this.#readPatiently(signal);
+      return inUse().length === 0;
+    };
+    if (!(await isDecided())) {
+      await onWait({ what: 'HAProxy to hear of the drain', ms: hearsWithinMs });
+      await until(isDecided, { time, withinMs: hearsWithinMs, signal });
+    }
+    if (view?.kind === 'unseen') return view.why;
+    if (inUse().length === 0) return undefined;
+    const advice = lever.by === 'agent-check' ? '' : '; to drain by agent-check, add --agent-check';
+    return `HAProxy still sends requests to ${namesText(inUse().map(rowName))}${advice}`;
+  }
+
+  /** Never fails, because {@link rotation} keeps the host from counting as up. */
+  async awaitReturn(signal: AbortSignal): Promise<undefined> {
+    const isBack = async (): Promise<boolean> => (await this.rotation(signal, true)).isGreen;
+    await until(isBack, { time: this.#options.time, withinMs: returnsWithinMs, signal });
+    return undefined;
+  }
+
+  /** Returns what a reboot would cut. @throws Error if a page cannot be read. */
+  async openWork(signal: AbortSignal): Promise<Work[]> {
+    const ports = this.#portsOf(this.#last?.view);
+    // Before the page, so that a connection that ends meanwhile cannot hide another.
+    const sockets = await this.#options.connections(ports);
+    const view = await this.#readPatiently(signal);
+    if (view.kind === 'unseen') throw new Error(view.why);
+    const ofRows = view.rows.flatMap((row): Work[] => {
+      const key = `${row.at} ${rowName(row)}`;
+      const open = numbered(key, row.requests, `requests at ${rowName(row)}`);
+      if (stateOfRow(row) !== 'serving') return open;
+      // A reload forgets the drain for a moment. This work never counts as endless.
+      const what = `servers that HAProxy uses again (${rowName(row)})`;
+      return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
+    });
+    // After a reload, the old process finishes its requests, which no page shows.
+    const asks = (address: string): boolean => this.#options.askers().includes(address);
+    const isKnownSource = view.from.every(asks);
+    const ofHaproxy = sockets.filter(({ from }) => !isKnownSource || view.from.includes(from));
+    const shown = view.rows.reduce((sum, { connections }) => sum + connections, 0);
+    const what = `connections to port ${ports.join(' or ')} that HAProxy does not list`;
+    return [...ofRows, ...numbered('unlisted', ofHaproxy.length - shown, what)];
+  }
+
+  #portsOf(view: View | undefined): number[] {
+    const { served } = this.#options.own();
+    const rows = view?.kind === 'seen' ? view.rows : [];
+    const ports = [...rows.map(({ address }) => address?.port), served?.port];
+    return [...new Set(ports.flatMap((port) => port || []))];
+  }
+
+  #recent(signal: AbortSignal): Promise<View> | View {
+    const last = this.#last;
+    return last && this.#options.time.now() < last.freshUntil ? last.view : this.#read(signal);
+  }
+
+  async #readPatiently(signal: AbortSignal): Promise<View> {
+    const { time } = this.#options;
+    let view = await this.#read(signal);
+    const isSeen = async (): Promise<boolean> => {
+      view = await this.#read(signal);
+      return view.kind === 'seen';
+    };
+    if (view.kind === 'unseen') await until(isSeen, { time, withinMs: unseenMsMax, signal });
+    return view;
+  }
+
+  async #read(signal: AbortSignal): Promise<View> {
+    const { pages, read, own, time, onChange } = this.#options;
+    const readings = await Promise.all(
+      pages.map(async (page) => ({ page, ...(await read(page, signal)) })),
+    );
+    const view = viewOf(readings, own());
+    if (signal.aborted) return view;
+    const rowsMax = Math.max(...readings.map((one) => (one.kind === 'read' ? one.rows.length : 0)));
+    const was = this.#last?.view;
+    this.#last = { view, freshUntil: time.now() + Math.min(rowsMax * freshMsPerRow, freshMsMax) };
+    if (was !== undefined && this.#whyUndrainable(was) !== this.#whyUndrainable(view)) onChange();
+    return view;
+  }
+}
+
+function viewOf(readings: readonly (Reading & { readonly page: string })[], own: OwnNames): View {
+  const [rows, from]: [OwnRow[], string[]] = [[], []];
+  for (const reading of readings) {
+    if (reading.kind === 'unreadable') return { kind: 'unseen', why: reading.why };
+    const found = ownRows(reading.rows, reading.from, own);
+    if (found.length === 0) {
+      const hasAddresses = reading.rows.some(({ address }) => address !== undefined);
+      const advice =
+        hasAddresses || reading.rows.length === 0 ? 'add it' : 'add "stats show-legends"';
+      const why = `${shownPage(reading.page)} has no server with the address or the name of ${own.name}: ${advice}`;
+      return { kind: 'unseen', why };
+    }
+    const at = new URL(reading.page).host;
+    rows.push(...found.map((row) => ({ ...row, at })));
+    from.push(reading.from);
+  }
+  return { kind: 'seen', rows, from };
+}
+
+function unless(bad: readonly OwnRow[]): CheckResult {
+  const [first] = bad;
+  if (first === undefined) return { isGreen: true };
+  const texts = bad.filter(({ at }) => at === first.at).map(rowText);
+  return { isGreen: false, why: `HAProxy at ${first.at} has ${namesText(texts)}` };
+}
+
+/** HAProxy only counts. So if three requests were open and one is, that is the first. */
+function numbered(key: string, count: number, what: string): Work[] {
+  return Array.from({ length: Math.max(0, count) }, (_, at) => ({ id: `${key} ${at}`, what }));
+}

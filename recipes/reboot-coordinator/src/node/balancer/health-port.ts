@@ -1,0 +1,139 @@
+/** Answers balancers that ask by HTTP. The agent cannot see them, so it waits until they must have acted. */
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
+import { type Balancer, type Time, until } from './balancer.ts';
+
+/**
+ * The longest that a common balancer needs with its defaults: AWS takes a host back after five
+ * checks, 30 seconds apart. Azure needs at most 90 seconds, Caddy and Traefik 30, and Google 10.
+ */
+export const balancerDelayMsDefault = 150_000;
+
+export interface HealthPortOptions {
+  readonly port: number;
+  /** The time from the first changed answer until every balancer has acted on it. */
+  readonly delayMs: number;
+  readonly isDrained: () => boolean;
+  /** Checks the service. Must not need the store. */
+  readonly checkService: () => Promise<CheckResult>;
+  /** Called when somebody begins to ask. */
+  readonly onAsked: () => void;
+  readonly time: Time;
+}
+
+/** The last answer, and when that answer was first and last given. */
+interface Answer {
+  readonly status: 200 | 503;
+  readonly firstAt: number;
+  readonly lastAt: number;
+}
+
+/** Three of the longest default interval. */
+const silenceMsMin = 90_000;
+/** Many balancers may ask at once, and share one check of the service. */
+const checkedForMs = 500;
+const socketsMax = 1_000;
+const requestMsMax = 5_000;
+
+export class HealthPort implements Balancer {
+  readonly #options: HealthPortOptions;
+  readonly #silenceMs: number;
+  readonly #startedAt: number;
+  #answer: Answer | undefined;
+  #check: { readonly result: Promise<CheckResult>; usableUntil: number } | undefined;
+
+  constructor(options: HealthPortOptions) {
+    this.#options = options;
+    this.#silenceMs = Math.max(silenceMsMin, options.delayMs);
+    this.#startedAt = options.time.now();
+  }
+
+  /** Answers until the signal aborts. @throws Error if the port cannot be used. */
+  async listen(signal: AbortSignal): Promise<void> {
+    const limits = { requestTimeout: requestMsMax, connectionsCheckingInterval: requestMsMax };
+    const server = createServer(limits, (_, response) => void this.#respond(response));
+    server.maxConnections = socketsMax;
+    server.on('connection', (socket) => socket.unref());
+    await once(server.listen({ port: this.#options.port, signal }), 'listening');
+    // A connection that cannot be accepted is repeated by its balancer.
+    server.on('error', () => {});
+  }
+
+  async #respond(response: ServerResponse): Promise<void> {
+    const { status, text } = await this.answer();
+    const headers = { 'content-type': 'text/plain', 'cache-control': 'no-store' };
+    response.writeHead(status, { ...headers, connection: 'close' }).end(`${text}\n`);
+  }
+
+  /** Returns the answer to a request, and notes that it was given. Anybody may ask, so it has no details. */
+  async answer(): Promise<{ readonly status: Answer['status']; readonly text: string }> {
+    const { isDrained, time, onAsked } = this.#options;
+    const isHealthy = !isDrained() && (await this.#checked()).isGreen;
+    // The drain may have begun during the check.
+    const text = isDrained() ? 'drained' : isHealthy ? 'serving' : 'the service fails';
+    const status = text === 'serving' ? 200 : 503;
+    const [was, now] = [this.#recentAnswer(), time.now()];
+    this.#answer = { status, firstAt: was?.status === status ? was.firstAt : now, lastAt: now };
+    if (was === undefined) onAsked();
+    return { status, text };
+  }
+
+  #checked(): Promise<CheckResult> {
+    const { time, checkService } = this.#options;
+    if (this.#check !== undefined && time.now() < this.#check.usableUntil)
+      return this.#check.result;
+    const check = { result: checkService(), usableUntil: Number.POSITIVE_INFINITY };
+    this.#check = check;
+    return check.result.finally(() => {
+      check.usableUntil = time.now() + checkedForMs;
+    });
+  }
+
+  #recentAnswer(): Answer | undefined {
+    const answer = this.#answer;
+    const isRecent = answer && this.#options.time.now() <= answer.lastAt + this.#silenceMs;
+    return isRecent ? answer : undefined;
+  }
+
+  /** Returns whether balancers have had this answer for the whole delay. */
+  #isSettledOn(status: Answer['status']): boolean {
+    const { time, delayMs } = this.#options;
+    const answer = this.#recentAnswer();
+    return answer?.status === status && time.now() >= answer.firstAt + delayMs;
+  }
+
+  async rotation(): Promise<Rotation> {
+    const { time, delayMs } = this.#options;
+    if (this.#isSettledOn(200)) return { isGreen: true };
+    const unasked = await this.whyUndrainable();
+    if (unasked !== undefined) {
+      const isReturning = time.now() < this.#startedAt + this.#silenceMs;
+      return { isGreen: false, why: unasked, isReturning };
+    }
+    const why = `its balancers get ${durationText(delayMs)} to send requests (--balancer-delay)`;
+    return { isGreen: false, why, isReturning: true };
+  }
+
+  async whyUndrainable(): Promise<string | undefined> {
+    if (this.#recentAnswer() !== undefined) return undefined;
+    const { port } = this.#options;
+    return `no balancer asks on port ${port}: point the health check of the balancer at that port, and open it`;
+  }
+
+  async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
+    const { time, delayMs } = this.#options;
+    const withinMs = this.#silenceMs + delayMs;
+    await onWait({ what: 'the balancers to stop their requests (--balancer-delay)', ms: withinMs });
+    const isDecided = (): boolean => this.#isSettledOn(503) || this.#recentAnswer() === undefined;
+    // After a restart of the agent, nobody has asked yet.
+    await until(() => this.#recentAnswer() !== undefined, {
+      time,
+      withinMs: this.#silenceMs,
+      signal,
+    });
+    await until(isDecided, { time, withinMs, signal });
+    return this.#isSettledOn(503) ? undefined : ((await this.whyUndrainable()) ?? 'aborted');
+  }
+}

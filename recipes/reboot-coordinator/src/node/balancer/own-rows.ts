@@ -1,0 +1,61 @@
+/** Finds the rows of this host on a statistics page, and says what they mean. */
+import { isLoopback } from './connections.ts';
+import type { ServerRow } from './statistics-page.ts';
+
+export interface OwnNames {
+  /** The name of the host in the fleet. */
+  readonly name: string;
+  /** The addresses of its network interfaces. */
+  readonly addresses: readonly string[];
+  readonly served: { readonly host: string; readonly port: number } | undefined;
+}
+
+/**
+ * Returns the rows with an address of this host, in all backends, because a reboot ends them all.
+ * Without such a row, returns the rows with the name of the host: HAProxy may reach it through NAT,
+ * or may show no addresses.
+ * @param from the address of the page.
+ */
+export function ownRows(rows: readonly ServerRow[], from: string, own: OwnNames): ServerRow[] {
+  const isLocal = isLoopback(from) || own.addresses.includes(from);
+  const byAddress = rows.filter(({ address }) => {
+    if (address === undefined) return false;
+    // A loopback address names the machine of HAProxy.
+    if (isLoopback(address.host)) return isLocal && isServed(address, own);
+    return own.addresses.includes(address.host);
+  });
+  if (byAddress.length > 0) return byAddress;
+  const short = (name: string): string | undefined => name.toLowerCase().split('.')[0];
+  const names = [own.name.toLowerCase(), short(own.name)];
+  return rows.filter(
+    ({ name }) => names.includes(name.toLowerCase()) || short(name) === own.name.toLowerCase(),
+  );
+}
+
+function isServed(
+  { host, port }: NonNullable<ServerRow['address']>,
+  { served }: OwnNames,
+): boolean {
+  if (served === undefined || served.port !== port) return false;
+  const hosts = served.host === 'localhost' ? ['127.0.0.1', '::1'] : [served.host];
+  return hosts.includes(host) || hosts.includes(`[${host}]`);
+}
+
+/** `down`: the health check fails. `held`: a person, the configuration or a drain keeps requests away. */
+export type RowState = 'serving' | 'down' | 'held';
+
+export function stateOfRow({ status, weight }: ServerRow): RowState {
+  if (status.startsWith('DOWN')) return 'down';
+  return /^(UP|no check)/.test(status) && weight > 0 ? 'serving' : 'held';
+}
+
+export function rowName({ backend, name }: ServerRow): string {
+  return `${backend}/${name}`;
+}
+
+/** `web/web-1 in MAINT`. Leaves out what changes with each check. */
+export function rowText(row: ServerRow): string {
+  const [word = ''] = row.status.split(/[ (]/);
+  if (word === 'DOWN') return `${rowName(row)} DOWN${row.check === '' ? '' : ` (${row.check})`}`;
+  return `${rowName(row)} ${word === 'UP' || word === 'no' ? 'at the weight 0' : `in ${word}`}`;
+}

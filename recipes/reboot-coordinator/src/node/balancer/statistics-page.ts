@@ -1,0 +1,121 @@
+/** Reads the servers from HAProxy's statistics page, in the CSV format of its management guide. */
+import { unescape as unescapeQuery } from 'node:querystring';
+import { LinkedController, parseAddress } from '@lockstep/client/internal';
+import { PolicyError } from '../../policy/fault.ts';
+import { shownPage } from '../../policy/records/settings.ts';
+import { oneLine } from '../host/sentence.ts';
+import { httpRequest, isSuccess, reasonOf, textOf } from '../http-request.ts';
+import { plainAddress } from './connections.ts';
+
+export interface ServerRow {
+  readonly backend: string;
+  readonly name: string;
+  /** Undefined without `stats show-legends`. The port is 0 if HAProxy uses the port of the client. */
+  readonly address: { readonly host: string; readonly port: number } | undefined;
+  /** `UP`, `UP 1/3`, `no check`, `DOWN`, `NOLB`, `DRAIN (agent)`, `MAINT (resolution)` and so on. */
+  readonly status: string;
+  readonly weight: number;
+  /** The requests that are open or queued. */
+  readonly requests: number;
+  /** The connections of the present process to the server, also idle ones. */
+  readonly connections: number;
+  /** The result of the last health check, such as `L7TOUT`. */
+  readonly check: string;
+  /** The result of the last `agent-check`; empty if there is none. */
+  readonly agent: string;
+}
+
+export type Reading =
+  /** `from` is the address that has answered. */
+  | { readonly kind: 'read'; readonly from: string; readonly rows: readonly ServerRow[] }
+  | { readonly kind: 'unreadable'; readonly why: string };
+
+const answerMsMax = 5_000;
+/** Enough for 30,000 servers. */
+const mebibytesMax = 16;
+
+/** @throws PolicyError unless the text is a URL of HTTP or HTTPS. */
+export function pageUrl(text: string): URL {
+  if (/^https?:\/\/[^/?#\s]\S*$/.test(text) && URL.canParse(text)) return new URL(text);
+  // The text may have a password in a place where nothing would hide it.
+  const what = text.includes('@') ? 'it' : `"${oneLine(text, 200)}"`;
+  throw new PolicyError(
+    `${what} is not the URL of a statistics page, such as http://10.0.0.1:8404/; in a password, write / as %2F`,
+  );
+}
+
+/** Never rejects. */
+export async function readPage(page: string, signal: AbortSignal): Promise<Reading> {
+  const limited = new LinkedController(signal);
+  const late = setTimeout(() => limited.abort(), answerMsMax);
+  try {
+    const url = pageUrl(page);
+    const headers = loginOf(url);
+    const response = await httpRequest(csvUrl(url), { headers, signal: limited.signal });
+    if (!isSuccess(response)) throw new Error(statusText(response.statusCode));
+    const from = plainAddress(response.socket.remoteAddress ?? '');
+    return { kind: 'read', from, rows: serversIn(await textOf(response, mebibytesMax)) };
+  } catch (error) {
+    const why = limited.signal.aborted
+      ? `no answer within ${answerMsMax / 1_000} s`
+      : reasonOf(error);
+    return { kind: 'unreadable', why: `cannot read ${shownPage(page)}: ${oneLine(why, 200)}` };
+  } finally {
+    clearTimeout(late);
+    limited.abort();
+  }
+}
+
+function statusText(status: number | undefined): string {
+  const advice =
+    status === 401 ? ': put the login into the URL, as in http://NAME:PASSWORD@HOST' : '';
+  return `it answers ${status}${advice}`;
+}
+
+function loginOf({ username, password }: URL): Record<string, string> {
+  if (username === '' && password === '') return {};
+  // Unlike decodeURIComponent, this accepts a single percent sign.
+  const login = unescapeQuery(`${username}:${password}`);
+  return { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
+}
+
+/** HAProxy takes its options from the end of the URL, also after a query such as `?stats`. */
+function csvUrl({ origin, pathname, search }: URL): URL {
+  return new URL(`${origin}${pathname}${search};csv`);
+}
+
+/** @throws Error if the text is not the whole page. */
+export function serversIn(csv: string): ServerRow[] {
+  if (!csv.startsWith('# pxname,svname,'))
+    throw new Error('it is not the statistics page of HAProxy');
+  if (!csv.endsWith('\n')) throw new Error('the page is cut off');
+  const [head = '', ...lines] = csv.slice(2).trimEnd().split('\n');
+  const columns = new Map(head.split(',').map((name, at) => [name, at]));
+  return lines.flatMap((line): ServerRow[] => {
+    const cells = cellsOf(line);
+    const text = (column: string): string => cells[columns.get(column) ?? -1] ?? '';
+    const sum = (...names: string[]): number =>
+      names.reduce((total, name) => total + (Number(text(name)) || 0), 0);
+    // A star marks a check that is running again.
+    const result = (column: string): string => text(column).replace('* ', '');
+    if (text('type') !== '2') return [];
+    return [
+      {
+        backend: text('pxname'),
+        name: text('svname'),
+        address: parseAddress(text('addr')),
+        status: text('status'),
+        weight: sum('weight'),
+        requests: sum('scur', 'qcur'),
+        connections: sum('srv_icur') + Math.max(sum('used_conn_cur'), sum('scur')),
+        check: result('check_status'),
+        agent: result('agent_status'),
+      },
+    ];
+  });
+}
+
+/** Only texts that are not needed here are quoted, such as the description of a failed check. */
+function cellsOf(line: string): string[] {
+  return line.replace(/"[^"]*"/g, '').split(',');
+}
