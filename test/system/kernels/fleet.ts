@@ -1,4 +1,4 @@
-/** A store, HAProxy and guests with agents, seen from outside. All of them end with the process of the scene. */
+/** A store, a balancer and guests with agents, seen from outside. All of them end with the process of the scene. */
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,6 +6,7 @@ import { describeLoad, Patience } from '../../runner/deadline.ts';
 import { lockstep, temporaryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 import { Requests, serverStates, startBalancer } from './balancer.ts';
+import { startCaddy, upstreamStates } from './caddy.ts';
 import type { Kernels } from './debian.ts';
 import { Guest } from './guest.ts';
 import { endpoint, installAgent } from './manual.ts';
@@ -23,6 +24,8 @@ export interface FleetPlan {
 
 export interface FleetSetUp {
   readonly guests: number;
+  /** Default HAProxy. */
+  readonly behind?: 'Caddy';
   /** By default the options of the manual's recipe for HAProxy. */
   readonly agentOptions?: string;
   /** Runs before the agents start. */
@@ -60,6 +63,7 @@ export class Fleet {
   readonly #rules = new Set<Rule>();
   readonly #printed = new Map<Guest, string>();
   #states = new Map<string, string>();
+  #behind: 'HAProxy' | 'Caddy' = 'HAProxy';
 
   constructor(plan: FleetPlan, print: (line: string) => void) {
     this.kernels = plan.kernels;
@@ -69,13 +73,16 @@ export class Fleet {
   }
 
   /** Resolves when all guests serve requests and Lockstep counts them as up. */
-  async start({ guests, agentOptions, prepare, setUp }: FleetSetUp): Promise<void> {
+  async start({ guests, behind, agentOptions, prepare, setUp }: FleetSetUp): Promise<void> {
     await addBridge();
     for (let number = 1; number <= guests; number++) {
       this.guests.push(await Guest.start(number, this.#plan.image));
     }
     const asksAgents = agentOptions?.includes('--drain') !== true;
-    this.balancer = await startBalancer(this.guests, { asksAgents });
+    this.#behind = behind ?? 'HAProxy';
+    this.balancer = await (behind === 'Caddy'
+      ? startCaddy()
+      : startBalancer(this.guests, { asksAgents }));
     await this.until('all guests answer', async () => {
       const answers = await Promise.all(this.guests.map((guest) => guest.answers()));
       return answers.every(Boolean);
@@ -83,10 +90,7 @@ export class Fleet {
     await this.during(Promise.resolve(prepare?.(this)));
     if (setUp === undefined) await this.#setUpByHand(agentOptions);
     else await this.during(setUp(this));
-    await this.until('all hosts are up', async () => {
-      const [group] = (await this.#status()).groups;
-      return group?.hosts === guests && group.taken === 0 && this.down.length === 0;
-    });
+    await this.untilAllAreUp();
     void this.requests.send();
     this.always(() => {
       const names = this.down.map(({ name }) => name);
@@ -94,6 +98,14 @@ export class Fleet {
     });
   }
 
+  untilAllAreUp(): Promise<void> {
+    return this.until('all hosts are up', async () => {
+      const [group] = (await this.#status()).groups;
+      return group?.hosts === this.guests.length && group.taken === 0 && this.down.length === 0;
+    });
+  }
+
+  /** Names no statistics page, so the agents guess. */
   async #setUpByHand(agentOptions: string | undefined): Promise<void> {
     const args = ['serve', '--listen', endpoint, '--data-dir', temporaryDirectory()];
     const executable = this.#plan.command;
@@ -113,7 +125,7 @@ export class Fleet {
     return guest;
   }
 
-  /** The guests to which HAProxy sends no requests. */
+  /** The guests to which the balancer sends no requests. */
   get down(): Guest[] {
     return this.guests.filter((guest) => !this.serves(guest));
   }
@@ -215,7 +227,7 @@ export class Fleet {
   }
 
   async #look(): Promise<void> {
-    this.#states = await serverStates();
+    this.#states = await (this.#behind === 'Caddy' ? upstreamStates(this.guests) : serverStates());
     for (const guest of this.guests) {
       assert.ok(!guest.hasExited, `the emulator of ${guest.name} has exited`);
       this.#printChange(guest);
@@ -227,7 +239,7 @@ export class Fleet {
     const { name, boots } = guest;
     if (boots.length === 0) return;
     const boot = `boot ${boots.length} runs ${boots.at(-1)?.kernel}`;
-    const line = `${name}: ${boot}, ${this.#states.get(name)} in HAProxy`;
+    const line = `${name}: ${boot}, ${this.#states.get(name)} in ${this.#behind}`;
     if (this.#printed.get(guest) !== line) this.print(line);
     this.#printed.set(guest, line);
   }

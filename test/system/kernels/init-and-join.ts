@@ -8,7 +8,7 @@ import { temporaryDirectory } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { SetUpHost } from '../support/set-up-host.ts';
 import type { Fleet } from './fleet.ts';
-import { endpoint } from './manual.ts';
+import { endpoint, statisticsPage } from './manual.ts';
 import { outside } from './network.ts';
 
 const [initLine = ''] = codeOf('docs/reboots/overview.md: Set up a fleet');
@@ -39,11 +39,15 @@ export async function setUpInGuests(fleet: Fleet): Promise<void> {
  * Runs `init` in a folder outside of the guests, where the store is fast, and `join` on all guests.
  * @param options follow the line that `init` prints.
  */
-export async function setUpWithOutsideStore(fleet: Fleet, options: string): Promise<void> {
+export async function setUpWithOutsideStore(
+  fleet: Fleet,
+  options: string,
+  balancer = [statisticsPage()],
+): Promise<void> {
   await startWebhook(fleet);
   // The member ends with the process of the scene.
   const host = new SetUpHost({ after: () => {} }, 'store');
-  const { text = [] } = await host.init({ notify: webhook, address: endpoint });
+  const { text = [] } = await host.init({ notify: webhook, address: endpoint, balancer });
   fleet.useStore({
     LOCKSTEP_ENDPOINTS: endpoint,
     LOCKSTEP_CACERT: host.paths.ca,

@@ -7,18 +7,30 @@ import type { Guest } from './guest.ts';
 import { outside } from './network.ts';
 
 const recipe = 'docs/reboots/recipes.md: Web servers behind HAProxy';
+const recipeForHttp = 'docs/reboots/recipes.md: Balancers that ask by HTTP';
 const installation = 'docs/reboots/agent.md: Install the service';
 
 export const endpoint = `${outside}:2379`;
 
-function blockOfRecipe(start: string): string {
-  const block = codeOf(recipe, 'text').find((code) => code.startsWith(start));
-  assert.ok(block !== undefined, `"${recipe}" has no block that begins with ${start}`);
+function blockOfRecipe(start: string, section = recipe): string {
+  const block = codeOf(section, 'text').find((code) => code.startsWith(start));
+  assert.ok(block !== undefined, `"${section}" has no block that begins with ${start}`);
   return `${block.trim()}\n`;
 }
 
 /** The judge reads the states of the servers from the socket. */
 export const haproxyConfiguration = haproxySocket + blockOfRecipe('defaults');
+
+export const caddyConfiguration = blockOfRecipe('http://', recipeForHttp);
+
+/** What `join` needs for Caddy besides `--serves`. */
+export const healthPortOptions = blockOfRecipe('LOCKSTEP_REBOOT_OPTIONS', recipeForHttp)
+  .replace(/.*(?=--health-port)/, '')
+  .trim();
+
+export function statisticsPage(balancer = outside): string {
+  return `http://${balancer}:8404/`;
+}
 
 /** @param options replaces the options of the recipe. */
 export async function installAgent(guest: Guest, options?: string): Promise<void> {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { newKernelPackage } from './debian.ts';
 import type { Fleet, FleetSetUp } from './fleet.ts';
 import type { Guest } from './guest.ts';
+import { packageUnderTest } from './image.ts';
 
 export interface Scene extends FleetSetUp {
   /** Selects the scene on the command line. */
@@ -29,6 +30,17 @@ const turnMsMax = 5 * 60_000;
 
 export async function installKernel(fleet: Fleet, guest: Guest): Promise<void> {
   await fleet.during(guest.runAsService(`dpkg -i ${newKernelPackage}`));
+}
+
+/** Installs the package anew and restarts the agent, on one host after another. */
+export async function upgradeAgents(fleet: Fleet): Promise<void> {
+  for (const guest of fleet.guests) {
+    await fleet.during(guest.runAsService(`dpkg -i ${packageUnderTest}`));
+    await fleet.during(guest.run('systemctl restart lockstep-reboot-agent'));
+    await fleet.hold(`${guest.name} has a new agent`, 10_000);
+    await fleet.untilAllAreUp();
+  }
+  assertNoFailedRequest(fleet);
 }
 
 /** Requires that the guest serves and does not reboot. Returns a function that lifts this rule. */
@@ -60,7 +72,7 @@ export function untilPatched(fleet: Fleet): Promise<void> {
 /** Waits until the kernel is stopped, and each host serves on the old kernel and asks for nothing. */
 export async function untilFallenBack(fleet: Fleet, kernel: string): Promise<void> {
   const isStopped = async (): Promise<boolean> =>
-    (await fleet.ask('patched')).output.includes(`the kernel ${kernel} is installed, but stopped`);
+    (await fleet.ask('status')).output.includes(`the kernel ${kernel} is installed, but stopped`);
   await fleet.until(`${kernel} is stopped`, isStopped, longMs);
   const allRest = async (): Promise<boolean> => {
     // The store's host may be rebooting.

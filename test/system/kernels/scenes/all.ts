@@ -1,6 +1,7 @@
 import type { Scene } from '../scene.ts';
 import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
+import { behindCaddy } from './behind-caddy.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
@@ -12,6 +13,7 @@ export const scenes: readonly Scene[] = [
   correctedKernel,
   powerCuts,
   threeSteps,
+  behindCaddy,
   failedUpdates,
   updateInSlot,
   missingModule,

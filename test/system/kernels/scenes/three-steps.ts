@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Requests, startBalancer } from '../balancer.ts';
 import { messages, setUpInGuests } from '../init-and-join.ts';
+import { statisticsPage } from '../manual.ts';
 import { outside, secondBalancer } from '../network.ts';
-import { assertUpdated, type Scene } from '../scene.ts';
+import { assertUpdated, type Scene, upgradeAgents } from '../scene.ts';
 
 const reloadEveryMs = 45_000;
 
@@ -16,6 +17,8 @@ export const threeSteps: Scene = {
 
   async play(fleet) {
     const balancers = [fleet.balancer, await startBalancer(fleet.guests, { own: secondBalancer })];
+    const pages = [outside, secondBalancer].flatMap((one) => ['--balancer', statisticsPage(one)]);
+    await fleet.order('groups', 'set', 'web', ...pages);
     void fleet.requests.send(secondBalancer);
     const downloads = new Requests();
     for (const address of [outside, secondBalancer, outside])
@@ -27,6 +30,7 @@ export const threeSteps: Scene = {
         balancers[reloads++ % 2]?.program.kill('SIGUSR2');
       }
     })();
+    await upgradeAgents(fleet);
     const upgrades = fleet.guests.map((guest) => guest.runAsService('unattended-upgrade'));
     await fleet.during(Promise.all(upgrades));
     await assertUpdated(fleet);

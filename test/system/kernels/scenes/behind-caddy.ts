@@ -1,0 +1,24 @@
+/** The manual's recipe for a balancer that asks by HTTP. */
+import assert from 'node:assert/strict';
+import { Requests } from '../balancer.ts';
+import { setUpWithOutsideStore } from '../init-and-join.ts';
+import { healthPortOptions } from '../manual.ts';
+import { outside } from '../network.ts';
+import { assertUpdated, installKernel, type Scene, upgradeAgents } from '../scene.ts';
+
+export const behindCaddy: Scene = {
+  name: 'behind-caddy',
+  title: 'two hosts behind Caddy get a new agent and a new kernel',
+  guests: 2,
+  behind: 'Caddy',
+  setUp: (fleet) => setUpWithOutsideStore(fleet, healthPortOptions, []),
+  async play(fleet) {
+    const downloads = new Requests();
+    void downloads.send(outside, '/download');
+    await upgradeAgents(fleet);
+    await Promise.all(fleet.guests.map((guest) => installKernel(fleet, guest)));
+    await assertUpdated(fleet);
+    fleet.print(`${downloads.count} downloads`);
+    assert.deepEqual(downloads.failures, []);
+  },
+};
