@@ -97,7 +97,7 @@ export class PretendedHost {
       this.reboots.push(Date.now());
       this.#agent?.kill('SIGTERM');
       await Promise.all([this.#plan.application.kill(), this.#agent?.ended()]);
-      for (const name of ['went', 'needed']) rmSync(this.#path(name));
+      for (const name of ['went', 'needed']) rmSync(this.#path(name), { force: true });
       await sleep(1_000);
       await this.#plan.application.start();
       this.startAgent();
