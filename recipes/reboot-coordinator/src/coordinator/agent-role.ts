@@ -75,25 +75,53 @@ export async function setSharedAgentRole(
   { fleet = 'reboot' }: Pick<AgentRoleOptions, 'fleet'> = {},
   call: CallOptions = {},
 ): Promise<string> {
-  const keys = new FleetKeys(fleet);
   const [auth, role] = [new Auth(client), `${fleet}-agents`];
   await addRole(auth, role, call);
-  // The keys of a fleet begin with its name, and a dot or a slash.
-  const [first, end] = [`${fleet}.`, `${fleet}0`];
-  await auth.grantPermission(role, 'read', { key: first, rangeEnd: end }, call);
-  // These are the ranges around the webhooks, the policy of the fleet and the policies of the groups.
-  const written = [
-    [first, keys.webhooks],
-    [keys.root, keys.fleet],
-    [keys.guard, end],
-  ] as const;
-  for (const [key, rangeEnd] of written)
-    await auth.grantPermission(role, 'write', { key, rangeEnd }, call);
+  const existing = await auth.permissionsOf(role, call);
+  for (const right of sharedRights(fleet)) {
+    const { permission, ...range } = right;
+    // A grant would replace what an operator has given for the same range.
+    const had = existing.find((one) => isSameRange(one, right))?.permission ?? permission;
+    await auth.grantPermission(role, had === permission ? permission : 'readwrite', range, call);
+  }
+  // Only now, so that running agents lack no right in between.
+  for (const right of rightsOfVersion12(fleet)) {
+    const { permission, ...range } = right;
+    if (existing.some((one) => one.permission === permission && isSameRange(one, right)))
+      await auth.revokePermission(role, range, call);
+  }
   // Only a gateway reports the health of the members. It keeps a receipt for each write.
   const members = await new Members(client).list(call);
   if (members.some(({ health }) => health !== undefined))
     await auth.grantPermission(role, 'readwrite', { prefix: bytesOf(receipts) }, call);
   return role;
+}
+
+type SharedRight = Omit<KeyRight, 'permission'> & Pick<Permission, 'permission'>;
+
+function sharedRights(fleet: string): SharedRight[] {
+  const keys = new FleetKeys(fleet);
+  const ofRecords = ['hosts', 'alive', 'now', 'pauses', 'paces', 'conditions', 'breakers', 'failures'];
+  const ofMessages = [keys.history, keys.allNotified, `${fleet}.untold/`, `${fleet}.notifier.`];
+  return [
+    below('read', keys.root),
+    { permission: 'read', key: keys.webhooks },
+    ...[keys.guard, keys.store].map((key) => ({ permission: 'write', key }) as const),
+    ...ofRecords.map((folder) => below('write', `${keys.root}${folder}/`)),
+    ...[keys.coordinator, ...ofMessages].map((prefix) => below('readwrite', prefix)),
+  ];
+}
+
+/** Version 1.2 permitted all keys of the fleet, except for the policies and the webhooks. */
+function rightsOfVersion12(fleet: string): KeyRight[] {
+  const keys = new FleetKeys(fleet);
+  const [first, end] = [`${fleet}.`, `${fleet}0`];
+  return [
+    { permission: 'read', key: first, rangeEnd: end },
+    { permission: 'write', key: first, rangeEnd: keys.webhooks },
+    { permission: 'write', key: keys.root, rangeEnd: keys.fleet },
+    { permission: 'write', key: keys.guard, rangeEnd: end },
+  ];
 }
 
 const receipts = { base64: btoa('\xfflockstep/') };
@@ -170,7 +198,11 @@ function agentRights(keys: FleetKeys, { host, groups, checks }: AgentScope): rea
 
 const keyCheck = 'key:';
 
-/** @param prefix ends with a slash; `0` is the character after it. */
-function below(permission: KeyRight['permission'], prefix: string): KeyRight {
-  return { permission, key: prefix, rangeEnd: `${prefix.slice(0, -1)}0` };
+/** @param prefix ends with a character of ASCII. */
+function below<Kind extends Permission['permission']>(
+  permission: Kind,
+  prefix: string,
+): Omit<KeyRight, 'permission'> & { readonly permission: Kind } {
+  const next = String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+  return { permission, key: prefix, rangeEnd: prefix.slice(0, -1) + next };
 }

@@ -7,7 +7,7 @@ import { PolicyError } from '../../policy/fault.ts';
 import { httpRequest, isSuccess, reasonOf } from '../http-request.ts';
 import { type AlertFilter, alertsCheck, parseAlertFilter } from './alerts.ts';
 import { oneLine } from './sentence.ts';
-import { failureOf, hasAnswered, runProgram, runShell } from './shell-command.ts';
+import { failureOf, hasAnswered, runProgram, runShell, withoutLogin } from './shell-command.ts';
 
 /** A health check of a host. `text` is the check as configured. */
 export type Check =
@@ -20,7 +20,13 @@ export type Check =
       readonly port: number;
     }
   | { readonly kind: 'alerts'; readonly text: string; readonly filter: AlertFilter }
-  | { readonly kind: 'command'; readonly text: string; readonly line: string }
+  | {
+      readonly kind: 'command';
+      readonly text: string;
+      readonly line: string;
+      /** Set for a command from a policy, which gets no login of this process. */
+      readonly isStored?: true | undefined;
+    }
   | { readonly kind: 'key'; readonly text: string; readonly key: string };
 
 /** The formats that `parseCheck` accepts, for error messages. */
@@ -121,7 +127,10 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
     case 'tcp':
       return withTimeout(context, (signal) => tcpCheck(check, signal));
     case 'command':
-      return commandCheck(check.line, context);
+      return commandCheck(check.line, {
+        ...context,
+        env: check.isStored ? withoutLogin(context.env) : context.env,
+      });
     case 'key': {
       const { keyCheck } = context;
       if (keyCheck === undefined)
@@ -139,7 +148,8 @@ function notAsked(error: unknown): CheckResult {
 /** Parses a check that is part of a policy. @throws PolicyError, also for a command that this process refuses to run. */
 export function parseStoredCheck(text: string, runsCommands: boolean): Check {
   const check = parseCheck(text);
-  if (runsCommands || check.kind !== 'command') return check;
+  if (check.kind !== 'command') return check;
+  if (runsCommands) return { ...check, isStored: true };
   throw new PolicyError(
     `"${oneLine(text, 200)}" was not run, because the agent has --no-store-commands: remove it from the policy`,
   );

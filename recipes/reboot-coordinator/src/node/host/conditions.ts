@@ -15,7 +15,7 @@ export function parseCondition(text: string): Check {
   );
 }
 
-/** Returns the option `checkConditions` of a coordinator. Commands run on its host. */
+/** Returns the option `checkConditions` of a coordinator. Commands run on its host, without its login. */
 export function conditionCheck(
   client: Client,
   env: NodeJS.ProcessEnv,
@@ -27,8 +27,8 @@ export function conditionCheck(
         ? ({ isGreen: false, why: 'the key does not exist' } as const)
         : ({ isGreen: true } as const);
     try {
-      for (const text of conditions) parseStoredCheck(text, runsStoreCommands);
-      const checks = conditions.map(parseCondition);
+      const checks = conditions.map((text) => parseStoredCheck(text, runsStoreCommands));
+      for (const text of conditions) parseCondition(text);
       const result = await runChecks(checks, { env, timeoutMs, signal, keyCheck });
       return result.isGreen ? undefined : result.why;
     } catch (error) {

@@ -55,6 +55,7 @@ import {
   hasAnswered,
   runProgram,
   runShell,
+  withoutLogin,
 } from './shell-command.ts';
 import { readSmallFile, writeSmallFile } from './small-file.ts';
 import type { Source } from './sources.ts';
@@ -218,8 +219,7 @@ export class LinuxHost implements Host {
 
   #installerOf(text: string): LinuxInstaller {
     const { stateDirectory } = this.#options;
-    // The scripts of packages have no use for the agent's password.
-    const { LOCKSTEP_USER: _, LOCKSTEP_PASSWORD: __, NOTIFY_SOCKET: ___, ...env } = this.#env;
+    const { NOTIFY_SOCKET: _, ...env } = withoutLogin(this.#env);
     const folder = resolve(stateDirectory ?? '', 'installation');
     const system = parseSystem(text, env, folder);
     if (stateDirectory === undefined) throw new PolicyError('install needs a stateDirectory');

@@ -181,3 +181,10 @@ class CapturedOutput {
     if (this.#tail.length > bytesMax) this.#tail = Buffer.from(this.#tail.subarray(-bytesMax));
   }
 }
+
+const loginNames = /^(LOCKSTEP|ETCDCTL)_(USER|PASSWORD|CERT|KEY|TLS_KEY)$/;
+
+/** Returns the environment for a command that somebody else has chosen: a policy, or a package. */
+export function withoutLogin(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !loginNames.test(name)));
+}

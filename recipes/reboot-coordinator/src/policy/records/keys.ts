@@ -129,10 +129,15 @@ export class FleetKeys {
     return [...stops, this.breaker(group)];
   }
 
-  /** Parses a key. @returns undefined for a key of another fleet or an unknown kind. */
+  /**
+   * Parses a key. A record has only the key that this class writes, because rights apply to that spelling.
+   * @returns undefined for a key of another fleet, of an unknown kind, or in another spelling.
+   */
   read(key: string): FleetKey | undefined {
     if (!key.startsWith(this.root)) return undefined;
-    const [first, second, third, ...rest] = key.slice(this.root.length).split('/').map(unescaped);
+    const parts = key.slice(this.root.length).split('/').map(unescaped);
+    if (parts.includes(undefined)) return undefined;
+    const [first, second, third, ...rest] = parts;
     if (first === undefined || rest.length > 0) return undefined;
     if (second === undefined) {
       return first === 'fleet' || first === 'guard' ? { kind: first } : undefined;
@@ -172,15 +177,17 @@ function readTwo(first: string, second: string): FleetKey | undefined {
 }
 
 function escaped(part: string): string {
-  return encodeURIComponent(part);
+  // `encodeURIComponent` throws for half of a surrogate pair.
+  return encodeURIComponent(part.replace(/\p{Surrogate}/gu, '\ufffd'));
 }
 
-/** Keys written by hand may contain a `%` that is not URL-encoded. */
-function unescaped(part: string): string {
+/** Returns undefined unless {@link escaped} spells the name this way. */
+function unescaped(part: string): string | undefined {
   try {
-    return decodeURIComponent(part);
+    const name = decodeURIComponent(part);
+    return escaped(name) === part ? name : undefined;
   } catch {
-    return part;
+    return undefined;
   }
 }
 
