@@ -1,5 +1,5 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
-import { group, repeated, verb } from '../../shell/index.ts';
+import { printableText, warn, group, repeated, verb } from '../../shell/index.ts';
 import { withOperator } from '../operator.ts';
 import { lengthOf } from '../option-values.ts';
 import { fleetAnswer, groupsAnswer } from './policy-answers.ts';
@@ -54,8 +54,15 @@ lockstep reboot groups set web --limit 50% --dry-run`,
 lockstep reboot groups get
 lockstep reboot groups get web --output json`,
       table: true,
-      run: async (context, { name }) =>
-        groupsAnswer(await withOperator(context, (operator) => operator.groups()), name),
+      async run(context, { name }) {
+        const onUnreadable = (group: string, why: string): void => {
+          const text = printableText(`the group ${group} cannot be read, so all hosts wait: ${why}`);
+          if (group === name) throw new Error(text);
+          warn(context.io, text);
+        };
+        const all = await withOperator(context, (operator) => operator.groups({ onUnreadable }));
+        return groupsAnswer(all, name);
+      },
     }),
     verb({
       usage: 'open <name>',

@@ -12,7 +12,7 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
-import { type Answer, type Context, UsageError, withClient } from '../../shell/index.ts';
+import { printableText, type Answer, type Context, UsageError, withClient } from '../../shell/index.ts';
 import { haproxyLines, pageWarnings } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
@@ -138,7 +138,10 @@ async function inspect(client: Client, { earlier, options, group }: Plan): Promi
       `the store has the user ${userName} from an init on another host: take the token from there, or replace it with --new-token`,
     );
   }
-  const policies = await (await operatorOf(client)).groups();
+  const onUnreadable = (name: string, why: string): void => {
+    if (name === group) throw new Error(printableText(`${name} cannot be read: ${why}`));
+  };
+  const policies = await (await operatorOf(client)).groups({ onUnreadable });
   return {
     hasUsers: isEnabled ?? users.includes('root'),
     groups: [...policies.keys()],

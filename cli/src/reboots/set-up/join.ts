@@ -155,7 +155,10 @@ async function checkPrograms({ host }: AgentSettings, context: Context): Promise
 
 /** @throws Error with the next step if the token does not work. */
 async function policyOf({ operator, settings }: Joining, token: Token): Promise<GroupPolicy> {
-  const groups = await operator.groups().catch((error: unknown) => {
+  const onUnreadable = (group: string, why: string): void => {
+    if (group === settings.group) throw new Error(printableText(`${group} cannot be read: ${why}`));
+  };
+  const groups = await operator.groups({ onUnreadable }).catch((error: unknown) => {
     if (!(error instanceof LockstepError)) throw error;
     if (error.code === 'auth_failed') {
       throw new Error(

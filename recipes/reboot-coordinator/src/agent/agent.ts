@@ -186,6 +186,8 @@ export class Agent {
       });
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;
+      // A record that cannot be read refuses nobody. This throws for it, and the agent tries again.
+      await this.#store.read(facts.id, { signal: record.signal });
       // If this write fails, the next start of the agent repeats it.
       await record.change((was) => refused(was, all(was), this.#clock.now())).catch(() => {});
       throw new HostRefusedError(error.message);

@@ -1,4 +1,3 @@
-import { ifValid } from '../policy/fault.ts';
 import {
   type Holder,
   type Red,
@@ -7,7 +6,6 @@ import {
   slotOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { readGroup } from '../policy/records/stored-policies.ts';
 import type { NewBoot } from '../policy/steps/canary-time.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
@@ -97,16 +95,9 @@ export async function isUnderRepair(id: string, { store, until }: StoreAccess): 
 /** Returns what `verifying` needs to know. The canary time is the longest that a group waits for this one. */
 export async function newBootOf(own: Holder, context: AgentContext): Promise<Omit<NewBoot, 'at'>> {
   const { store, until, bootId, version } = context;
-  const times: number[] = [];
-  for await (const { value } of store.client.scan(
-    { prefix: store.keys.groups },
-    { signal: until },
-  )) {
-    // The invalid policy of another group must not keep this host from serving.
-    const { canary, canaryForMs = policyDefaults.canaryForMs } =
-      ifValid(() => readGroup(value)) ?? {};
-    if (canary === own.group) times.push(canaryForMs);
-  }
+  const times = [...(await store.readPolicies({ signal: until })).values()]
+    .filter(({ canary }) => canary === own.group)
+    .map(({ canaryForMs = policyDefaults.canaryForMs }) => canaryForMs);
   const canaryForMs = times.length === 0 ? undefined : Math.max(...times);
   return { grant: own.phase.slot.id, bootId, version, canaryForMs };
 }

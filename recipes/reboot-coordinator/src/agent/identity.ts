@@ -4,6 +4,7 @@ import { readAlive } from '../policy/records/stored-records.ts';
 import { cloned } from '../policy/steps/refusals.ts';
 import { cloneAdvice } from '../policy/steps/registration.ts';
 import { HostRefusedError } from '../store/errors.ts';
+import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities } from './host.ts';
 
@@ -88,7 +89,7 @@ async function claimed(
     signal.throwIfAborted();
     session.assertValid();
     const existing = await client.get(key, { signal });
-    if (existing === undefined || isOwn(existing.value, bootId)) {
+    if (existing === undefined || isOwn(recordText(existing), bootId)) {
       const revision = existing?.modRevision ?? 0;
       const reply = await client.txn(
         {

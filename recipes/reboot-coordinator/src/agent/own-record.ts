@@ -54,7 +54,7 @@ export class OwnRecord {
       signal.throwIfAborted();
       throw new HostRefusedError(`another agent runs for the host ${id} now`);
     }
-    const host = hostIn(kv);
+    const host = hostIn(kv, id);
     this.#latest = { host, revision: kv.modRevision };
     return host;
   }

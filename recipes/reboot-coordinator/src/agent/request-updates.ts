@@ -8,15 +8,13 @@ import {
   requestOf,
 } from '../policy/records/phases.ts';
 import { orderedReason } from '../policy/records/stored-host.ts';
-import { readOrder } from '../policy/records/stored-records.ts';
 import { downgraded } from '../policy/steps/blame.ts';
 import { requested, withdrawn } from '../policy/steps/requests.ts';
 import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';
-import { orInvalid } from '../store/fleet-store.ts';
 import type { AgentContext } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
-import { orderOf } from './order.ts';
+import { orderIn, orderOf } from './order.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** How long the first answer of the sources may take before the need counts as unknown. */
@@ -124,7 +122,7 @@ function waitsByOrder(host: RegisteredHost | undefined): boolean {
 async function find(own: RegisteredHost, context: AgentContext): Promise<Finding> {
   const { store, settings, until } = context;
   const [order, stopped] = await Promise.all([
-    store.client.get(store.keys.now(own.id), { signal: until }),
+    store.client.get(store.keys.now(own.id), { signal: until }).then(orderIn),
     holdBackStopped(context),
   ]);
   const isOrdered = order !== undefined;
@@ -137,7 +135,7 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
   if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
-  const reason = orderedReason(orInvalid(() => readOrder(order.value)));
+  const reason = orderedReason(order);
   // An ordered host boots into the installed version, too, which may be paused or untried.
   return { needed: 'yes', origin: 'order', reason, ...(await settings.host.nextVersion(until)) };
 }

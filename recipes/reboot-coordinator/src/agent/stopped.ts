@@ -7,17 +7,12 @@ import type { Stopped } from './host.ts';
 
 /** Reads which updates are stopped or paused, and tells the host. */
 export async function holdBackStopped({ store, settings, until }: AgentContext): Promise<Stopped> {
-  const { client, keys } = store;
   const stopped = { versions: [] as string[], packages: [] as string[] };
-  for await (const { key, value } of client.scan(
-    { prefix: keys.versionPauses },
-    { signal: until },
-  )) {
-    const found = keys.read(key);
-    if (found?.kind !== 'versionPause') continue;
-    stopped.versions.push(found.version);
+  for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
+    if (what.kind !== 'versionPause') continue;
+    stopped.versions.push(what.version);
     // While a record cannot be read, no host gets a slot.
-    stopped.packages.push(...packagesOf(ifValid(() => readVersionHold(value))?.stop));
+    stopped.packages.push(...packagesOf(ifValid(() => readVersionHold(text))?.stop));
   }
   settings.host.holdBack(stopped);
   return stopped;

@@ -11,7 +11,7 @@ import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
-import { FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { type PoliciesOptions, FleetStore, orInvalid } from '../store/fleet-store.ts';
 import { followHistory, type HistoryOptions, readHistory } from '../store/history.ts';
 import { asksForMember, memberFaultOf } from '../store/member-health.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
@@ -178,7 +178,7 @@ export class Operator {
     return (await readWebhooks(this.#client, this.#keys, call)).urls.map(maskedUrl);
   }
 
-  groups(call: CallOptions = {}): Promise<ReadonlyMap<string, GroupPolicy>> {
+  groups(call: PoliciesOptions = {}): Promise<ReadonlyMap<string, GroupPolicy>> {
     return this.#store.readPolicies(call);
   }
 

@@ -1,3 +1,4 @@
+import { ifValid } from '../policy/fault.ts';
 import {
   type CallOptions,
   type Compare,
@@ -157,10 +158,10 @@ export class Orders {
     const { client, keys } = this.#store;
     const { fleet } = await this.#read(call);
     let isFound = false;
-    for await (const kv of client.scan({ prefix: keys.allFailures }, call)) {
-      const stored = orInvalid(() => readFailure(kv.value));
-      const { version, ...failure } = stored;
-      if (version !== failed) continue;
+    for await (const { kv, text } of this.#store.records(keys.allFailures, call)) {
+      const stored = ifValid(() => readFailure(text));
+      if (stored?.version !== failed) continue;
+      const { version: _, ...failure } = stored;
       isFound = true;
       // A failure that has changed in the meantime was deleted by another resume.
       const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];

@@ -1,7 +1,8 @@
+import { recordText } from '../store/fleet-feed.ts';
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/fault.ts';
-import { readHost } from '../policy/records/stored-records.ts';
+import { readHostOf } from '../policy/records/stored-records.ts';
 import { redCanaryFailure } from '../policy/steps/canary-time.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
@@ -30,7 +31,7 @@ export async function removeHost(
     if (kv === undefined) return false;
     if (revision !== undefined && kv.modRevision !== revision) return false;
     // An invalid record stops all grants, so its removal must be possible.
-    const record = ifValid(() => readHost(kv.value));
+    const record = ifValid(() => readHostOf(host, recordText(kv)));
     const { name, group, grant } = record ?? {};
     const guard = await client.get(keys.guard, call);
     const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;

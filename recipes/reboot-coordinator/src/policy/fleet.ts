@@ -13,7 +13,7 @@ import { readFleet, readGroup } from './records/stored-policies.ts';
 import {
   readAlive,
   readFailure,
-  readHost,
+  readHostOf,
   readOrder,
   readPace,
   readUnmet,
@@ -121,7 +121,7 @@ export class Fleet {
         this.unmet = value === undefined ? undefined : readUnmet(value);
         return;
       case 'host': {
-        const record = value === undefined ? undefined : readHost(value);
+        const record = value === undefined ? undefined : readHostOf(what.host, value);
         return this.#setHost(what.host, record && { record, revision });
       }
       case 'alive':

@@ -5,12 +5,14 @@ import type { FleetKeys } from '../policy/records/keys.ts';
 
 const retryMs = 2_000;
 
-/** A value that is not UTF-8 is unreadable for the fleet, like invalid JSON. */
+/** A value that is not UTF-8 is unreadable, like invalid JSON. */
+export function recordText({ wireValue }: KeyValue): string {
+  return typeof wireValue === 'string' ? wireValue : 'not UTF-8';
+}
+
 export function applyRecord(fleet: Fleet, kv: KeyValue, isDeleted = false): void {
-  const { wireKey: key, wireValue: value, modRevision } = kv;
-  if (typeof key !== 'string') return;
-  const text = typeof value === 'string' ? value : 'not UTF-8';
-  fleet.apply(key, isDeleted ? undefined : text, modRevision);
+  const { wireKey: key, modRevision } = kv;
+  if (typeof key === 'string') fleet.apply(key, isDeleted ? undefined : recordText(kv), modRevision);
 }
 
 /**

@@ -10,16 +10,17 @@ import {
 import { invalid } from '@lockstep/client/internal';
 import { ifValid, PolicyError } from '../policy/fault.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import type { FleetKeys } from '../policy/records/keys.ts';
+import type { FleetKey, FleetKeys } from '../policy/records/keys.ts';
 import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
 import type { GroupPolicy } from '../policy/records/settings.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
-import { readHost } from '../policy/records/stored-records.ts';
+import { readHostOf } from '../policy/records/stored-records.ts';
 import { withPlace } from '../policy/steps/requests.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetClock } from './fleet-clock.ts';
+import { recordText } from './fleet-feed.ts';
 
 /** A host and the revision of its record; 0 if there is no record. */
 export interface StoredHost {
@@ -32,6 +33,11 @@ export interface StepOptions extends CallOptions {
   readonly by: string;
   readonly if?: readonly Compare[] | undefined;
   readonly also?: readonly Operation<unknown>[] | undefined;
+}
+
+export interface PoliciesOptions extends CallOptions {
+  /** Called for each group whose policy cannot be read. No host reboots while there is one. */
+  readonly onUnreadable?: ((group: string, why: string) => void) | undefined;
 }
 
 export interface Written {
@@ -63,27 +69,42 @@ export class FleetStore {
   async read(id: string, call: CallOptions = {}): Promise<StoredHost> {
     const kv = await this.client.get(this.keys.host(id), call);
     if (kv === undefined) return { host: undefined, revision: 0 };
-    return { host: hostIn(kv), revision: kv.modRevision };
+    return { host: hostIn(kv, id), revision: kv.modRevision };
   }
 
   /** Returns the policy of a group; undefined if the group is not declared. @throws as {@link read}. */
   async readPolicy(group: string, call: CallOptions = {}): Promise<GroupPolicy | undefined> {
     const kv = await this.client.get(this.keys.group(group), call);
-    return kv === undefined ? undefined : orInvalid(() => readGroup(kv.value));
+    return kv === undefined ? undefined : orInvalid(() => readGroup(recordText(kv)));
   }
 
-  /** Returns the policies of all declared groups by name. @throws as {@link read}. */
-  async readPolicies(call: CallOptions = {}): Promise<ReadonlyMap<string, GroupPolicy>> {
+  /** Returns the policies of the declared groups by name, without those that cannot be read. @throws any error of a call. */
+  async readPolicies({
+    onUnreadable,
+    ...call
+  }: PoliciesOptions = {}): Promise<ReadonlyMap<string, GroupPolicy>> {
     const policies = new Map<string, GroupPolicy>();
-    for await (const { key, value } of this.client.scan({ prefix: this.keys.groups }, call)) {
-      const found = this.keys.read(key);
-      if (found?.kind !== 'group') continue;
-      policies.set(
-        found.group,
-        orInvalid(() => readGroup(value)),
-      );
+    for await (const { what, text } of this.records(this.keys.groups, call)) {
+      if (what.kind !== 'group') continue;
+      try {
+        policies.set(what.group, readGroup(text));
+      } catch (error) {
+        if (!(error instanceof PolicyError)) throw error;
+        onUnreadable?.(what.group, error.message);
+      }
     }
     return policies;
+  }
+
+  /** Yields the records below a prefix, and skips keys that are none. @throws any error of a call. */
+  async *records(
+    prefix: string,
+    call: CallOptions,
+  ): AsyncGenerator<{ readonly what: FleetKey; readonly text: string; readonly kv: KeyValue }> {
+    for await (const kv of this.client.scan({ prefix }, call)) {
+      const what = typeof kv.wireKey === 'string' ? this.keys.read(kv.wireKey) : undefined;
+      if (what !== undefined) yield { what, text: recordText(kv), kv };
+    }
   }
 
   /**
@@ -211,8 +232,8 @@ export class FleetStore {
 }
 
 /** @throws InvalidError when the record is invalid. */
-export function hostIn(kv: KeyValue): RegisteredHost {
-  return decodeHost(orInvalid(() => readHost(kv.value)));
+export function hostIn(kv: KeyValue, id: string): RegisteredHost {
+  return decodeHost(orInvalid(() => readHostOf(id, recordText(kv))));
 }
 
 function callOf({ signal, timeoutMs }: CallOptions): CallOptions {

@@ -8,8 +8,10 @@ import {
   op,
   WatchCompactedError,
 } from '@lockstep/client';
+import { ifValid } from '../policy/fault.ts';
 import type { FleetKeys } from '../policy/records/keys.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
+import { readEntry } from '../policy/records/stored-records.ts';
 
 export interface HistoryOptions extends CallOptions {
   /** The maximum number of rows; the newest are returned. Default 100. */
@@ -127,16 +129,7 @@ const pageRows = 500;
 /** Returns undefined for an invalid row, so that one such row does not hide the others. */
 export function entryIn({ wireKey, wireValue }: KeyValue): HistoryEntry | undefined {
   if (typeof wireKey !== 'string' || typeof wireValue !== 'string') return undefined;
-  try {
-    const value: unknown = JSON.parse(wireValue);
-    if (typeof value !== 'object' || value === null) return undefined;
-    const { kind, at, by } = value as Partial<HistoryEntry>;
-    if (typeof kind !== 'string' || typeof at !== 'number' || typeof by !== 'string')
-      return undefined;
-    return value as HistoryEntry;
-  } catch {
-    return undefined;
-  }
+  return ifValid(() => readEntry(wireValue));
 }
 
 const trimRows = 500;
@@ -157,7 +150,7 @@ export async function trimHistory(
     const last = kvs.at(-1);
     if (last === undefined) return;
     const { conditions, puts } = await lostRows(client, keys, kvs, call);
-    const trim = op.delete({ key: prefix, rangeEnd: `${last.key}\0` });
+    const trim = op.delete({ key: prefix, rangeEnd: Uint8Array.of(...last.keyBytes, 0) });
     await client.txn({ compare: conditions, success: [trim, ...puts] }, call);
   }
 }
@@ -177,13 +170,14 @@ async function lostRows(
   const newest = Math.max(...rows.map(({ modRevision }) => modRevision));
   for await (const cursor of client.scan({ prefix: keys.allNotified }, call)) {
     const yielded = revisionIn(cursor);
+    if (typeof cursor.wireKey !== 'string') continue;
     if (yielded === undefined || yielded >= newest || puts.length === webhooksMax) continue;
     const key = keys.untold(cursor.key.slice(keys.allNotified.length));
     const was = await client.get(key, call);
     const lost = rows.filter(({ modRevision }) => modRevision > yielded).length;
     conditions.push(compare.modRevision(cursor.key, '=', cursor.modRevision));
     conditions.push(compare.modRevision(key, '=', was?.modRevision ?? 0));
-    puts.push(op.put(key, String(Number(was?.value ?? 0) + lost)));
+    puts.push(op.put(key, String((Number(was?.wireValue) || 0) + lost)));
   }
   return { conditions, puts };
 }

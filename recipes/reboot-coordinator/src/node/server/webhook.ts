@@ -285,7 +285,7 @@ export class Webhook {
 
   async #readLost(signal: AbortSignal): Promise<void> {
     const kv = await this.#client.get(this.#keys.untold(this.#hash), { signal });
-    this.#lost = kv === undefined ? 0 : Number(kv.value);
+    this.#lost = Number(kv?.wireValue) || 0;
   }
 }
 

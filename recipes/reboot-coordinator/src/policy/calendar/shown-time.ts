@@ -3,9 +3,12 @@ import { weekdayNames } from './days.ts';
 import { parseWindow } from './window.ts';
 import { Zone } from './zone-time.ts';
 
+/** A long duration in a policy can lead beyond the last time of a `Date`. */
+const lastShownAt = Date.UTC(9999, 11, 30);
+
 /** Returns `Mon 2026-12-21 02:00 Europe/Berlin`. */
 export function localTimeText(at: number, timeZone: string): string {
-  const time = new Date(Zone.named(timeZone).wallTimeAt(at)).toISOString();
+  const time = new Date(Zone.named(timeZone).wallTimeAt(Math.min(at, lastShownAt))).toISOString();
   const weekday = weekdayNames[new Date(time).getUTCDay()] ?? '';
   return `${weekday.slice(0, 3)} ${time.slice(0, 10)} ${time.slice(11, 16)} ${timeZone}`;
 }

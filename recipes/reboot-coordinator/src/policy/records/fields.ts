@@ -11,8 +11,10 @@ export const anyText: Field<string> = (value) => typeof value === 'string';
 export const text: Field<string> = (value): value is string => anyText(value) && value !== '';
 export const texts: Field<readonly string[]> = listOf(text);
 export const flag: Field<boolean> = (value) => typeof value === 'boolean';
-export const time: Field<number> = (value): value is number =>
+export const duration: Field<number> = (value): value is number =>
   Number.isFinite(value) && Number(value) >= 0;
+/** A `Date` can hold no later time. */
+export const time: Field<number> = (value): value is number => duration(value) && value <= 8.64e15;
 export const count: Field<number> = (value): value is number =>
   Number.isSafeInteger(value) && Number(value) >= 0;
 
@@ -20,12 +22,9 @@ export function optional<Value>(is: Field<Value>): Field<Value | undefined> {
   return (value) => value === undefined || is(value);
 }
 
-/**
- * An optional field that accepts any value, as released versions do. A check could refuse a stored
- * record, and one refused record stops the fleet.
- */
-export function unchecked<Value>(): Field<Value | undefined> {
-  return (_): _ is Value | undefined => true;
+/** A word of which later versions may know further values. */
+export function word<Word extends string>(): Field<Word> {
+  return text as Field<Word>;
 }
 
 export function oneOf<const Word extends string>(words: readonly Word[]): Field<Word> {

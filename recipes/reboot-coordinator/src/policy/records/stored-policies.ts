@@ -1,6 +1,7 @@
 /** Reads the policies of groups and of the fleet. Their checks follow from the tables of settings. */
 import {
   count,
+  duration,
   type Field,
   type Fields,
   flag,
@@ -36,7 +37,7 @@ function limit(value: unknown): value is Limit {
 
 const settingFields: Readonly<Record<SettingKind, Field<unknown>>> = {
   limit,
-  duration: time,
+  duration,
   count,
   integer: (value): value is number => Number.isSafeInteger(value),
   windows: texts,

@@ -1,7 +1,9 @@
 /** Checks the records of a fleet. The compiler requires a check for each field of a record's type. */
+import { PolicyError } from '../fault.ts';
 import {
   anyText,
   count,
+  duration,
   type Field,
   type FieldsOf,
   flag,
@@ -15,7 +17,7 @@ import {
   text,
   texts,
   time,
-  unchecked,
+  word,
 } from './fields.ts';
 import type { Labels } from './labels.ts';
 import {
@@ -24,6 +26,7 @@ import {
   type Failure,
   type FailureRecord,
   type Grant,
+  type HistoryEntry,
   type HostRecord,
   hostStates,
   type Order,
@@ -36,9 +39,6 @@ import {
   type VersionHold,
 } from './records.ts';
 
-/** Later versions may have further causes. */
-const doubtCause = text as Field<DoubtCause>;
-
 const labels: Field<Labels> = (value): value is Labels =>
   isObject(value) && Object.values(value).every(text);
 
@@ -46,14 +46,14 @@ const rebootRequest: FieldsOf<RebootRequest> = {
   at: time,
   place: optional(count),
   reason: anyText,
-  isOfSource: unchecked(),
+  isOfSource: optional(flag),
   target: optional(text),
   targetFault: optional(text),
   packages: optional(texts),
   isLast: optional(flag),
   isAsking: flag,
   notBefore: optional(time),
-  gaveBack: unchecked(),
+  gaveBack: optional(anyText),
   suspects: optional(texts),
 };
 
@@ -68,17 +68,17 @@ const grant: FieldsOf<Grant> = {
   at: time,
   startBy: time,
   rebootBy: optional(time),
-  bootId: unchecked(),
-  version: unchecked(),
+  bootId: optional(anyText),
+  version: optional(anyText),
   wasRed: optional(flag),
   needsVerdict: optional(flag),
   drained: optional(record({ at: time, isRed: flag })),
   verdict: optional(record(verdict)),
   services: optional(texts),
   installed: optional(texts),
-  isInstalling: unchecked(),
-  isFallingBack: unchecked(),
-  wait: optional(record({ what: text, until: time, isRed: unchecked<boolean>() })),
+  isInstalling: optional(flag),
+  isFallingBack: optional(flag),
+  wait: optional(record({ what: text, until: time, isRed: optional(flag) })),
 };
 
 const failure: FieldsOf<Failure> = {
@@ -113,7 +113,7 @@ const host: FieldsOf<HostRecord> = {
   member: optional(text),
   request: optional(record(rebootRequest)),
   grant: optional(record(grant)),
-  overdueIn: unchecked(),
+  overdueIn: optional(word()),
   isDrained: optional(flag),
   refusedAt: optional(time),
   refused: optional(listOf(record(refusedMachine))),
@@ -122,10 +122,10 @@ const host: FieldsOf<HostRecord> = {
   lostAt: optional(time),
   unfit: optional(text),
   unfitSince: optional(time),
-  unfitCause: unchecked(),
+  unfitCause: optional(word()),
   provenIn: optional(text),
   askedIn: optional(text),
-  unknownNeed: optional(record({ since: time, why: text, cause: optional(doubtCause) })),
+  unknownNeed: optional(record({ since: time, why: text, cause: optional(word<DoubtCause>()) })),
   updatedAt: optional(time),
   installed: optional(record({ at: time, packages: texts })),
   trying: optional(
@@ -133,25 +133,32 @@ const host: FieldsOf<HostRecord> = {
       version: text,
       packages: optional(texts),
       services: optional(texts),
-      forMs: time,
+      forMs: duration,
       redSince: optional(time),
     }),
   ),
-  earlier: optional(listOf(record({ version: text, ms: time }))),
-  failure: unchecked(),
+  earlier: optional(listOf(record({ version: text, ms: duration }))),
+  failure: optional(record({ ...failure, version: optional(anyText) })),
   loop: optional(record({ cause: anyText, boots: count })),
   repeats: optional(record({ since: time, boots: count })),
 };
 export const readHost: Reader<HostRecord> = reader('record of the host', host);
 
+/** Reads the record under the key of this host. @throws PolicyError, also for that of another host. */
+export function readHostOf(id: string, json: string): HostRecord {
+  const found = readHost(json);
+  if (found.id === id) return found;
+  throw new PolicyError(`the record of the host has another id: ${JSON.stringify(found.id)}`);
+}
+
 const alive: FieldsOf<AliveRecord> = {
   bootId: text,
   instance: text,
   session: optional(text),
-  tellsFaults: unchecked(),
-  knowsTarget: unchecked(),
-  hasChecks: unchecked(),
-  askedBy: unchecked(),
+  tellsFaults: optional(flag),
+  knowsTarget: optional(flag),
+  hasChecks: optional(flag),
+  askedBy: optional(word()),
 };
 export const readAlive: Reader<AliveRecord> = reader('session record of the agent', alive);
 
@@ -170,8 +177,8 @@ const failureRecord: FieldsOf<FailureRecord> = {
   ...failure,
   host: text,
   group: text,
-  isCrash: unchecked(),
-  isFallback: unchecked(),
+  isCrash: optional(flag),
+  isFallback: optional(flag),
   packages: optional(texts),
 };
 export const readFailure: Reader<FailureRecord> = reader('failure', failureRecord);
@@ -200,3 +207,16 @@ const unmet: FieldsOf<UnmetCondition> = {
   why: text,
 };
 export const readUnmet: Reader<UnmetCondition> = reader('result of the conditions', unmet);
+
+const entry: FieldsOf<HistoryEntry> = {
+  kind: word(),
+  at: time,
+  by: anyText,
+  host: optional(anyText),
+  name: optional(anyText),
+  group: optional(anyText),
+  grant: optional(anyText),
+  version: optional(anyText),
+  reason: optional(anyText),
+};
+export const readEntry: Reader<HistoryEntry> = reader('row of the history', entry);

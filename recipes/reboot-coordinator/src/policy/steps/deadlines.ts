@@ -27,7 +27,7 @@ export function dueOf(
     for (const host of group.holders.values()) {
       const at = deadlineOf(host, group);
       if (at === undefined) continue;
-      if (now > at) due.push({ host, step: stepOf(host, now) });
+      if (now > at) due.push({ host, step: stepOf(fleet, host, now) });
       else next = Math.min(next ?? at + 1, at + 1);
     }
   }
@@ -51,12 +51,13 @@ function timedStepOf({ phase }: FleetHost): OverdueStep | undefined {
   return state === 'draining' || state === 'rebooting' || state === 'verifying' ? state : undefined;
 }
 
-function stepOf(host: FleetHost, now: number): Step {
+function stepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   const [late, step] = [decodeHost(host.record), timedStepOf(host)];
   if (step === undefined) return unused(late, now);
   const waitsForBalancer = step === 'verifying' && host.alive !== undefined && isLeftOut(host);
-  // A slow installation may still succeed.
+  // A slow installation may still succeed. An agent that cannot read its records cannot finish.
   const isExcused =
+    fleet.unreadable.size > 0 ||
     host.paused !== undefined || host.phase.kind === 'installing' || waitsForBalancer;
   return overdue(late, step, { at: now, blames: isExcused ? 'nothing' : 'update' });
 }
