@@ -152,6 +152,13 @@ groups:
         annotations:
           summary: 'No host of the group {{ $labels.group }} can reboot. Run "lockstep reboot patched".'
 
+      - alert: LockstepRebootMessagesLost
+        expr: lockstep_reboot_webhooks_failing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The messages about reboots do not reach their webhook. Run "lockstep reboot status".'
+
       - alert: LockstepRebootNeedUnknown
         expr: lockstep_reboot_hosts_cannot_tell > 0
         for: 1h

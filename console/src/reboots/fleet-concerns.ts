@@ -1,5 +1,5 @@
 import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/internal/description';
-import { firstOf, type HostProblem } from '@lockstep/reboot-coordinator/internal/policy';
+import { problemText, firstOf, type HostProblem } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
@@ -22,6 +22,9 @@ export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
   const standstill = firstOf(problems, 'stands-still');
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
   return [
+    ...problems
+      .filter(({ kind }) => kind === 'undelivered')
+      .map((one) => ofFleet('Messages do not arrive', failureText(problemText(one)))),
     ...status.hosts.flatMap((host) => hostConcern(host, status.at) ?? []),
     ...problems.flatMap(({ version, why, cure }) =>
       version === undefined

@@ -6,7 +6,7 @@ import {
   shownPolicy,
   summerTimeWarning,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
+import { printableText, type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
 import { pageWarnings } from '../haproxy-set-up.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
@@ -78,12 +78,16 @@ export async function changeFleet(
 ): Promise<Answer | number> {
   const change = await fleetChange(settings);
   const webhooks = await webhooksIn(settings);
-  return withOperator(context, async (operator) => {
+  return withOperator(context, async (operator, client) => {
     const preview = await previewed(context, operator.previewFleet(change));
     if (dryRun) return previewAnswer(preview, fleetText);
     const how = preview && (await agreed(context.io, preview, { yes }));
     if (preview !== undefined && how === undefined) return exitCodes.refused;
-    if (webhooks !== undefined) await operator.setWebhooks(webhooks);
+    if (webhooks !== undefined) {
+      const { tryWebhooks } = await import('@lockstep/reboot-coordinator/internal/node');
+      const faults = await tryWebhooks(client, webhooks, () => operator.setWebhooks(webhooks));
+      for (const fault of faults) warn(context.io, printableText(fault));
+    }
     const policy = await operator.setFleet(change, how);
     const { io } = context;
     await show(context, fleetAnswer(policy, await shownWebhooks(operator)));

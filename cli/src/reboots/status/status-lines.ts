@@ -53,9 +53,10 @@ const countedProblems: readonly (readonly [HostProblem['kind'], words: string])[
 ];
 
 function fleetLines(
-  { policy, hosts, groups, blocks, versionBlocks = [], warnings = [], at }: FleetStatus,
+  status: FleetStatus,
   { colours }: StatusView,
 ): string[] {
+  const { policy, hosts, groups, blocks, versionBlocks = [], warnings = [], problems = [], at } = status;
   const holding = hosts.filter(({ grant }) => grant !== undefined).length;
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
@@ -78,7 +79,8 @@ function fleetLines(
   if (groups.length === 0) {
     lines.push('  no group is declared: lockstep reboot groups set web --limit 1');
   }
-  const notes = [...versionBlocks.map(({ message }) => message), ...warnings];
+  const undelivered = problems.filter(({ kind }) => kind === 'undelivered').map(problemText);
+  const notes = [...undelivered, ...versionBlocks.map(({ message }) => message), ...warnings];
   return [
     ...lines,
     ...blockLines(blocks, at, colours),

@@ -108,6 +108,7 @@ function sharedRights(fleet: string): SharedRight[] {
     { permission: 'read', key: keys.webhooks },
     ...[keys.guard, keys.store].map((key) => ({ permission: 'write', key }) as const),
     ...ofRecords.map((folder) => below('write', `${keys.root}${folder}/`)),
+    below('write', keys.allUndelivered),
     ...[keys.coordinator, ...ofMessages].map((prefix) => below('readwrite', prefix)),
   ];
 }

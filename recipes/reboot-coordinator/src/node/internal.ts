@@ -23,6 +23,6 @@ export {
   type RebootServerOptions,
   type RebootServerTls,
 } from './server/reboot-server.ts';
-export { sendTrialMessage } from './server/trial-message.ts';
+export { sendTrialMessage, tryWebhooks } from './server/trial-message.ts';
 export { trialsEndedText } from './trial-boot/failed-kernel.ts';
 export { areTrialsOn, whyNoTrials } from './trial-boot/grub-settings.ts';

@@ -1,11 +1,11 @@
 import { Schedule } from './calendar/schedule.ts';
-import { PolicyError } from './fault.ts';
+import { ifValid, PolicyError } from './fault.ts';
 import { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, silentFrom, useOf } from './fleet-host.ts';
 import type { Waiting } from './host-queue.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
 import { isHolding, type Request, requestOf } from './records/phases.ts';
-import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
+import type { Order, PaceRecord, Undelivered, UnmetCondition } from './records/records.ts';
 import { type FleetPolicy, policyDefaults } from './records/settings.ts';
 import { breakerIn } from './records/stops.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
@@ -16,6 +16,7 @@ import {
   readHostOf,
   readOrder,
   readPace,
+  readUndelivered,
   readUnmet,
   readVersionHold,
 } from './records/stored-records.ts';
@@ -49,6 +50,8 @@ export class Fleet {
   readonly left = new Map<string, FleetHost>();
   /** Hosts whose agent is not connected, or was not when their record was last written, by id. */
   readonly absent = new Map<string, FleetHost>();
+  /** The webhooks whose messages do not arrive, by the hash of their URL. */
+  readonly undelivered = new Map<string, Undelivered>();
   /** Errors of invalid records, by key. Nothing is granted while there are any. */
   readonly unreadable = new Map<string, string>();
   /** Versions that failures have stopped. Hosts that would reboot into these versions get no slot. */
@@ -120,6 +123,13 @@ export class Fleet {
       case 'fleetConditions':
         this.unmet = value === undefined ? undefined : readUnmet(value);
         return;
+      case 'undelivered': {
+        // This record hides no host and no limit, so reboots go on if it cannot be read.
+        const found = value === undefined ? undefined : ifValid(() => readUndelivered(value));
+        if (found === undefined) this.undelivered.delete(what.webhook);
+        else this.undelivered.set(what.webhook, found);
+        return;
+      }
       case 'host': {
         const record = value === undefined ? undefined : readHostOf(what.host, value);
         return this.#setHost(what.host, record && { record, revision });

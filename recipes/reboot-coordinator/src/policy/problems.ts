@@ -5,7 +5,7 @@ import type { FleetGroup } from './fleet-group.ts';
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
 import { redOf } from './records/phases.ts';
-import type { AliveRecord } from './records/records.ts';
+import type { AliveRecord, Undelivered } from './records/records.ts';
 import type { Block, BlockKind } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
@@ -24,7 +24,7 @@ export interface GroupProblem
   readonly block?: BlockKind | undefined;
 }
 
-export interface FleetProblem extends Problem<'version-stopped' | 'stands-still'> {
+export interface FleetProblem extends Problem<'version-stopped' | 'stands-still' | 'undelivered'> {
   readonly version?: string | undefined;
 }
 
@@ -114,7 +114,15 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
     .map((block): FleetProblem => {
       return { kind: 'stands-still', why: block.message, needsPerson: !endsSoon(fleet, block) };
     });
-  return [...stops, ...standstills];
+  return [...[...fleet.undelivered.values()].map(undeliveredProblem), ...stops, ...standstills];
+}
+
+function undeliveredProblem({ to, from, since, why, isDropped }: Undelivered): FleetProblem {
+  const what = isDropped
+    ? `the webhook at ${to} refuses its messages (${why}), so they are lost`
+    : `${from || 'the sender'} cannot deliver to the webhook at ${to} (${why}), so its messages wait`;
+  const cure = 'repair it, and then try it, or set another: lockstep reboot fleet set --notify URL';
+  return { kind: 'undelivered', since, why: what, cure, needsPerson: true };
 }
 
 /** What is wrong with a group and with its hosts. */

@@ -1,5 +1,5 @@
 /** The webhooks to which the coordinators send messages. A URL is a secret, so people see only its origin. */
-import { type CallOptions, type Client, op } from '@lockstep/client';
+import { type CallOptions, type Client, DeniedError, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import type { FleetKeys } from '../policy/records/keys.ts';
 import type { FleetStore } from './fleet-store.ts';
@@ -43,6 +43,13 @@ export async function writeWebhooks(
     urls.length === 0 ? op.delete(keys.webhooks) : op.put(keys.webhooks, JSON.stringify(urls));
   const row = store.historyRow({ kind: 'fleet set', at: clock.now(), by, reason });
   await client.txn({ success: [change, row] }, call);
+  // What failed for an earlier URL is of no use any more. The next message tries these.
+  await client.delete({ prefix: keys.allUndelivered }, call).catch(unlessDenied);
+}
+
+/** A role of a user's own may lack the right to the records of undelivered messages. */
+export function unlessDenied(error: unknown): void {
+  if (!(error instanceof DeniedError)) throw error;
 }
 
 function checkedWebhooks(urls: readonly string[]): string[] {

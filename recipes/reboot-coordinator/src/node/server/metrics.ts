@@ -172,6 +172,9 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
   page.gauge('unreadable_records', 'Invalid records. No slots are granted while there are any.', [
     ['', fleet.unreadable.size],
   ]);
+  page.gauge('webhooks_failing', 'Webhooks whose last message has not arrived.', [
+    ['', fleet.undelivered.size],
+  ]);
   page.counter('grants_total', 'Slots granted so far.', [['', fleet.guard.grants]]);
 }
 

@@ -1,18 +1,56 @@
 import { hostname } from 'node:os';
+import type { Client } from '@lockstep/client';
 import { LinkedController, systemClock } from '@lockstep/client/internal';
-import { webhookUrl } from '../../store/webhooks.ts';
+import { FleetKeys } from '../../policy/records/keys.ts';
+import { readWebhooks, webhookUrl } from '../../store/webhooks.ts';
+import { DeliveryRecord } from './delivery-record.ts';
 import { notificationOf } from './notification.ts';
-import { httpPost } from './webhook-post.ts';
+import { type Fault, httpPost } from './webhook-post.ts';
 
 const answerMsMax = 15_000;
 
 /** Sends a message that only shows that a webhook works. @returns why it was not accepted. @throws InvalidError */
 export async function sendTrialMessage(url: string): Promise<string | undefined> {
+  return (await postTrial(url))?.why;
+}
+
+/**
+ * Sends a trial message to each of these webhooks that is new or has failed, so that a repeated
+ * command sends nothing. Records the failures.
+ * @param set stores the webhooks.
+ * @returns what has failed.
+ */
+export async function tryWebhooks(
+  client: Client,
+  urls: readonly string[],
+  set: () => Promise<void>,
+): Promise<string[]> {
+  const keys = new FleetKeys();
+  // The user may lack the right to read them.
+  const stored = await readWebhooks(client, keys, {}).catch(() => undefined);
+  const trials = await Promise.all(
+    urls.map(webhookUrl).map(async (url) => {
+      const record = new DeliveryRecord(client, keys, url);
+      const works = stored?.urls.includes(url.href) && (await record.read()) === undefined;
+      return { url, record, fault: works ? undefined : await postTrial(url.href) };
+    }),
+  );
+  await set();
+  const texts: string[] = [];
+  for (const { url, record, fault } of trials) {
+    if (fault === undefined) continue;
+    await record.failed(fault, hostname());
+    texts.push(`the webhook at ${url.origin} has not accepted a trial message (${fault.why})`);
+  }
+  return texts;
+}
+
+async function postTrial(url: string): Promise<Fault | undefined> {
   const entry = { kind: 'fleet set', at: Date.now(), by: hostname() } as const;
   const message = {
     ...notificationOf('reboot', `reboot.trial/${entry.at}`, entry),
     text: 'Lockstep will report the reboots of a fleet here',
   };
   const late = new LinkedController().abortAfter(systemClock, answerMsMax);
-  return (await late.during((signal) => httpPost(webhookUrl(url), message, signal)))?.why;
+  return late.during((signal) => httpPost(webhookUrl(url), message, signal));
 }

@@ -10,7 +10,8 @@ export type Post = (
   signal: AbortSignal,
 ) => Promise<Fault | undefined>;
 
-const retryAfterMsMax = 3_600_000;
+/** Discord's URL without a version gives milliseconds where the standard has seconds. */
+const retryAfterMsMax = 60_000;
 
 export const httpPost: Post = async (url, message, signal) => {
   try {
@@ -37,7 +38,7 @@ export interface Fault {
   readonly retryAfterMs?: number | undefined;
 }
 
-/** Parses seconds or a date. At most an hour, so that a wrong date does not stop the notifications. */
+/** Parses seconds or a date. At most a minute, so that a wrong header does not stop the messages. */
 function retryAfterIn(header: string | undefined): number | undefined {
   if (header === undefined) return undefined;
   const seconds = Number(header);

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { type Client, type KeyValue, LockstepError, pause } from '@lockstep/client';
 import { backoffMs, LinkedController } from '@lockstep/client/internal';
 import { type ElectedOptions, whileElected } from '../../coordinator/elected.ts';
@@ -8,6 +7,7 @@ import type { HistoryKind } from '../../policy/records/records.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
 import { entryIn, revisionIn } from '../../store/history.ts';
 import { webhookUrl } from '../../store/webhooks.ts';
+import { DeliveryRecord, hashOf } from './delivery-record.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
 import { Repetitions } from './repetitions.ts';
@@ -34,6 +34,8 @@ const pageRows = 200;
 /** The delay after an event, to read further events in the same request. */
 const gatherMs = 100;
 const retryMs = 1_000;
+/** A shorter failure is not recorded, because the message will probably arrive. */
+const lateMs = 30_000;
 /** A process that cannot reach the receiver for this time lets another one try. */
 const giveWayMs = 2 * 60_000;
 
@@ -55,6 +57,8 @@ export class Webhook {
   readonly #keys: FleetKeys;
   readonly #settings: WebhookSettings;
   readonly #hash: string;
+  readonly #record: DeliveryRecord;
+  #identity = '';
   readonly #repetitions = new Repetitions();
   readonly #startedAt: number;
   #giveWay = (): void => {};
@@ -70,8 +74,8 @@ export class Webhook {
     this.#url = webhookUrl(url);
     this.#settings = settings;
     this.#startedAt = client.clock.now();
-    // The URL may contain a secret, so only its hash is used in keys.
-    this.#hash = createHash('sha256').update(this.#url.href).digest('hex').slice(0, 16);
+    this.#hash = hashOf(this.#url);
+    this.#record = new DeliveryRecord(client, keys, this.#url);
     this.election = `${settings.fleet}.notifier.${this.#hash}`;
   }
 
@@ -85,6 +89,7 @@ export class Webhook {
    * @throws ClosedError when the client is closed.
    */
   async run(options: ElectedOptions): Promise<void> {
+    this.#identity = options.identity ?? '';
     for (let hasGivenWay = true; hasGivenWay && !options.signal.aborted; ) {
       const over = new AbortController();
       this.#giveWay = () => over.abort();
@@ -250,9 +255,13 @@ export class Webhook {
       signal.throwIfAborted();
       if (fault === undefined) {
         this.#sent++;
+        await this.#record.arrived({ signal }).catch(() => {});
         return true;
       }
       this.#failed++;
+      // A store that is away must not make a message arrive twice.
+      if (fault.isPermanent || clock.now() >= startedAt + lateMs)
+        await this.#record.failed(fault, this.#identity, { signal }).catch(() => {});
       const where = `notification of "${message.kind}" to ${this.#url.origin}`;
       if (fault.isPermanent) {
         this.#refused++;

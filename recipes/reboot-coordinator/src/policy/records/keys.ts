@@ -6,6 +6,7 @@ export type FleetKey =
     }
   | { readonly kind: 'host' | 'alive' | 'hostPause' | 'now'; readonly host: string }
   | { readonly kind: 'fleetPause' | 'fleetPace' | 'fleetConditions' }
+  | { readonly kind: 'undelivered'; readonly webhook: string }
   | { readonly kind: 'versionPause'; readonly version: string }
   | { readonly kind: 'failure'; readonly group: string; readonly grant: string };
 
@@ -39,6 +40,13 @@ export class FleetKeys {
   /** The number of history rows that were trimmed before the webhook sent them. */
   untold(webhook: string): string {
     return `${this.#name}.untold/${escaped(webhook)}`;
+  }
+  get allUndelivered(): string {
+    return `${this.root}undelivered/`;
+  }
+  /** Exists while the messages to a webhook do not arrive. Versions before 1.3 ignore this key. */
+  undelivered(webhook: string): string {
+    return this.allUndelivered + escaped(webhook);
   }
   get fleet(): string {
     return `${this.root}fleet`;
@@ -160,6 +168,8 @@ function readTwo(first: string, second: string): FleetKey | undefined {
       return { kind: 'group', group: second };
     case 'breakers':
       return { kind: 'breaker', group: second };
+    case 'undelivered':
+      return { kind: first, webhook: second };
     case 'hosts':
       return { kind: 'host', host: second };
     case 'alive':

@@ -298,6 +298,18 @@ export interface UnmetCondition {
   readonly why: string;
 }
 
+/** `undelivered/<hash of the URL>`: exists from a message that has not arrived until one does. */
+export interface Undelivered {
+  /** The origin of the URL. The rest is a secret. */
+  readonly to: string;
+  /** The name of the process that has tried last. */
+  readonly from: string;
+  readonly since: number;
+  readonly why: string;
+  /** Whether the receiver has refused a message, which is not sent again. */
+  readonly isDropped: boolean;
+}
+
 export const historyKinds = [
   'granted',
   'given back',

@@ -34,6 +34,7 @@ import {
   type RebootRequest,
   type RefusedMachine,
   type Stop,
+  type Undelivered,
   type UnmetCondition,
   type Verdict,
   type VersionHold,
@@ -207,6 +208,15 @@ const unmet: FieldsOf<UnmetCondition> = {
   why: text,
 };
 export const readUnmet: Reader<UnmetCondition> = reader('result of the conditions', unmet);
+
+const undelivered: FieldsOf<Undelivered> = {
+  to: text,
+  from: anyText,
+  since: time,
+  why: anyText,
+  isDropped: flag,
+};
+export const readUndelivered: Reader<Undelivered> = reader('state of the webhook', undelivered);
 
 const entry: FieldsOf<HistoryEntry> = {
   kind: word(),
