@@ -106,6 +106,15 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     assert.doesNotMatch(describe(), new RegExp(`${decodeToken(token)?.login?.password}|rights`));
   });
 
+  test('init keeps the token out of the arguments of join, and refuses a host of another fleet', async (t) => {
+    const { first, token, options } = await startFleet(t);
+    assert.ok(String((await first.init({})).text).includes(`echo ${token} | lockstep reboot join - `));
+    const host = new SetUpHost(t, 'web-2');
+    await host.join(token, host.pretence);
+    const other = { ...options, address: `127.0.0.1:${await freePortRun(2)}` };
+    await assertRefused(host, () => host.init(other), /belongs to the fleet at 127/);
+  });
+
   test('init and join succeed before the balancer is changed, and say what is missing', async (t) => {
     const { web, first, token } = await startFleet(t);
     const ports = await freePortRun(2);

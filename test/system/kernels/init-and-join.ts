@@ -17,7 +17,7 @@ const [initLine = ''] = codeOf('docs/reboots/overview.md: Set up a fleet');
 export const messages: { kind: string; name?: string; id: string }[] = [];
 
 const webhook = `http://${outside}:9000/hook`;
-const joinLinePattern = /lockstep reboot join (\S+).*/;
+const joinLinePattern = /echo (\S+) \| lockstep reboot join .*/;
 
 /** Runs `init` on the first guest, and `join` on all. */
 export async function setUpInGuests(fleet: Fleet): Promise<void> {

@@ -13,7 +13,7 @@ const serveOptions = {
   '--hold <duration>': { help: 'maximum time that a request waits for a slot', default: '10s' },
   '--base-path <path>': 'path prefix of /v1/pre-reboot and /v1/steady-state (/)',
   '--notify <url>': {
-    help: 'webhook to which events are sent; can be repeated',
+    help: 'webhook to which events are sent, or the absolute path of a file with its URL; can be repeated',
     collect: repeated,
     default: [],
   },
@@ -46,17 +46,23 @@ lockstep reboot serve
 lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/1`,
   async run(context, options) {
     context.io.dropUnwritable();
-    const { hold, listen, basePath, notify, coordinate: coordinates } = options;
+    const { hold, listen, basePath, coordinate: coordinates } = options;
     const holdMs = durationMs(hold, '--hold');
     if (holdMs < 1_000 || holdMs > holdMsMax) {
       throw new UsageError(`--hold is "${hold}"; it must be 1s to 25m`);
     }
+    const notify = await Promise.all(options.notify.map(webhookIn));
     const { runServer } = await import('./run-server.ts');
     return runServer(context, { listen, holdMs, basePath, notify, coordinates }, () =>
       tlsOf(options),
     );
   },
 });
+
+/** A URL in a file stays out of the list of processes. */
+async function webhookIn(given: string): Promise<string> {
+  return given.startsWith('/') ? String(await readGivenFile(given, '--notify')).trim() : given;
+}
 
 async function tlsOf(
   options: OptionsOf<typeof serveOptions>,

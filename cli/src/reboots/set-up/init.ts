@@ -20,6 +20,8 @@ import { Changes, readIfAny, secretMode } from './changes.ts';
 import { firstPolicy } from './first-policy.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from './machine.ts';
 import { isOwnMember, type OwnMember, planMember, startMember } from './own-member.ts';
+import type { Paths } from './paths.ts';
+import { variablesIn } from './settings-file.ts';
 import { contextOf, decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
 
 export interface InitOptions {
@@ -116,8 +118,22 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
       `${paths.token} is the token of another store, at ${earlier.endpoints}: move that file away first`,
     );
   }
+  await refuseOtherFleet(paths, member?.access ?? storeOf(context));
   const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
   return { options, machine, group, member, earlier };
+}
+
+/** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
+async function refuseOtherFleet(paths: Paths, store: Pick<Token, 'endpoints' | 'ca'>): Promise<void> {
+  const { LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: caFile } = variablesIn(
+    (await readIfAny(paths.agent)) ?? '',
+  );
+  if (endpoints === undefined) return;
+  const ca = caFile === undefined ? undefined : await readIfAny(caFile);
+  if (isSameStore({ endpoints: endpoints.split(','), ca }, store)) return;
+  throw new Error(
+    `this host belongs to the fleet at ${endpoints}, so nothing was changed. To print its token, repeat init on the host where it first ran. To leave that fleet, stop the agent, decommission this host, and delete ${paths.agent}`,
+  );
 }
 
 function storeOf({ endpoints, tls }: Context): Pick<Token, 'endpoints' | 'ca'> {
@@ -272,7 +288,7 @@ function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: O
       ...listed('wrote:', written),
       '',
       'Run this as root on each host, with the health URL of its service. The token is a secret.',
-      `  lockstep reboot join ${text} --serves http://127.0.0.1:8080/health`,
+      `  echo ${text} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
       '',
       'HAProxy needs these lines. For any other balancer, give join a --health-port instead.',
       ...haproxyLines(agentCheckPort, pages),

@@ -7,3 +7,8 @@ test('options with spaces, quotes and backslashes are read back unchanged', () =
   const { OPTIONS = '' } = variablesIn(assignment('OPTIONS', joinedWords(words)));
   assert.deepEqual(splitWords(OPTIONS), words);
 });
+
+test('a value goes on after a backslash and within quotes, as systemd reads it', () => {
+  const text = '# not=this \\\nA=--group web \\\n  --zone 1\nB="one \\\ntwo\nthree"\nC=last';
+  assert.deepEqual(variablesIn(text), { A: '--group web   --zone 1', B: 'one two\nthree', C: 'last' });
+});

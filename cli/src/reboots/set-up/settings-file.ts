@@ -19,17 +19,21 @@ export function activeLines(text = ''): string[] {
     .filter((line) => /^[^#]/.test(line));
 }
 
+/** A comment, or an assignment. Its value goes on after a backslash, and within quotes. */
+const statement =
+  /^[ \t]*(?:[#;].*|(?:export )?(\w+)=[ \t]*("(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\n|.)*))/gm;
+
 export function variablesIn(text: string): Record<string, string> {
-  const pairs = activeLines(text).flatMap((line) => {
-    const [, name, value = ''] = /^(?:export )?(\w+)=(.*)$/.exec(line) ?? [];
-    return name === undefined ? [] : [[name, unquoted(value)]];
-  });
+  const pairs = [...text.replaceAll('\r\n', '\n').matchAll(statement)].flatMap(
+    ([, name, value = '']) => (name === undefined ? [] : [[name, unquoted(value.trim())]]),
+  );
   return Object.fromEntries(pairs);
 }
 
 function unquoted(value: string): string {
-  const [, quoted] = /^"(.*)"$/.exec(value) ?? [];
-  return quoted?.replace(/\\([\\"$`])/g, '$1') ?? value.replace(/^'(.*)'$/, '$1');
+  const [, single, double] = /^(?:'([^]*)'|"([^]*)")$/.exec(value) ?? [];
+  if (single !== undefined) return single;
+  return double?.replace(/\\(?:\n|([\\"$`]))/g, '$1') ?? value.replaceAll('\\\n', '');
 }
 
 export function assignment(name: string, value: string): string {
