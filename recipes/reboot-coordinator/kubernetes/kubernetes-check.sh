@@ -38,8 +38,8 @@ esac
 # Kubernetes, network plugins and autoscalers set these taints for a state. Other taints reserve a node for certain pods.
 for taint in ${output##* unschedulable=}; do
   case $taint in
-    node.kubernetes.io/unschedulable) ;;
-    node.kubernetes.io/* | */*not-ready | */uninitialized | ToBeDeletedByClusterAutoscaler | karpenter.sh/disrupted)
+    node.kubernetes.io/*-pressure | node.kubernetes.io/unreachable | node.kubernetes.io/network-unavailable | \
+      node.kubernetes.io/out-of-service | */*not-ready | */uninitialized | ToBeDeletedByClusterAutoscaler | karpenter.sh/disrupted)
       end 1 "the node $node has the taint $taint" ;;
   esac
 done

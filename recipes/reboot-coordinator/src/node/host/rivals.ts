@@ -16,7 +16,7 @@ const systemctlMs = 10_000;
 export async function findRivals(context: RivalContext): Promise<readonly string[]> {
   const found = await Promise.all([
     unattendedUpgrades(context),
-    ...(context.installs ? [aptTimer(context), dnfTimer(context)] : [needrestart(context)]),
+    ...(context.installs ? [aptTimer(context), updateDays(context), dnfTimer(context)] : [needrestart(context)]),
     dnfAutomatic(context),
     locksmith(context),
     rebootmgr(context),
@@ -37,6 +37,14 @@ async function aptTimer(context: RivalContext): Promise<string | undefined> {
   const { path, value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
   if (value === '0' || !(await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
   return `a timer installs updates without a slot (/${path}): run "systemctl disable --now apt-daily-upgrade.timer"`;
+}
+
+export const updateDaysText =
+  'unattended-upgrade looks for updates only on some days: remove Unattended-Upgrade::Update-Days, and give the group a --window instead';
+
+async function updateDays({ root }: RivalContext): Promise<string | undefined> {
+  const { path } = await aptSetting(root, 'Update-Days(?:::)?\\s*\\{?');
+  return path && `${updateDaysText} (/${path})`;
 }
 
 /** Returns a warning if apt's timer is still switched off, as an agent that installs needs it. */
@@ -64,7 +72,7 @@ async function aptSetting(root: string, name: string): Promise<{ path?: string; 
   const parts = (await namesIn(root, folder)).filter((part) =>
     /^[\w-]+$|^[\w-][\w.-]*\.conf$/.test(part),
   );
-  const pattern = new RegExp(`(?:^|[\\s{;:])${name}\\s+"?(\\w+)"?\\s*;`, 'gi');
+  const pattern = new RegExp(`(?:^|[\\s{;:])${name}(?:\\s+|(?<=\\{))"?(\\w+)"?\\s*[;}]`, 'gi');
   let found = {};
   // apt reads the files in this order, and the last value applies.
   for (const path of [...parts.map((part) => `${folder}/${part}`), 'etc/apt/apt.conf']) {

@@ -36,6 +36,7 @@ const dryRuns: Record<string, [output: string, code: number, expected: RegExp]> 
     0,
     /"heldBack":"[^"]*the update of bb: .*"packages":\["aa=2"\]/,
   ],
+  'skips this day': ['Skipping update check: today is not a patch day', 0, /Update-Days.*--window/],
   'cannot download': [
     'The URI http://a/b.deb failed to download, aborting',
     1,

@@ -1,4 +1,5 @@
 /** Updates through `unattended-upgrade`, whose settings choose the packages. */
+import { updateDaysText } from '../host/rivals.ts';
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PendingUpdates } from '../../agent/host.ts';
@@ -140,6 +141,7 @@ function dryRunResult(
 ): Omit<PendingUpdates, 'packages'> & { readonly names: readonly string[] } {
   const { output } = end;
   const [, listed] = /^Packages that will be upgraded: ?(.*)$/m.exec(output) ?? [];
+  if (/^Skipping update check/m.test(output)) return { names: [], fault: updateDaysText };
   if (listed === undefined && !/^No packages found that can be upgraded/m.test(output))
     return { names: [], fault: `unattended-upgrade --dry-run: ${failureOf(end)}` };
   const names: readonly string[] = listed?.match(/\S+/g) ?? [];
