@@ -13,6 +13,7 @@ export * from './for-recipes.ts';
 export { toWireBytes } from './key-value.ts';
 export { leaseOptionRules } from './session/session.ts';
 export { SharedSession } from './session/shared-session.ts';
+export * from './time-zones.ts';
 export * from './watch/follow.ts';
 export { RevisionWaiters } from './watch/revision-waiters.ts';
 export { type Turn, Turns } from './watch/turns.ts';

@@ -1,12 +1,13 @@
 import { DeniedError } from '@lockstep/client';
+import { whyMisleading } from '@lockstep/client/internal';
 import type { FleetPolicy, GroupPolicy, PolicyPreview } from '@lockstep/reboot-coordinator';
 import {
-  parseWindow,
   Schedule,
   shownPolicy,
-  summerTimeWarning,
+  storedCalendar,
+  zonesOf,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { printableText, type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
+import { UsageError, printableText, type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
 import { pageWarnings } from '../haproxy-set-up.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';
@@ -14,6 +15,8 @@ import { agreed, previewLines, warnHowToTakeBack, warnIfUnconfirmed } from './po
 import type { SettingOptions } from './setting-options.ts';
 import { fleetChange, groupChange, webhooksIn } from './setting-values.ts';
 import { shownWebhooks } from './shown-webhooks.ts';
+
+type Calendar = Pick<FleetPolicy, 'timeZone' | 'windows' | 'blackouts'>;
 
 interface Consent {
   readonly yes: boolean | undefined;
@@ -28,6 +31,7 @@ export async function changeGroup(
 ): Promise<Answer | number> {
   const change = await groupChange(settings);
   return withOperator(context, async (operator) => {
+    checkZones(context, change, (await operator.groups()).get(name));
     const preview = await previewed(context, operator.previewGroup(name, change));
     const textOf = (policy: GroupPolicy): string => groupText(name, policy);
     if (dryRun) return previewAnswer(preview, textOf, name);
@@ -39,7 +43,6 @@ export async function changeGroup(
     if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
     if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
     for (const warning of await pageWarnings(change.balancers)) warn(io, warning);
-    warnOfZones(context, policy);
     warnIfNeverOpen(context, `the group ${name}`, [await operator.fleetPolicy(), policy]);
     return exitCodes.ok;
   });
@@ -79,6 +82,7 @@ export async function changeFleet(
   const change = await fleetChange(settings);
   const webhooks = await webhooksIn(settings);
   return withOperator(context, async (operator, client) => {
+    checkZones(context, change, await operator.fleetPolicy());
     const preview = await previewed(context, operator.previewFleet(change));
     if (dryRun) return previewAnswer(preview, fleetText);
     const how = preview && (await agreed(context.io, preview, { yes }));
@@ -92,20 +96,19 @@ export async function changeFleet(
     const { io } = context;
     await show(context, fleetAnswer(policy, await shownWebhooks(operator)));
     if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy);
-    warnOfZones(context, policy);
     warnIfNeverOpen(context, 'the fleet', [policy]);
     return exitCodes.ok;
   });
 }
 
-function warnOfZones(
-  { io }: Context,
-  { timeZone, windows = [], blackouts = [] }: FleetPolicy,
-): void {
-  const own = [...windows, ...blackouts].map((text) => parseWindow(text).timeZone);
-  for (const zone of new Set([timeZone, ...own])) {
-    const warning = zone === undefined ? undefined : summerTimeWarning(zone);
-    if (warning !== undefined) warn(io, warning);
+/** @throws UsageError for a misleading time zone, unless the policy has it already. */
+function checkZones({ io }: Context, change: Calendar, stored: Calendar | undefined): void {
+  const known = zonesOf(stored).map((zone) => zone.toUpperCase());
+  for (const zone of zonesOf(storedCalendar({ ...stored, ...change }))) {
+    const why = whyMisleading(zone);
+    if (why === undefined) continue;
+    if (!known.includes(zone.toUpperCase())) throw new UsageError(why);
+    warn(io, why);
   }
 }
 

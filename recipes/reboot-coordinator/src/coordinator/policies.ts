@@ -1,8 +1,9 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
-import { invalid } from '@lockstep/client/internal';
+import { invalid, warnOnce, whyMisleading } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
 import { durationOption } from '../description/time.ts';
 import { Schedule } from '../policy/calendar/schedule.ts';
+import { zonesOf } from '../policy/calendar/shown-time.ts';
 import { storedCalendar } from '../policy/calendar/typed-window.ts';
 import { ifValid } from '../policy/fault.ts';
 import type { Fleet } from '../policy/fleet.ts';
@@ -187,6 +188,7 @@ export class Policies {
     const { fleet } = holdBackMs ? await this.#read(call) : {};
     return this.#write(this.#keyOf(group), about, call, (was) => {
       const { before, policy: changed } = make(was);
+      warnOfNewZones(before, changed);
       const policy =
         group === undefined ? changed : withUnconfirmedCount(changed, before, holdBackMs);
       if (!isAboutLimits && holdBackMs === undefined) return policy;
@@ -267,6 +269,14 @@ function fleetSubject(change: Change<FleetPolicy>): Subject<FleetPolicy> {
       return { before, policy: checkedPolicy({ ...before, ...change }, readFleet) };
     },
   };
+}
+
+function warnOfNewZones(before: Calendar | undefined, after: Calendar): void {
+  const stored = ifValid(() => zonesOf(before)) ?? [];
+  for (const zone of zonesOf(after)) {
+    const why = stored.includes(zone) ? undefined : whyMisleading(zone);
+    if (why !== undefined) warnOnce(why, why);
+  }
 }
 
 /** Notes a count that nobody has confirmed. To set the same limit again changes nothing. */

@@ -1,8 +1,7 @@
 /** Inner names of the policy, for the command and the console. They may change with any version. */
 export { Schedule } from './calendar/schedule.ts';
+export { zonesOf } from './calendar/shown-time.ts';
 export { storedCalendar } from './calendar/typed-window.ts';
-export { parseWindow } from './calendar/window.ts';
-export { summerTimeWarning } from './calendar/zone-time.ts';
 export { Fleet } from './fleet.ts';
 export type { FleetProblem, GroupProblem } from './problems.ts';
 export { doubtKinds, firstOf, type HostProblem, problemText } from './problems-of-host.ts';

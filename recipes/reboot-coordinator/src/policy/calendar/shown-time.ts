@@ -22,3 +22,9 @@ export function shownTimeZone(calendars: readonly Calendar[]): string {
   }
   return 'UTC';
 }
+
+/** Returns the time zones that a calendar names, also in its windows. */
+export function zonesOf({ timeZone, windows = [], blackouts = [] }: Calendar = {}): string[] {
+  const own = [...windows, ...blackouts].map((text) => parseWindow(text).timeZone);
+  return [...new Set([timeZone, ...own])].filter((zone) => zone !== undefined);
+}
