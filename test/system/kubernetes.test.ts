@@ -139,7 +139,7 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
   test('count a node as down that has a taint for a state, or is drained without the agent', async (t) => {
     const { kubernetes, variables, command } = await startNode(t);
     const { node } = kubernetes;
-    node.taints = ['node-role.kubernetes.io/control-plane', 'nvidia.com/gpu'];
+    node.taints = ['node-role.kubernetes.io/control-plane', 'node.kubernetes.io/lifecycle'];
     await command(check);
     for (const taint of [
       'node.kubernetes.io/network-unavailable',

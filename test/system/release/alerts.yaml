@@ -132,3 +132,17 @@ tests:
           - exp_labels: { severity: warning, job: lockstep }
             exp_annotations:
               summary: 'A new member of lockstep does not vote: lockstep member list names it.'
+  # The webhook of a fleet refuses its messages.
+  - interval: 1m
+    input_series:
+      - series: 'lockstep_reboot_webhooks_failing{job="reboots", instance="c"}'
+        values: '0x5 1x20'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: LockstepRebootMessagesLost
+      - eval_time: 15m
+        alertname: LockstepRebootMessagesLost
+        exp_alerts:
+          - exp_labels: { severity: warning, job: reboots, instance: c }
+            exp_annotations:
+              summary: The messages about reboots do not reach their webhook. Run "lockstep reboot status".

@@ -30,8 +30,9 @@ import { order } from './stored-records.ts';
 /** Uses `parseLimit` for its error messages. */
 function limit(value: unknown): value is Limit {
   if (!isObject(value)) return false;
-  if ('percent' in value) parseLimit(`${value.percent}%`);
-  else parseLimit(Number(value.count));
+  const amount = 'percent' in value ? value.percent : value.count;
+  if (typeof amount === 'object') return false;
+  parseLimit('percent' in value ? `${amount}%` : Number(amount));
   return true;
 }
 
