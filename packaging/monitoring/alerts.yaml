@@ -137,7 +137,7 @@ groups:
           label_replace(lockstep_reboot_breaker_open > 0, "reason", "repeated failures", "", "")
           or label_replace(lockstep_reboot_hosts_quarantined > 0, "reason", "reboots that did not help", "", "")
           or label_replace(lockstep_reboot_hosts{state=~"failed|overdue"} > 0, "reason", "a failed reboot", "", "")
-          or label_replace(lockstep_reboot_versions_blocked > 0, "reason", "a blocked version", "", "")
+          or label_replace(lockstep_reboot_versions_blocked > 0, "reason", "a stopped version", "", "")
           or label_replace(lockstep_reboot_groups_undeclared > 0, "reason", "an undeclared group", "", "")
           or label_replace(lockstep_reboot_unreadable_records > 0, "reason", "an invalid record", "", "")
         for: 5m

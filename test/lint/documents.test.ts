@@ -81,3 +81,17 @@ test('brokenPaths reports paths that match no file', () => {
   const others = ['`server/test/scripts/*/*.txt`', '`config/`', '`/v1/kv/a.ts`', '`npm run x.ts`'];
   for (const text of [...good, ...others]) assert.equal(faults(text), 0, text);
 });
+
+test('the pages on reboots say only waiting, paused or stopped of a reboot that does not happen', () => {
+  const own = pages.filter((file) => /^docs\/(reboots\/|guide\/console)/.test(file));
+  const others = /\b(breakers?|quarantined?|blocked|stands? still|held back|holds back)\b/gi;
+  assert.deepEqual(
+    own.flatMap(
+      (file) =>
+        read(file)
+          .match(others)
+          ?.map((word) => `${file}: ${word}`) ?? [],
+    ),
+    [],
+  );
+});

@@ -210,8 +210,8 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await root.put(keys.breaker('db'), '{}');
     const page = await openAs(t, 'ada', '');
     await shows(page.locator('.concern h3 a'), [
-      'Version 6.1.0-32-amd64 is blocked',
-      'Group db stands still',
+      'Version 6.1.0-32-amd64 is stopped',
+      'Group db is stopped',
     ]);
     for (const title of ['Version', 'Group db']) {
       await button(concern(page, title).first(), 'Resume…').click();
@@ -280,7 +280,6 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     t.after(stageFailingJob(root, 'mail', 'smtp').end);
     const page = await openAs(t, 'guest', '');
     await shows(page.locator('.concern button:disabled'), [
-      'Release slot…',
       'Run now…',
       'Pause…',
       'Release…',
@@ -295,16 +294,18 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     t.after(stageFailingJob(root, 'mail', 'config/smtp').end);
     const page = await openAs(t, 'ada', '');
     await shows(page.locator('.concern h3 a'), [
-      'Host db-1 has failed',
+      /^Host db-1 has failed/,
       'Job mail has failed',
-      'Group db stands still',
+      'Group db waits for you',
       'Long wait for the lock deploy',
     ]);
     await shows(page.locator('header .count'), ['4 need attention']);
 
-    await button(concern(page, 'db-1 has failed'), 'Release slot…').click();
+    await concern(page, 'Host db-1 has failed').getByRole('link', { name: 'Show db-1' }).click();
+    await button(details(page), 'Release slot…').click();
     await confirm(page, 'Release slot', 'postgres is up again');
     assert.equal(await lastOrder(), 'released db-1 by ada in the console: postgres is up again');
+    await page.goBack();
 
     await button(concern(page, 'lock deploy'), 'Release…').click();
     await confirm(page, 'Release');

@@ -84,7 +84,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await client.put(keys.groupPause('web'), order);
     await group(page, 'web').getByText('paused by ann: holiday').waitFor();
     await client.put(keys.breaker('web'), '{}');
-    await group(page, 'web').getByText('breaker open', { exact: true }).waitFor();
+    await group(page, 'web').getByText('stopped', { exact: true }).waitFor();
     const soon = new Date(Date.now() + 48 * 3_600_000).toISOString().slice(0, 10);
     const windows = [`${soon} 02:00 .. ${soon} 04:00`];
     await client.put(keys.group('web'), JSON.stringify({ limit: { count: 1 }, windows }));

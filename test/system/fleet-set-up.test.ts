@@ -108,7 +108,9 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
 
   test('init keeps the token out of the arguments of join, and refuses a host of another fleet', async (t) => {
     const { first, token, options } = await startFleet(t);
-    assert.ok(String((await first.init({})).text).includes(`echo ${token} | lockstep reboot join - `));
+    assert.ok(
+      String((await first.init({})).text).includes(`echo ${token} | lockstep reboot join - `),
+    );
     const host = new SetUpHost(t, 'web-2');
     await host.join(token, host.pretence);
     const other = { ...options, address: `127.0.0.1:${await freePortRun(2)}` };

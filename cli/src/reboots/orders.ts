@@ -75,12 +75,12 @@ lockstep reboot pause --all`,
   }),
   verb({
     usage: 'resume',
-    summary: 'end a pause, a stop or the quarantine of a host',
+    summary: 'end a pause or a stop',
     place: 'first',
     description:
-      'For a group or the fleet, ends the pause if there is one, and otherwise closes the breakers ' +
-      'and resets their failure counts. For an OS version, ends its pause and its stop; nothing else ' +
-      'ends that stop. For a host, ends its pause and its quarantine, and cancels an order to reboot ' +
+      'For a group or the fleet, ends the pause if there is one, and otherwise ends the stops of ' +
+      'groups, and resets their failure counts. For an OS version, ends its pause and its stop; nothing else ' +
+      'ends that stop. For a host, ends its pause and its stop, and cancels an order to reboot ' +
       '"now". A paused host keeps the order of its group.',
     options: targetOptions,
     examples: `
@@ -188,7 +188,7 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
     usage: 'decommission <host>',
     summary: 'remove a host permanently, and release its slot',
     description:
-      'Removes the record and the slot of a host. Its failures still count for breakers. If ' +
+      'Removes the record and the slot of a host. Its failures still count for its group. If ' +
       'its agent is running, it exits; when started again, as by systemd, it registers as a new ' +
       'host, so stop and disable the agent first. A pause ' +
       'of the host lasts until "lockstep reboot resume --host".',
@@ -326,12 +326,15 @@ async function hostNow(
   return toHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
     const status = await operator.status().catch(() => undefined);
     const known = status?.hosts.find((one) => one.id === id);
-    const { paused, grant } = known ?? {};
+    const { paused, grant, whyNot = [] } = known ?? {};
     const red = known && redCheckOf(known);
     if (red !== undefined && grant === undefined) await agreeToRed(context, host, red);
     await operator.now(id, reason, { ignoresWindows, ...time });
+    const stops = ['version_blocked', 'breaker_open', 'canary'];
+    for (const { message } of whyNot.filter(({ kind }) => stops.includes(kind)))
+      warn(context.io, printableText(`${host} may still wait, because ${message}`));
     if (paused === undefined) return;
-    const advice = `lockstep reboot resume --host ${id}, and then give this order again`;
+    const advice = `lockstep reboot resume --host ${host}, and then give this order again`;
     warn(context.io, printableText(`${host} is paused by ${orderText(paused)}; first ${advice}`));
   });
 }

@@ -19,7 +19,7 @@ export function warnOfHolds(
   const lines = [
     ...closed.map(
       ({ name }) =>
-        `the breaker of ${name} is closed now; to hold that group: lockstep reboot pause --group ${name}`,
+        `${name} is no longer stopped; to keep that group waiting: lockstep reboot pause --group ${name}`,
     ),
     ...groups.flatMap(({ name, blocks }) =>
       blocks

@@ -197,7 +197,7 @@ describe('orders and history', () => {
     const shown = await printed(member, 'status', '--group', 'web');
     assert.match(
       shown,
-      /^ {2}refused {2}web-5 {2}.*\(boot b1\).*: lockstep reboot confirm w5 --boot-id b1; /m,
+      /^ {2}refused {2}web-5 {2}.*\(boot b1\).*: lockstep reboot confirm web-5 --boot-id b1; /m,
     );
     assert.match(
       await printed(member, 'status', '-w', 'table'),
@@ -217,12 +217,26 @@ describe('orders and history', () => {
     await printed(member, 'decommission', 'w5');
   });
 
-  test('groups set converts a typed window, and warns of a time zone without summer time', async () => {
-    const window = ['--window', 'Mon-Fri 2am-4am', '--time-zone', 'EST'];
+  test('groups set converts a typed window', async () => {
+    const window = ['--window', 'Mon-Fri 2am-4am'];
     const set = await member.at('reboot', 'groups', 'set', 'typed', '--limit', '1', ...window);
     assert.match(set.stdout.toString(), /windows +Mon\.\.Fri 02:00-04:00\n/);
-    assert.match(set.stderr, /EST has no summer time; write America\/New_York/);
     assert.equal(set.exitCode, 0);
+  });
+
+  test('a misleading time zone is refused, unless it is stored already', async () => {
+    const window = ['--window', 'daily 02:00-05:00 BST'];
+    for (const words of [
+      ['groups', 'set', 'uk', '--limit', '1', ...window],
+      ['fleet', 'set', '--time-zone', 'bst'],
+    ]) {
+      const { exitCode, stderr } = await member.at('reboot', ...words);
+      assert.match(stderr, /is taken for Asia\/Dhaka; .* Europe\/London/);
+      assert.equal(exitCode, 1);
+    }
+    await member.at('put', 'reboot/groups/uk', '{"limit":{"count":1},"timeZone":"BST"}');
+    const { exitCode, stderr } = await member.at('reboot', 'groups', 'set', 'uk', ...window);
+    assert.deepEqual([exitCode, /Asia\/Dhaka/.test(stderr)], [0, true]);
   });
 });
 
@@ -272,7 +286,7 @@ nothing was written: --apply does it
     assert.match(shown, /^web: 1 of 2 slots taken/m);
     assert.match(
       shown,
-      /^db: .*paused\n {2}nothing is granted: the group "db" is paused by .*: imported from locksmith, where its limit was 0; lockstep reboot resume --group db$/m,
+      /^db: .*paused\n {2}reboots wait, because the group "db" is paused by .*: imported from locksmith, where its limit was 0; lockstep reboot resume --group db$/m,
     );
     const history = await printed(member, 'history', '--host', hashed);
     assert.match(history, /imported {2}web\/978a\w+ {2}\(slot 1, .*\): imported from locksmith\n$/);
@@ -318,7 +332,7 @@ describe('a fleet that is not patched', () => {
     await writeHost(member.client, { id: 'd2', group: 'db', ...waiting('a new kernel') });
     const text = await answer();
     assert.match(text, /^5 not patched\n/);
-    assert.match(text, /^the group db .* stands still: d2 cannot reboot: .* down: d1$/m);
+    assert.match(text, /^the group db .* needs you: d1 fails its checks, so d2 waits$/m);
     assert.match(text, /^1 of 3 hosts wait .*\n {2}db\/d2 for /m);
     assert.match(text, /^1 of 3 hosts cannot tell .*\n {2}db\/d1 for .*: exit code 127$/m);
     assert.match(await answer('--group', 'web'), /^0 patched/);
@@ -356,7 +370,7 @@ describe('a fleet that is not patched', () => {
     const { stderr } = await reboot('resume', '--all');
     assert.match(
       stderr,
-      /the breaker of app is closed now.*\n.*web does not continue: .* is paused/,
+      /app is no longer stopped.*\n.*web does not continue: .* is paused/,
     );
     await printed(member, 'resume', '--group', 'web');
   });

@@ -82,7 +82,7 @@ describe('changes of policies that let more hosts go down', () => {
     const closed = await member.at(...set, '--window', '2100-01-01 02:00-04:00');
     assert.match(
       closed.stdout.toString(),
-      /^d2 would wait: outside of its windows .*; 1 host is before it in the group$/m,
+      /^d2 would wait: it is outside of its windows .*; 1 host is before it in the group$/m,
     );
     assert.deepEqual(await limitOf('db'), { limit: { count: 1 }, soakMs: 60_000 });
     const fleet = await member.at('reboot', 'fleet', 'set', '--limit', '1', '--dry-run');

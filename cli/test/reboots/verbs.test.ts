@@ -193,14 +193,14 @@ describe('status', () => {
     for (const line of [
       /^the fleet: 7 hosts, 2 groups, 2 hold a slot, 3 wait, \d down$/m,
       /^web: 4 of 2 slots taken, 6 hosts, open$/m,
-      /^ {2}nothing is granted: the group "web" has 4 of 2 slots taken, over its limit, 3 of them by hosts that are down: w2, w4, w6$/m,
+      /^ {2}w2 is not back in time, and w4 and w6 give no sign of life, so w4 and web-3 wait$/m,
       /^ {2}rebooting +web-1 +for 1 min +v1 +a new kernel$/m,
-      /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; for a new kernel; if it cannot come back: lockstep reboot decommission w2$/m,
+      /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; it reboots for: a new kernel; look at its console, and only if it cannot come back: lockstep reboot decommission w2$/m,
       /^ {2}1\. +web-3 +waits for 1 min: +see above$/m,
       /^ {2}- +w4 +waits for 1 min: +its agent is not connected: start it, or .* lockstep reboot decommission w4; see above$/m,
       /^ {2}down +w6 +its agent gives no sign of life; start it, or if it is gone: lockstep reboot decommission w6$/m,
       /^ {2}idle +w5$/m,
-      /^wbe: 0 of 0 slots taken, 1 host, not declared, stands still\n {2}nothing is granted: the group "wbe" is not declared: lockstep reboot groups set wbe --limit 1$/m,
+      /^wbe: 0 of 0 slots taken, 1 host, not declared, needs you\n {2}\S+ waits, because the group "wbe" is not declared: lockstep reboot groups set wbe --limit 1$/m,
     ]) {
       assert.match(shown, line);
     }
@@ -213,7 +213,7 @@ describe('status', () => {
     assert.match(shown, /asks for a reboot: evil \\x1b\[2J text\n/);
     assert.match(
       shown,
-      /why it does not reboot:\n {2}no coordinator runs: start .*\n {2}its agent is not connected: .*\n {2}the group "web" has 4 of 2 slots .*\n$/,
+      /why it does not reboot:\n {2}no coordinator runs: start .*\n {2}its agent is not connected: .*\n {2}w2 is not back in time, .*\n$/,
     );
     assert.match(
       await printed(member, 'status', 'web-1'),
@@ -221,7 +221,7 @@ describe('status', () => {
     );
     assert.match(
       await printed(member, 'status', 'w2'),
-      /until it serves again; if it cannot come back: lockstep reboot decommission w2\n$/,
+      /until it serves again; look at its console, and only if it cannot come back: lockstep reboot decommission w2\n$/,
     );
     assert.match(await printed(member, 'status', 'w5'), /its agent sees no need for a reboot\n$/);
     assert.match(
@@ -245,7 +245,7 @@ describe('status', () => {
     );
     assert.ok(
       rows.some((row) =>
-        /│ web │ │ w4 │ 1 min │ .* │ no coordinator runs: .*; its agent is not connected: .*; the group/.test(
+        /│ web │ │ w4 │ 1 min │ .* │ no coordinator runs: .*; its agent is not connected: .*; w2 is not back/.test(
           row,
         ),
       ),

@@ -39,7 +39,7 @@ export function fleetActions({ paused }: FleetStatus): Action[] {
     title: 'Resume the whole fleet',
     effects: [
       `Ends the pause (by ${orderText(paused)}).`,
-      'Open breakers, stopped versions, and pauses of single groups and hosts stay.',
+      'Stopped groups and versions, and pauses of single groups and hosts stay.',
     ],
     key: keys.fleetPause,
     deed: 'resumed the whole fleet',
@@ -80,12 +80,12 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
     effects:
       paused === undefined
         ? [
-            'Closes the breaker, and the earlier failures of the group no longer count. Stopped versions stay stopped.',
+            'Ends the stop of the group, and its earlier failures no longer count. Stopped versions stay stopped.',
           ]
         : [
             `Ends the pause (by ${orderText(paused)}).`,
             isBreakerOpen
-              ? 'The breaker stays open until you resume the group once more.'
+              ? 'The group stays stopped until you resume it once more.'
               : 'Hosts get slots again, within the limit and the windows.',
           ],
     risk:
@@ -97,7 +97,7 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
     run: order(
       (operator, reason) => operator.resume({ group }, reason),
       paused !== undefined && isBreakerOpen
-        ? `The group ${group} is no longer paused, but its breaker is open.`
+        ? `The group ${group} is no longer paused, but it is still stopped.`
         : `The group ${group} continues.`,
     ),
   };
@@ -112,7 +112,7 @@ export function versionActions(version: string, status: FleetStatus): Action[] {
       ...(paused === undefined
         ? []
         : [`Ends the pause of this version (by ${orderText(paused)}).`]),
-      'Earlier failures no longer block this version, in any group.',
+      'Earlier failures no longer stop this version, in any group.',
     ],
     risk: 'If the version has caused the failures, more hosts will fail.',
     key: keys.versionPause(version),
@@ -160,7 +160,7 @@ function resumeHost(host: HostStatus): Action {
     title: `Resume the host ${name}`,
     effects: [
       ...(paused === undefined ? [] : [`Ends the pause (by ${orderText(paused)}).`]),
-      `${isQuarantined ? 'Ends its quarantine, so that it' : 'It'} can get a slot again.`,
+      `${isQuarantined ? 'Ends its stop, so that it' : 'It'} can get a slot again.`,
       'Cancels an earlier order to reboot now.',
     ],
     key: keys.hostPause(id),

@@ -1,5 +1,14 @@
-import { hostName, isDown, refusalTexts } from '@lockstep/reboot-coordinator/internal/description';
-import { problemText, firstOf, type HostProblem } from '@lockstep/reboot-coordinator/internal/policy';
+import {
+  failedText,
+  hostName,
+  isDown,
+  refusalTexts,
+} from '@lockstep/reboot-coordinator/internal/description';
+import {
+  firstOf,
+  type HostProblem,
+  problemText,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
@@ -30,12 +39,12 @@ export function fleetConcerns({ status, groups }: FleetPicture): Concern[] {
       version === undefined
         ? []
         : ofFleet(
-            `Version ${version} is blocked`,
-            failureText(`it is stopped after ${why}; ${cure}`),
+            `Version ${version} is stopped`,
+            failureText(`${why}; ${cure}`),
             versionActions(version, status),
           ),
     ),
-    ...(standstill ? [ofFleet('The fleet stands still', failureText(standstill.why))] : []),
+    ...(standstill ? [ofFleet('The fleet waits for you', failureText(standstill.why))] : []),
     ...(paused === undefined
       ? []
       : [ofFleet('The fleet is paused', failureText(paused.message), fleetActions(status))]),
@@ -57,28 +66,26 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
   const { id, since, overdueIn, problems } = host;
   const { kind, why } = firstOf(problems, ...graveKinds) ?? {};
   if (why === undefined) return undefined;
-  const concern = (
-    what: string,
-    detail: string,
-    actions = hostActions(host).slice(0, -1),
-  ): Concern => ({
+  const concern = (what: string, detail: string, actions: readonly Action[] = []): Concern => ({
     level: 'bad',
     title: `Host ${hostName(host)} ${what}`,
     address: viewAddress('fleet', id),
+    // A careful operator first looks at the host, whose page has the actions.
+    link: `Show ${hostName(host)}`,
     detail: failureText(detail),
     since,
     actions,
   });
-  if (kind === 'failed') return concern('has failed', why);
-  if (kind === 'quarantined') return concern('is quarantined', why, hostActions(host).slice(-1));
-  if (kind !== 'overdue') return concern('has two machines', refusalTexts(host, now)[0] ?? why, []);
+  if (kind === 'failed') return concern(failedText(host.failure?.version), why);
+  if (kind === 'quarantined') return concern('is stopped', why);
+  if (kind !== 'overdue') return concern('has two machines', refusalTexts(host, now)[0] ?? why);
   const cause = firstOf(problems, 'absent', 'red');
   const detail = `it is still ${overdueIn ?? 'away'}${cause ? `, and ${cause.why}` : ''}`;
   return concern('is overdue', detail);
 }
 
 function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Concern | undefined {
-  const { name, standstill, isBreakerOpen, problems, waiting } = status;
+  const { name, standstill, isBreakerOpen, problems } = status;
   const problem = firstOf(problems, 'breaker-open', 'stands-still');
   if (!problem?.needsPerson) return undefined;
   const { block, why } = problem;
@@ -86,12 +93,11 @@ function groupConcern({ status, hosts }: GroupPicture, fleet: FleetStatus): Conc
   if (block === 'version_blocked' || fleet.blocks.some(({ kind }) => kind === block))
     return undefined;
   const blocker = block === 'full' ? hosts.find(isDown) : undefined;
-  const count = waiting === 0 ? '' : `${countOf(waiting, 'host waits', 'hosts wait')}. `;
   return {
     level: isBreakerOpen ? 'bad' : 'warn',
-    title: `Group ${name} stands still`,
+    title: `Group ${name} ${isBreakerOpen ? 'is stopped' : 'waits for you'}`,
     address: viewAddress('fleet', blocker?.id ?? standstill?.host),
-    detail: count + failureText(why),
+    detail: failureText(why),
     since: standstill?.since,
     link: blocker && `Show ${hostName(blocker)}`,
     // The host that blocks it has a line of its own, with its actions.

@@ -206,7 +206,7 @@ function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResu
   const undeclared = blocks.find(({ kind }) => kind === 'undeclared_group');
   return html`
     ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
-    ${isBreakerOpen ? tag('bad', 'breaker open', '') : nothing}
+    ${isBreakerOpen ? tag('bad', 'stopped', '') : nothing}
     ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${momentText(paused.until)}`} by ${orderText(paused)}`, momentText(paused.at))}
     ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${momentText(window.until)}`, window.message)}`;
 }

@@ -71,7 +71,7 @@ export function faultsOf({ update, rollout, groups: found }: Result): string[] {
   const seconds = Math.round(rollout.seconds);
   if (update.killsLeader && rollout.killed === undefined) faults.push('no leader was killed');
   if (update.isBad) {
-    if (!rollout.isOver) faults.push(`the breaker had not stopped the rollout after ${seconds} s`);
+    if (!rollout.isOver) faults.push(`failures had not stopped the rollout after ${seconds} s`);
     if (2 * onNew >= hosts.length)
       faults.push(`${onNew} of ${hosts.length} hosts got the bad version`);
     return faults;

@@ -58,7 +58,7 @@ test('a version that failed in the canary group reaches no other group until an 
   await fleet.pass(minuteMs);
   assert.equal(
     (await fleet.host('web-1')).whyNot?.[0]?.message,
-    'the version v2 is stopped after 1 failure (early-1: no network); hosts take a newer update by themselves; to try this one again: lockstep reboot resume --os-version v2',
+    'the version v2 is stopped, since early-1 has failed (no network); hosts take a newer version by themselves; after any other repair: lockstep reboot resume --os-version v2',
   );
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   await fleet.inState('web-1', 'done');
@@ -88,7 +88,7 @@ test('a canary that is dead has not tried its version, and after a crash its tim
   await fleet.inState('early-1', 'done');
   canary.crash(12 * minuteMs);
   await fleet.pass(11 * minuteMs);
-  assert.equal(await whyNot(fleet, 'web-1'), 'early-1 of the group early is down');
+  assert.equal(await whyNot(fleet, 'web-1'), 'in the group early, the canary early-1 gives no sign of life');
   await fleet.pass(5 * minuteMs);
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   assert.equal(await whyNot(fleet, 'web-1'), 'the group early still tries v2');
@@ -122,7 +122,7 @@ test('hosts wait while a canary is down with their version, also if its failure 
   await fleet.inState('early-2', 'failed');
   first.habits.installed = 'v2';
   await fleet.pass(5 * minuteMs);
-  assert.match((await whyNot(fleet, 'web-1')) ?? '', /^early-2 of the group early /);
+  assert.match((await whyNot(fleet, 'web-1')) ?? '', /^in the group early, the canary early-2 has failed/);
 });
 
 test('an ordered host need not wait for a canary that has never run its present version', async (t) => {

@@ -136,7 +136,7 @@ test('a fleet whose records come from another store is paused until an operator 
   );
   assert.deepEqual(
     rows.map(historySentence).map((text) => text.slice(0, 46)),
-    ['the fleet stands still: the store was restored'],
+    ['the fleet needs you: the store was restored or'],
   );
   await fleet.run(fleet.operator.resume('fleet'));
   fleet.killCoordinator(1);

@@ -675,6 +675,6 @@ test('a version that is installed between the request and the reboot is no failu
   const failed = (await fleet.history()).filter(({ kind }) => kind === 'failed');
   assert.deepEqual(
     failed.map(({ reason }) => reason),
-    ['it runs v3 instead of v4'],
+    ['it serves again, but runs v3 instead of v4'],
   );
 });

@@ -47,7 +47,7 @@ test('a store that has died with the coordinator is reported, and later once mor
   await fleet.pass(20 * minuteMs);
   assert.match(
     heard.map(({ text }) => text).join('|'),
-    /^the fleet stands still: the store has not worked for web-\d for 5 min[^|]*$/,
+    /^the fleet needs you: the store has not worked for web-\d for 5 min[^|]*$/,
   );
   await fleet.pass(15 * minuteMs);
   assert.deepEqual([heard.length, heard[1]?.id], [2, heard[0]?.id]);
@@ -103,3 +103,23 @@ test('neither the operator nor the history shows the secret of a webhook', async
   await fleet.run(fleet.operator.setWebhooks([]));
   assert.deepEqual(await fleet.run(fleet.operator.webhooks()), []);
 });
+
+for (const [isPermanent, text] of [
+  [true, /^the webhook at https:\/\/chat.example refuses its messages \(status 404\)/],
+  [false, /^web-\d cannot deliver to the webhook at https:\/\/chat.example \(status 404\)/],
+] as const) {
+  test(`the status names a webhook that ${isPermanent ? 'refuses' : 'is away'}, until a message arrives`, async (t) => {
+    const { fleet } = await startWeb(t);
+    const undelivered = async () =>
+      (await fleet.status()).problems?.filter(({ kind }) => kind === 'undelivered') ?? [];
+    fleet.webhookFault = { why: 'status 404', isPermanent };
+    await fleet.run(fleet.operator.now('web-3'));
+    await fleet.pass(2 * minuteMs);
+    assert.match((await undelivered())[0]?.why ?? '', text);
+    assert.doesNotMatch(JSON.stringify(await fleet.status()), /secret/);
+    fleet.webhookFault = undefined;
+    await fleet.run(fleet.operator.now('web-2'));
+    await fleet.pass(2 * minuteMs);
+    assert.deepEqual(await undelivered(), []);
+  });
+}

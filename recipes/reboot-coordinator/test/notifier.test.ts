@@ -179,7 +179,7 @@ describe('the notifier', () => {
     assert.deepEqual(receiver.got.at(-1), {
       id: `${fleet.keys.history}${String(at).padStart(15, '0')}`,
       fleet: fleet.name,
-      text: 'web-1 (web) failed to reboot: no',
+      text: 'web-1 (web) has failed on v2: no',
       at: new Date(at).toISOString(),
       by: 'tester',
       host: `h${at}`,

@@ -41,7 +41,7 @@ test('a broken source shows in the status, the history, a metric and the report,
   await fleet.pass(300_000);
   const sentence = 'cannot tell whether it needs a reboot: exit code 127';
   assert.equal(hostLines(await fleet.host('web-1'), 0).at(-1), sentence);
-  assert.deepEqual(await told(fleet, 'cannot tell'), [`web-1 (web) ${sentence}`]);
+  assert.deepEqual(await told(fleet, 'cannot tell'), ['web-1 (web) may stay unpatched: exit code 127']);
   assert.match(await metricsOf(fleet), /hosts_cannot_tell{group="web"} 1/);
   const { isPatched, unknown } = patchReport(await fleet.status());
   assert.deepEqual([isPatched, unknown.map(({ id }) => id)], [false, ['web-1']]);
@@ -116,7 +116,7 @@ test('each standstill of a group is reported once, also while its window is clos
     assert.match(await metricsOf(fleet), /stands_still{group="web"} 1/);
     assert.match(
       patchReport(await fleet.status()).standstills[0]?.why ?? '',
-      /^web-1 cannot reboot: .*: web-2$/,
+      /^web-2 fails its checks, so web-1 .*waits?$/,
     );
     machines[1].turnRed(undefined);
     await fleet.pass(60_000);

@@ -165,7 +165,7 @@ test('repeated failures open the breaker of the group until an operator resumes 
   const waiting = (await fleet.status()).hosts.find(({ state }) => state === 'waiting');
   assert.match(
     waiting?.whyNot?.[0]?.message ?? '',
-    /breaker is open after 2 failures .*does not start/,
+    /is stopped, since \S+ has failed .*does not start.* and \S+ has failed/,
   );
   for (const { habits } of machines) habits.checks = () => ({ isGreen: true });
   await fleet.run(fleet.operator.resume({ group: 'web' }, 'the app is mended'));

@@ -8,7 +8,7 @@ import type { Machine, TestFleet } from './support/fleet.ts';
 const red = { isGreen: false, why: 'a database is missing' } as const;
 
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
-  'the service of a neighbour dies': [/down: db-2$/, (_, other) => other.turnRed('refused')],
+  'the service of a neighbour dies': [/db-2 fails its checks$/, (_, other) => other.turnRed('refused')],
   'a neighbour loses power': [/db-2 has not yet run its checks/, (_, other) => other.remove()],
   'a condition fails': [
     /a backup runs$/,
@@ -48,7 +48,7 @@ test('a host undrains and waits if its canary turns red during its drain', async
   await fleet.pass(60_000);
   assert.match(
     (await reasonsOf(fleet, 'given back')).join(),
-    /early-1 of the group early has a red check/,
+    /the canary early-1 fails its checks/,
   );
 });
 
@@ -123,7 +123,7 @@ test('a check of the whole cluster lets no host go while one database is dead, e
   assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
   assert.match(
     (await reasonsOf(fleet, 'stands still')).join('\n'),
-    /^the group "db" has 2 of 1 .*: db-2, db-3\na check is red .* now db-2$/,
+    /^db-2 and db-3 fail their checks, so db-1 waits\ndb-2 waits, because a check is red .* now db-2$/,
   );
   await fleet.run(fleet.operator.now('db-3', 'it serves nothing'));
   await fleet.inState('db-3', 'verifying');
@@ -193,7 +193,7 @@ test('a host that was removed during its reboot counts as down until it is undra
   await fleet.pass(60_000);
   second.habits.installed = 'v2';
   await fleet.pass(300_000);
-  assert.match((await reasonsOf(fleet, 'stands still')).join(), /down: db-1$/);
+  assert.match((await reasonsOf(fleet, 'stands still')).join(), /^db-1 fails its checks, so /);
   first.habits.undrains = undrains;
   await fleet.inState('db-2', 'done');
   assert.equal(drained.size, 0);

@@ -72,7 +72,7 @@ test('a stop holds back its packages in other groups, also where an installer ca
   assert.deepEqual([site.acts, first.isDrained], [['web-1 installs nginx=2'], true]);
   assert.match(
     await whyNot(site, 'db-1'),
-    /^the update to nginx=2 is stopped .* --os-version nginx=2$/,
+    /^the update to nginx=2 is stopped, since .* --os-version nginx=2$/,
   );
   db?.offered.set('nginx', '3');
   await site.settle();
@@ -131,7 +131,7 @@ for (const flaw of kernelFlaws) {
     assert.deepEqual([site.booted.get('v2')?.length, ...states], [1, ['v1', false], ['v1', false]]);
     assert.match(
       (await site.told('version blocked')).map(historySentence).join(),
-      /^no host may reboot into v2/,
+      /^the update to v2 is stopped/,
     );
     site.release('linux', 'v3');
     await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v3'), 30 * minuteMs);

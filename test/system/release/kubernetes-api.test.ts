@@ -169,11 +169,11 @@ test('a node waits while another is not Ready or cordoned, and goes when that no
 
   await setReady('n2', 'Unknown');
   first.needReboot();
-  await shows(/hosts that are down: n2$/m, 'n1');
+  await shows(/^ +n2 fails its checks$/m, 'n1');
   await shows(/the node n2 is not Ready/, 'n2');
   await kubectl('cordon', 'n3');
   await setReady('n2', 'True');
-  await shows(/hosts that are down: n3$/m, 'n1');
+  await shows(/^ +n3 fails its checks$/m, 'n1');
   await shows(/the node n3 was cordoned by somebody else/, 'n3');
   await third.stop();
   await shows(/gives no sign of life/, 'n3');

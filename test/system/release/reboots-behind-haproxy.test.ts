@@ -75,13 +75,13 @@ describe('web servers behind HAProxy', {
       for (const host of hosts.slice(0, -1)) host.needReboot();
       const told = () => messages.find(({ kind }) => kind === 'stands still');
       await site.until('a person is told', told);
-      assert.match(told()?.text ?? '', /hosts that are down: web-5$/);
+      assert.match(told()?.text ?? '', /: web-5 (gives no sign|is not known to get).*, so web-1/);
       assert.deepEqual(
         hosts.flatMap(({ reboots }) => reboots),
         [],
       );
       const { code, stdout } = await reboot('patched');
-      assert.deepEqual([code, /stands still/.test(stdout)], [5, true]);
+      assert.deepEqual([code, /needs you/.test(stdout)], [5, true]);
       const wasCalledOff = messages.some(({ kind }) => kind === 'given back');
       assert.equal(wasCalledOff, when.includes('drain'));
     });

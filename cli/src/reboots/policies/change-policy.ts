@@ -7,7 +7,15 @@ import {
   storedCalendar,
   zonesOf,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import { UsageError, printableText, type Answer, type Context, exitCodes, show, warn } from '../../shell/index.ts';
+import {
+  type Answer,
+  type Context,
+  exitCodes,
+  printableText,
+  show,
+  UsageError,
+  warn,
+} from '../../shell/index.ts';
 import { pageWarnings } from '../haproxy-set-up.ts';
 import { withOperator } from '../operator.ts';
 import { fleetAnswer, fleetText, groupText, groupValue } from './policy-answers.ts';

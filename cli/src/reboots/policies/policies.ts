@@ -1,5 +1,5 @@
 import { fleetRows, groupRows } from '@lockstep/reboot-coordinator/internal/description';
-import { printableText, warn, group, repeated, verb } from '../../shell/index.ts';
+import { group, printableText, repeated, verb, warn } from '../../shell/index.ts';
 import { withOperator } from '../operator.ts';
 import { lengthOf } from '../option-values.ts';
 import { fleetAnswer, groupsAnswer } from './policy-answers.ts';
@@ -56,7 +56,9 @@ lockstep reboot groups get web --output json`,
       table: true,
       async run(context, { name }) {
         const onUnreadable = (group: string, why: string): void => {
-          const text = printableText(`the group ${group} cannot be read, so all hosts wait: ${why}`);
+          const text = printableText(
+            `the group ${group} cannot be read, so all hosts wait: ${why}`,
+          );
           if (group === name) throw new Error(text);
           warn(context.io, text);
         };

@@ -12,7 +12,13 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
-import { printableText, type Answer, type Context, UsageError, withClient } from '../../shell/index.ts';
+import {
+  type Answer,
+  type Context,
+  printableText,
+  UsageError,
+  withClient,
+} from '../../shell/index.ts';
 import { haproxyLines, pageWarnings } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
@@ -124,7 +130,10 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
 }
 
 /** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
-async function refuseOtherFleet(paths: Paths, store: Pick<Token, 'endpoints' | 'ca'>): Promise<void> {
+async function refuseOtherFleet(
+  paths: Paths,
+  store: Pick<Token, 'endpoints' | 'ca'>,
+): Promise<void> {
   const { LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: caFile } = variablesIn(
     (await readIfAny(paths.agent)) ?? '',
   );

@@ -10,5 +10,9 @@ test('options with spaces, quotes and backslashes are read back unchanged', () =
 
 test('a value goes on after a backslash and within quotes, as systemd reads it', () => {
   const text = '# not=this \\\nA=--group web \\\n  --zone 1\nB="one \\\ntwo\nthree"\nC=last';
-  assert.deepEqual(variablesIn(text), { A: '--group web   --zone 1', B: 'one two\nthree', C: 'last' });
+  assert.deepEqual(variablesIn(text), {
+    A: '--group web   --zone 1',
+    B: 'one two\nthree',
+    C: 'last',
+  });
 });

@@ -21,7 +21,7 @@ export function activeLines(text = ''): string[] {
 
 /** A comment, or an assignment. Its value goes on after a backslash, and within quotes. */
 const statement =
-  /^[ \t]*(?:[#;].*|(?:export )?(\w+)=[ \t]*("(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\n|.)*))/gm;
+  /^[ \t]*(?:[#;].*|(?:export )?(\w+)=[ \t]*("(?:\\[\s\S]|[^"\\])*"|'[^']*'|(?:\\\n|.)*))/gm;
 
 export function variablesIn(text: string): Record<string, string> {
   const pairs = [...text.replaceAll('\r\n', '\n').matchAll(statement)].flatMap(
@@ -31,7 +31,7 @@ export function variablesIn(text: string): Record<string, string> {
 }
 
 function unquoted(value: string): string {
-  const [, single, double] = /^(?:'([^]*)'|"([^]*)")$/.exec(value) ?? [];
+  const [, single, double] = /^(?:'([\s\S]*)'|"([\s\S]*)")$/.exec(value) ?? [];
   if (single !== undefined) return single;
   return double?.replace(/\\(?:\n|([\\"$`]))/g, '$1') ?? value.replaceAll('\\\n', '');
 }

@@ -179,7 +179,16 @@ function hostIn(status: FleetStatus, id: string): HostStatus {
   return found;
 }
 
-const groupHead = ['group', 'taken', 'slots', 'limit', 'hosts', 'waiting', 'windows', 'blocked by'];
+const groupHead = [
+  'group',
+  'taken',
+  'slots',
+  'limit',
+  'hosts',
+  'waiting',
+  'windows',
+  'waits because',
+];
 const holderHead = ['group', 'holder', 'step', 'for', 'slot', 'version', 'reason'];
 const waitHead = ['group', 'place', 'waiting', 'for', 'reason', 'why not'];
 const downHead = ['group', 'down', 'why'];

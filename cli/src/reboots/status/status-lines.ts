@@ -1,11 +1,13 @@
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
 import {
+  blockText,
   causeText,
   cureText,
   delayText,
   downText,
   hostName,
   hostsByGroup,
+  hostWord,
   isDown,
   marksOf,
   noChecksText,
@@ -14,6 +16,7 @@ import {
   reasonText,
   refusalTexts,
   roundedDuration,
+  signText,
   stateText,
   unknownNeedText,
   versionText,
@@ -52,11 +55,17 @@ const countedProblems: readonly (readonly [HostProblem['kind'], words: string])[
   ['no-checks', 'with no checks'],
 ];
 
-function fleetLines(
-  status: FleetStatus,
-  { colours }: StatusView,
-): string[] {
-  const { policy, hosts, groups, blocks, versionBlocks = [], warnings = [], problems = [], at } = status;
+function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
+  const {
+    policy,
+    hosts,
+    groups,
+    blocks,
+    versionBlocks = [],
+    warnings = [],
+    problems = [],
+    at,
+  } = status;
   const holding = hosts.filter(({ grant }) => grant !== undefined).length;
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
@@ -83,7 +92,7 @@ function fleetLines(
   const notes = [...undelivered, ...versionBlocks.map(({ message }) => message), ...warnings];
   return [
     ...lines,
-    ...blockLines(blocks, at, colours),
+    ...blockLines(blocks, hosts, at, colours),
     ...notes.map((note) => colours.yellow(printableText(`  ${note}`))),
   ];
 }
@@ -101,8 +110,8 @@ function groupLines(
     counted(group.hosts, 'host'),
     // The line of the closed window follows.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
-    ...(group.isBreakerOpen ? [colours.red('breaker open')] : []),
-    ...(firstOf(group.problems, 'stands-still') ? [colours.red('stands still')] : []),
+    ...(group.isBreakerOpen ? [colours.red('stopped')] : []),
+    ...(firstOf(group.problems, 'stands-still')?.needsPerson ? [colours.red('needs you')] : []),
     ...(group.paused === undefined ? [] : [colours.yellow('paused')]),
   ];
   const lines = [`${colours.bold(printableText(group.name))}: ${parts.join(', ')}`];
@@ -110,7 +119,7 @@ function groupLines(
     lines.push(colours.yellow(printableText(`  ${group.heldBack}`)));
   const unseen = firstOf(group.problems, 'unseen-balancer');
   if (unseen !== undefined) lines.push(printableText(`  ${problemText(unseen)}`));
-  lines.push(...blockLines(group.blocks, at, colours));
+  lines.push(...blockLines(group.blocks, hosts, at, colours));
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   lines.push(...aligned(holders.map((host) => holderCells(host, at))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');
@@ -195,10 +204,10 @@ function idleLines(
   const isShort = hosts.length <= shownMax;
   const shown = isShort ? hosts : held.slice(0, shownMax);
   const rows = shown.map((host) => {
-    const marks = marksOf(host).join(', ');
+    const marks = marksOf(host).map(signText).join(', ');
     const notes = [
       firstOf(host.problems, 'failed')?.why,
-      marks === '' ? undefined : `${marks}: lockstep reboot resume --host ${host.id}`,
+      marks === '' ? undefined : `${marks}: lockstep reboot resume --host ${hostWord(host)}`,
       unknownNeedText(host),
       noChecksText(host),
     ].filter((text) => text !== undefined);
@@ -212,10 +221,13 @@ function idleLines(
   ];
 }
 
-function blockLines(blocks: FleetStatus['blocks'], at: number, { yellow }: Colours): string[] {
-  return blocks.map((block) =>
-    yellow(printableText(`  nothing is granted: ${reasonText(block, at)}`)),
-  );
+function blockLines(
+  blocks: FleetStatus['blocks'],
+  hosts: readonly HostStatus[],
+  at: number,
+  { yellow }: Colours,
+): string[] {
+  return blocks.map((block) => yellow(printableText(`  ${blockText(block, hosts, at)}`)));
 }
 
 function more({ name }: GroupStatus): string {

@@ -9,7 +9,7 @@ export const statusVerbs = [
     description:
       'Prints the slots and the windows of each group, what blocks the group, and its hosts: ' +
       'those that hold a slot, wait, are down, or need no reboot. Names the command that helps ' +
-      'a blocked group or host. With HOST, prints why this host does not reboot.',
+      'a group or host that waits. With HOST, prints why this host does not reboot.',
     options: {
       '--group <name>': 'print only this group, with all its hosts',
       '--label <label>': {
@@ -44,7 +44,7 @@ lockstep reboot status --watch`,
     summary: 'tell whether any host still needs a reboot',
     description:
       'Prints the hosts that wait for a reboot and since when, the hosts that cannot tell ' +
-      'whether they need one, and the groups that stand still. Exits with 0 if there are none, ' +
+      'whether they need one, and the groups that need you. Exits with 0 if there are none, ' +
       'and otherwise with 5. Each agent asks its sources once in --poll, so after an update, ' +
       'wait that long first. It sees updates that are not installed yet only if the agent has ' +
       '--install, and services that run replaced libraries only if the host has needrestart.',

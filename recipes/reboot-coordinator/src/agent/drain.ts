@@ -79,7 +79,7 @@ export async function drain(own: Holder, context: AgentContext): Promise<void> {
   else callOff.abort();
   if (givingUp === undefined && (await takePermission(own, context))) return;
   if (!isAtStepOf(own, await record.read(), context)) return;
-  const stopped = 'paused, order cancelled, breaker open, window closed, or the decision too old';
+  const stopped = 'paused, stopped, order cancelled, window closed, or the decision too old';
   const reason = `after draining, ${notPermitted}: ${stopped}`;
   await giveUp(own, givingUp ?? { cause: 'objection', reason }, context);
 }

@@ -75,7 +75,7 @@ export class Verification {
     const isNewest = isOther && (await this.#wasInstalledLate(runs));
     if (until.aborted) return;
     if (isOther && !isNewest) {
-      const reason = `it runs ${runs} instead of ${target}`;
+      const reason = `it serves again, but runs ${runs} instead of ${target}`;
       settings.onEvent(reason);
       const hasFallenBack = settings.host.trialBoot !== undefined && runs === slot.version;
       await this.#fail({ reason, isInService: true, blames: hasFallenBack ? 'kernel' : 'update' });

@@ -101,7 +101,16 @@ type SharedRight = Omit<KeyRight, 'permission'> & Pick<Permission, 'permission'>
 
 function sharedRights(fleet: string): SharedRight[] {
   const keys = new FleetKeys(fleet);
-  const ofRecords = ['hosts', 'alive', 'now', 'pauses', 'paces', 'conditions', 'breakers', 'failures'];
+  const ofRecords = [
+    'hosts',
+    'alive',
+    'now',
+    'pauses',
+    'paces',
+    'conditions',
+    'breakers',
+    'failures',
+  ];
   const ofMessages = [keys.history, keys.allNotified, `${fleet}.untold/`, `${fleet}.notifier.`];
   return [
     below('read', keys.root),

@@ -11,7 +11,7 @@ import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
-import { type PoliciesOptions, FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { FleetStore, orInvalid, type PoliciesOptions } from '../store/fleet-store.ts';
 import { followHistory, type HistoryOptions, readHistory } from '../store/history.ts';
 import { asksForMember, memberFaultOf } from '../store/member-health.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';

@@ -1,4 +1,3 @@
-import { ifValid } from '../policy/fault.ts';
 import {
   type CallOptions,
   type Compare,
@@ -9,6 +8,7 @@ import {
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/group.ts';
+import { ifValid } from '../policy/fault.ts';
 import { isHolding, isPastReboot, redOf, stateOf } from '../policy/records/phases.ts';
 import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
 import { policyDefaults } from '../policy/records/settings.ts';
@@ -105,7 +105,7 @@ export class Orders {
     if ('version' in scope) {
       const hasFailures = await this.#forgive(scope.version, call);
       if (!hasFailures && (await client.get(key, call)) === undefined) {
-        throw invalid(`the version ${JSON.stringify(scope.version)} is neither paused nor blocked`);
+        throw invalid(`the version ${JSON.stringify(scope.version)} is neither paused nor stopped`);
       }
       await this.#write(order, call);
       return;

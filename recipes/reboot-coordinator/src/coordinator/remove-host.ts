@@ -1,9 +1,9 @@
-import { recordText } from '../store/fleet-feed.ts';
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/fault.ts';
 import { readHostOf } from '../policy/records/stored-records.ts';
 import { redCanaryFailure } from '../policy/steps/canary-time.ts';
+import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 export interface HostRemoval {

@@ -1,7 +1,7 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import { encodeStop, stopFor } from '../policy/records/stops.ts';
-import { stopReason } from '../policy/stop-text.ts';
+import { groupCure, stopReason } from '../policy/stop-text.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** The records of a fleet at one revision. */
@@ -55,7 +55,7 @@ async function writeBreaker(
   if (due === undefined) return undefined;
   const { name: group, failures } = due;
   const stop = stopFor(failures.values(), clock.now());
-  const [at, reason] = [stop.at, stopReason(fleet, stop)];
+  const [at, reason] = [stop.at, `${stopReason(fleet, stop)}; ${groupCure(fleet, group, stop)}`];
   const row = store.historyRow({ kind: 'breaker open', at, by: 'coordinator', group, reason });
   const key = keys.breaker(group);
   const reply = await client.txn(

@@ -62,7 +62,7 @@ test('hostLines includes the reason of a pause', () => {
     'web-1 (id a), group web: waiting for 1 min',
     '  asks for a reboot: kernel',
     'why it does not reboot:',
-    '  the host is paused by ann: the sale; lockstep reboot resume --host a',
+    '  the host is paused by ann: the sale; lockstep reboot resume --host web-1',
   ]);
   assert.deepEqual(idle, [
     'b, group web: idle for 1 min',
@@ -76,7 +76,7 @@ test('StatusChanges returns new and changed lines, and removed hosts and groups'
   const group = { [keys.group('web')]: '{"limit":{"count":1}}' };
   const idle = statusFrom([{ id: 'a' }, { id: 'b' }], group);
   assert.deepEqual(changes.linesOf(idle), [
-    'the fleet: not held',
+    'the fleet: reboots may go on',
     'web: 0 of 1 slots taken',
     'web/a: idle',
     'web/b: idle',
@@ -121,7 +121,7 @@ test('a closed window says when it opens, in the time zone of the group, and how
   const [block] = hosts[0]?.whyNot ?? [];
   assert.equal(
     block && reasonText(block, now),
-    'outside of its windows (daily 18:00-20:00 Europe/Berlin), opens at Mon 2026-05-04 18:00 Europe/Berlin, in 4 h',
+    'it is outside of its windows (daily 18:00-20:00 Europe/Berlin), and the group opens at Mon 2026-05-04 18:00 Europe/Berlin, in 4 h',
   );
   assert.equal(groups[0]?.timeZone, 'Europe/Berlin');
 });
@@ -161,8 +161,10 @@ test('hostLines describes a host that is late, and one whose agent has just star
   assert.match(linesOf({ ...late, unfit: 'red' }).at(-1) ?? '', /correct the host or the check$/);
   assert.match(linesOf({ grant, state: 'draining' })[1] ?? '', /, to begin by Mon 2026-05-04/);
   assert.deepEqual(linesOf({}).slice(1), [
-    'its agent has just connected; it counts as up when its checks have stayed green',
+    'it has just gone into service; it counts as up when its checks have stayed green',
   ]);
+  assert.match(linesOf({ provenIn: 'earlier' })[1] ?? '', /^its agent has just connected; /);
+  assert.match(linesOf({ isDrained: true }).at(-1) ?? '', /^it is still drained; /);
 });
 
 test('reasonText says when a host that returned its slot tries again', () => {
@@ -172,7 +174,7 @@ test('reasonText says when a host that returned its slot tries again', () => {
   const block = hosts[0]?.whyNot?.find(({ kind }) => kind === 'later');
   assert.equal(
     block && reasonText(block, now),
-    `it waits, because ${gaveBack}; next try in 10 min`,
+    `last time, ${gaveBack}; next try in 10 min`,
   );
 });
 
@@ -205,7 +207,7 @@ test('a history entry is formatted as a line, as a log line and as a sentence', 
     logLine(granted),
     '2026-05-04T12:00:00.000Z granted web-1 of web, slot 3, by coordinator: kernel',
   );
-  assert.equal(historySentence(granted), 'web-1 (web) may reboot: kernel');
+  assert.equal(historySentence(granted), 'web-1 (web) takes its turn: kernel');
   const paused = { kind: 'paused', at: now, by: 'ann', group: 'web', reason: '' } as const;
   assert.equal(historyLine(paused), '2026-05-04T12:00:00Z  paused  web  (by ann)');
   assert.equal(logLine(paused), '2026-05-04T12:00:00.000Z paused group web, by ann');

@@ -1,4 +1,5 @@
 import type { HistoryEntry, HistoryKind } from '../policy/records/records.ts';
+import { failedText } from '../policy/sentences.ts';
 import { givenSettings } from './policy.ts';
 import { utcTime } from './time.ts';
 
@@ -24,33 +25,34 @@ export function logLine(entry: HistoryEntry): string {
   return `${new Date(at).toISOString()} ${kind}${who}${of}${slot}, by ${by}${reasonOf(entry)}`;
 }
 
-const sentences: Partial<Readonly<Record<HistoryKind, string>>> = {
-  granted: 'may reboot',
-  done: 'is back in service',
-  failed: 'failed to reboot',
-  'given back': 'did not reboot and gave its slot back',
-  'unplanned reboot': 'has rebooted without a slot',
-  quarantined: 'gets no more slots',
-  overdue: 'is not back in time and keeps its slot',
-  'breaker open': 'is stopped until an operator resumes it',
-  released: 'had its slot taken away',
-  'unknown group': 'asks for a group that is not declared',
-  'id in use twice': 'has an id that two machines use',
-  'stands still': 'cannot reboot, and its group stands still',
-  'cannot tell': 'cannot tell whether it needs a reboot',
-  'long wait': 'has waited too long for its reboot',
-  confirmed: 'goes on as another machine',
+/** What follows the name of the host or the group. A turn may be a reboot or an installation. */
+const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefined) => string>>> = {
+  granted: () => 'takes its turn',
+  done: (version) => `is back in service${version === undefined ? '' : ` on ${version}`}`,
+  failed: failedText,
+  'given back': () => 'did not reboot and gave its slot back',
+  'unplanned reboot': () => 'has rebooted without a slot',
+  quarantined: () => 'is stopped',
+  overdue: (version) =>
+    `is late${version === undefined ? '' : ` with ${version}`}, and keeps its slot`,
+  'breaker open': () => 'is stopped',
+  released: () => 'had its slot taken away',
+  'unknown group': () => 'asks for a group that is not declared',
+  'id in use twice': () => 'has an id that two machines use',
+  'cannot tell': () => 'may stay unpatched',
+  'long wait': () => 'has waited too long for its reboot',
+  confirmed: () => 'goes on as another machine',
 };
 
-/** `web-1 (web) may reboot: linux-image-6.1` */
+/** `web-1 (web) takes its turn: linux-image-6.1` */
 export function historySentence(entry: HistoryEntry): string {
   const { kind, host, name = host, group, version } = entry;
-  if (kind === 'version blocked')
-    return `no host may ${version?.includes('=') ? 'install' : 'reboot into'} ${version}${reasonOf(entry)}`;
-  if (kind === 'stands still' && group === undefined)
-    return `the fleet stands still${reasonOf(entry)}`;
-  const who = name === undefined ? `the group ${group}` : `${name} (${group ?? 'no group'})`;
-  return `${who} ${sentences[kind] ?? kind}${reasonOf(entry)}`;
+  if (kind === 'version blocked') return `the update to ${version} is stopped${reasonOf(entry)}`;
+  const ofGroup = group === undefined ? 'the fleet' : `the group ${group}`;
+  if (kind === 'stands still') return `${ofGroup} needs you${reasonOf(entry)}`;
+  const who = name === undefined ? ofGroup : `${name} (${group ?? 'no group'})`;
+  const sentence = Object.hasOwn(sentences, kind) ? sentences[kind]?.(version) : kind;
+  return `${who} ${sentence}${reasonOf(entry)}`;
 }
 
 function reasonOf(entry: HistoryEntry): string {

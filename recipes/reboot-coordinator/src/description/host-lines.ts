@@ -2,6 +2,7 @@ import { localTimeText } from '../policy/calendar/shown-time.ts';
 import { firstOf, hostProblems, problemText } from '../policy/problems-of-host.ts';
 import { showLabels } from '../policy/records/labels.ts';
 import { orderText } from '../policy/records/records.ts';
+import { hostWord } from '../policy/sentences.ts';
 import type { HostStatus } from '../policy/status.ts';
 import {
   delayText,
@@ -49,7 +50,7 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
 
 /** Returns the orders that let a waiting host go earlier. */
 function orderLines(host: HostStatus): string[] {
-  const { id, isAlive, whyNot = [] } = host;
+  const [{ isAlive, whyNot = [] }, id] = [host, hostWord(host)];
   const lines: string[] = [];
   const isAmongDown = whyNot.some(({ kind, isLasting }) => kind.endsWith('full') && isLasting);
   if (redCheckOf(host) !== undefined && isAlive && isAmongDown) {
@@ -66,7 +67,7 @@ function orderLines(host: HostStatus): string[] {
 }
 
 function nextStepLines(host: HostStatus, now: number): string[] {
-  const { via, paused, id, grant } = host;
+  const [{ via, paused, grant }, id] = [host, hostWord(host)];
   const problems = hostProblems(host, now);
   const lines: string[] = [];
   if (grant === undefined) {
@@ -81,7 +82,7 @@ function nextStepLines(host: HostStatus, now: number): string[] {
     lines.push(`the host is paused by ${orderText(paused)}; lockstep reboot resume --host ${id}`);
   }
   const quarantine = firstOf(problems, 'quarantined');
-  if (quarantine !== undefined) lines.push(`quarantined: ${quarantine.cure}`);
+  if (quarantine !== undefined) lines.push(`it is stopped, since ${problemText(quarantine)}`);
   const delay = delayText(host, now);
   if (delay !== undefined) lines.push(delay);
   const cure = firstOf(problems, 'failed', 'overdue')?.cure;

@@ -7,7 +7,7 @@ import {
 } from '../policy/problems-of-host.ts';
 import { isHolding } from '../policy/records/phases.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
-import type { Block } from '../policy/rules/block.ts';
+import { type Block, waitSentence } from '../policy/rules/block.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { obstacleOf } from '../policy/steps/unknown-need.ts';
 import { roundedDuration } from './time.ts';
@@ -40,9 +40,9 @@ export function versionText({ version, request }: HostStatus): string {
 
 export function causeText({ request, failure, refusedAt }: HostStatus): string {
   const refusal = refusedAt === undefined ? undefined : 'another agent with its id was refused';
-  return [refusal, failure?.reason, request?.reason]
-    .filter((text) => text !== undefined)
-    .join('; for ');
+  const troubles = [refusal, failure?.reason].filter((text) => text !== undefined);
+  if (request === undefined) return troubles.join('; ');
+  return troubles.length === 0 ? request.reason : `${troubles.join('; ')}; it reboots for: ${request.reason}`;
 }
 
 /**
@@ -135,6 +135,14 @@ export function reasonText({ kind, message, until }: Block, now: number): string
     default:
       return `${message}; this ends in ${time}`;
   }
+}
+
+/** Says which of these hosts wait because of a block of their group or the fleet. */
+export function blockText(block: Block, hosts: readonly HostStatus[], now: number): string {
+  const names = hosts
+    .filter(({ whyNot }) => whyNot?.some(({ kind }) => kind === block.kind))
+    .map(hostName);
+  return waitSentence(names, { ...block, message: reasonText(block, now) });
 }
 
 /** Returns the blocks that apply only to this host, not to its whole group or fleet. */

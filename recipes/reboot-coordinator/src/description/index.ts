@@ -13,9 +13,11 @@ export {
   type SettingRow,
   settingWords,
 } from '../policy/records/settings.ts';
+export { failedText, hostWord } from '../policy/sentences.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './group.ts';
 export { entryReason, historyLine, historySentence, logLine } from './history.ts';
 export {
+  blockText,
   causeText,
   cureText,
   delayText,

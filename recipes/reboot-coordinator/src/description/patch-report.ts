@@ -54,9 +54,9 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
       clones.push(`${host.group}/${hostName(host)}: ${problemText(clone)}`);
   }
   waiting.sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
-  const standstills = groups.flatMap(({ name, standstill }) => {
+  const standstills = groups.flatMap(({ name, standstill, problems }) => {
     if (standstill === undefined) return [];
-    const why = `${standstill.name} cannot reboot: ${standstill.block.message}`;
+    const why = firstOf(problems, 'stands-still')?.why ?? standstill.block.message;
     return [{ group: name, since: standstill.since, why }];
   });
   const faults = [
@@ -109,7 +109,7 @@ export function patchLines(report: PatchReport, shownMax: number): string[] {
     ...faults,
     ...standstills.map(
       ({ group, since, why }) =>
-        `the group ${group} has not moved${time(since)}, and stands still: ${why}`,
+        `the group ${group} has waited${time(since)}, and needs you: ${why}`,
     ),
     ...list('wait for a reboot, or have not finished it', waiting),
     ...list('run an older version than they have installed', outdated),

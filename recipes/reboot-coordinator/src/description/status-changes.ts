@@ -32,11 +32,14 @@ export class StatusChanges {
 function factsOf(status: FleetStatus): ReadonlyMap<string, string> {
   const facts = new Map<string, string>();
   const held = status.blocks.map(({ message }) => message).join('; ');
-  facts.set('fleet', `the fleet: ${held === '' ? 'not held' : `nothing is granted: ${held}`}`);
+  facts.set(
+    'fleet',
+    `the fleet: ${held === '' ? 'reboots may go on' : `reboots wait, because ${held}`}`,
+  );
   for (const { name, taken, slots, blocks } of status.groups) {
     // The lines of the hosts already show that all slots are in use.
     const why = blocks.filter(({ kind }) => kind !== 'full').map(({ message }) => message);
-    const text = why.length === 0 ? '' : `, nothing is granted: ${why.join('; ')}`;
+    const text = why.length === 0 ? '' : `, reboots wait, because ${why.join('; ')}`;
     facts.set(`group ${name}`, `${name}: ${taken} of ${slots} slots taken${text}`);
   }
   for (const host of status.hosts) facts.set(`host ${host.id}`, hostFact(status, host));

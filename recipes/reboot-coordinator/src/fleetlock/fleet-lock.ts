@@ -382,7 +382,7 @@ export class FleetLock {
 const stoppedWithSlot: FleetLockAnswer = {
   status: 423,
   kind: 'failed_lock_paused',
-  value: 'the host keeps its slot, but a pause or a breaker stops it; see lockstep reboot status',
+  value: 'the host keeps its slot, but its reboot is paused or stopped; see lockstep reboot status',
 };
 
 const superseded: FleetLockAnswer = {

@@ -22,6 +22,7 @@ export interface FleetState {
   readonly usage: Usage;
   readonly zones: ReadonlyMap<string, Usage>;
   readonly groups: ReadonlyMap<string, FleetGroup>;
+  readonly hosts: ReadonlyMap<string, FleetHost>;
   readonly members: ReadonlyMap<string, FleetHost>;
   readonly holders: readonly FleetHost[];
   group(name: string): FleetGroup;

@@ -6,6 +6,7 @@ import { type Health, isHolding, type Phase, requestOf } from './records/phases.
 import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { type GroupPolicy, policyDefaults } from './records/settings.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { hostWord, loopTexts } from './sentences.ts';
 import { refusedMachines, replacementHint } from './steps/refusals.ts';
 import { cloneAdvice, isLivingClone } from './steps/registration.ts';
 import { needsPerson } from './steps/unknown-need.ts';
@@ -147,26 +148,33 @@ function setbackOf(host: HostView, phase: Phase): HostProblem | undefined {
 
 const repair = 'correct the host or the check';
 
-function slotCureOf({ id, via, isAlive, unfit }: HostView, phase: Phase): string {
-  if (via !== 'agent') return `if it cannot come back: lockstep reboot release ${id} --reason WHY`;
+function slotCureOf(host: HostView, phase: Phase): string {
+  const [{ via, isAlive, unfit }, id] = [host, hostWord(host)];
+  if (via !== 'agent')
+    return `look at its console, and only if it cannot come back: lockstep reboot release ${id} --reason WHY`;
   // A released slot would be used up by the same host again, as long as it is down.
-  if (!isAlive) return `if it cannot come back: lockstep reboot decommission ${id}`;
+  if (!isAlive)
+    return `look at its console, and only if it cannot come back: lockstep reboot decommission ${id}`;
   const isBack = phase.kind === 'overdue' && phase.step === 'verifying' && unfit === undefined;
   return isBack ? 'it is back, and its checks must stay green' : repair;
 }
 
-function quarantineOf({ id, isQuarantined, loop, since }: HostView): HostProblem | undefined {
-  if (!isQuarantined) return undefined;
-  const why = `${loop?.boots} ${loop?.boots === 1 ? 'reboot' : 'reboots'} for ${loop?.cause} did not help`;
-  const cure = `lockstep reboot resume --host ${id}`;
-  return { kind: 'quarantined', since, why, cure, needsPerson: true };
+function quarantineOf(host: HostView): HostProblem | undefined {
+  if (!host.isQuarantined) return undefined;
+  return { kind: 'quarantined', since: host.since, ...loopTexts(host), needsPerson: true };
 }
 
 function refusalsOf(host: HostView, now: number): HostProblem[] {
-  const { id, refusedAt, isAlive } = host;
+  const { refusedAt, isAlive } = host;
   if (refusedAt === undefined) return [];
   const refusal = (since: number, why: string, option?: string): HostProblem => {
-    return { kind: 'refused', since, why, cure: replacementHint(id, option), needsPerson: true };
+    return {
+      kind: 'refused',
+      since,
+      why,
+      cure: replacementHint(hostWord(host), option),
+      needsPerson: true,
+    };
   };
   const machines = refusedMachines(host);
   if (machines.length === 0) return [refusal(refusedAt, 'another machine was refused')];
@@ -188,11 +196,11 @@ function refusalsOf(host: HostView, now: number): HostProblem[] {
 }
 
 /** A host with a slot is expected to be away, or red, until it is overdue. */
-function absenceOf({ id, isAlive }: HostView, phase: Phase): HostProblem | undefined {
-  if (isAlive) return undefined;
+function absenceOf(host: HostView, phase: Phase): HostProblem | undefined {
+  if (host.isAlive) return undefined;
   const why = 'its agent gives no sign of life';
   if (isHolding(phase)) return { kind: 'absent', why, needsPerson: false };
-  const cure = `start it, or if it is gone: lockstep reboot decommission ${id}`;
+  const cure = `start it, or if it is gone: lockstep reboot decommission ${hostWord(host)}`;
   return { kind: 'absent', why, cure, needsPerson: true };
 }
 
@@ -230,7 +238,7 @@ function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | u
   if (host.via !== 'fleetlock' || 'request' in phase || now - since <= fleetLockSilenceMs)
     return undefined;
   const why = 'its FleetLock client has asked for no reboot';
-  const cure = `look at its updater, or if the host is gone, lockstep reboot decommission ${host.id}`;
+  const cure = `look at its updater, or if the host is gone, lockstep reboot decommission ${hostWord(host)}`;
   return { kind: 'silent', since, why, cure, needsPerson: true };
 }
 

@@ -138,12 +138,12 @@ test('a stop names its hosts by their names, and advises a newer update before r
   });
   const { problems = [], versionBlocks, groups, hosts } = statusOf(fleet, { now });
   const text =
-    '1 failure (web-1: no network); hosts take a newer update by themselves; ' +
-    'to try this one again: lockstep reboot resume --os-version v2';
+    'web-1 has failed (no network); hosts take a newer version by themselves; ' +
+    'after any other repair: lockstep reboot resume --os-version v2';
   assert.deepEqual(problems.map(problemText), [text]);
-  assert.equal(versionBlocks?.[0]?.message, `the version v2 is stopped after ${text}`);
-  assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is stopped after ${text}`);
-  assert.match(groups[0]?.problems?.[0]?.why ?? '', /open after 1 failure \(web-1: no network\)/);
+  assert.equal(versionBlocks?.[0]?.message, `the version v2 is stopped, since ${text}`);
+  assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is stopped, since ${text}`);
+  assert.match(groups[0]?.problems?.[0]?.why ?? '', /stopped, since web-1 has failed on v2 \(no network\)/);
 });
 
 test('the problems of a host read the same a minute later', () => {

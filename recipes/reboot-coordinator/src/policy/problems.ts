@@ -6,7 +6,7 @@ import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 import { type HostProblem, hostProblems, type Problem, viewOf } from './problems-of-host.ts';
 import { redOf } from './records/phases.ts';
 import type { AliveRecord, Undelivered } from './records/records.ts';
-import type { Block, BlockKind } from './rules/block.ts';
+import { type Block, type BlockKind, waitSentence } from './rules/block.ts';
 import type { Circumstances } from './rules/circumstances.ts';
 import { type Reasons, reasonsIn } from './rules/decision.ts';
 import { openBreaker } from './rules/group-blocks.ts';
@@ -35,10 +35,13 @@ export function groupProblems(
   what: Circumstances,
   explain: () => Reasons = () => reasonsIn(fleet, group, what),
 ): readonly GroupProblem[] {
-  const standstills = standstillsOf(group, explain).map(({ block, ...first }): GroupProblem => {
-    const needsPerson = !endsSoon(fleet, block, group.usage);
-    return { kind: 'stands-still', ...first, why: block.message, needsPerson, block: block.kind };
-  });
+  const standstills = standstillsOf(group, explain).map(
+    ({ block, names, ...first }): GroupProblem => {
+      const needsPerson = !endsSoon(fleet, block, group.usage);
+      const why = waitSentence(names, block);
+      return { kind: 'stands-still', ...first, why, needsPerson, block: block.kind };
+    },
+  );
   return [
     breakerOf(fleet, group, what),
     ...standstills,
@@ -106,13 +109,17 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
     const stop = fleet.versions.stopOf(version, what.now);
     // The same before and after the stop is recorded.
     const since = stop.failures?.[0]?.at ?? stop.at;
-    const [why, cure] = [stopReason(fleet, stop), stopCure(version)];
+    const [why, cure] = [stopReason(fleet, stop, version), stopCure(version)];
     return { kind: 'version-stopped', version, since, why, cure, needsPerson: true };
   });
   const standstills = fleetBlocks({ ...what, fleet })
     .filter(({ isLasting }) => isLasting)
     .map((block): FleetProblem => {
-      return { kind: 'stands-still', why: block.message, needsPerson: !endsSoon(fleet, block) };
+      return {
+        kind: 'stands-still',
+        why: waitSentence([], block),
+        needsPerson: !endsSoon(fleet, block),
+      };
     });
   return [...[...fleet.undelivered.values()].map(undeliveredProblem), ...stops, ...standstills];
 }

@@ -14,13 +14,18 @@ export interface Standstill {
 }
 
 /**
- * Returns a standstill for each kind of block, the oldest first. There is none while a host of the group can go on by
+ * Returns a standstill for each kind of block, the oldest first, with the names of the hosts that wait for the same reason.
+ * There is none while a host of the group can go on by
  * itself, or an operator has paused all that wait.
  */
-export function standstillsOf(group: FleetGroup, explain: () => Reasons): Standstill[] {
+export function standstillsOf(
+  group: FleetGroup,
+  explain: () => Reasons,
+): (Standstill & { readonly names: readonly string[] })[] {
   if (group.usage.busy > 0) return [];
   const reasons = explain();
   const firsts = new Map<BlockKind, Standstill>();
+  const names = new Map<string, string[]>();
   for (const host of group.hosts.values()) {
     const { id, name = id } = host.record;
     if (host.phase.kind !== 'waiting' || hasLeft(host)) continue;
@@ -33,11 +38,18 @@ export function standstillsOf(group: FleetGroup, explain: () => Reasons): Stands
       if (request.isLast && blocks.some(({ kind }) => kind === 'behind')) continue;
       return [];
     }
+    const others = names.get(block.message) ?? [];
+    others.push(name);
+    names.set(block.message, others);
     if (since < (firsts.get(block.kind)?.since ?? Number.POSITIVE_INFINITY))
       firsts.set(block.kind, { since, host: id, name, block });
   }
   const { grantedAt = 0, releasedAt = 0 } = group.pace;
   return [...firsts.values()]
     .sort((a, b) => a.since - b.since)
-    .map((first) => ({ ...first, since: Math.max(first.since, grantedAt, releasedAt) }));
+    .map((first) => ({
+      ...first,
+      since: Math.max(first.since, grantedAt, releasedAt),
+      names: names.get(first.block.message) ?? [],
+    }));
 }

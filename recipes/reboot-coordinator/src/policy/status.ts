@@ -101,7 +101,7 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
     })),
     problems: fleetProblems(fleet, what),
     groups: explained.map(({ group, reasons }) => {
-      const [standstill] = standstillsOf(group, () => reasons);
+      const [standstill] = standstillsOf(group, () => reasons).map(({ names: _, ...one }) => one);
       const problems = groupProblems(fleet, group, what, () => reasons);
       return { ...groupStatus(fleet, group, what), ...(standstill && { standstill }), problems };
     }),

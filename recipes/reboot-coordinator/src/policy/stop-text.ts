@@ -1,19 +1,41 @@
+/** Says why failures have stopped a group or a version, and what to do then. */
 import { nameOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
-import { type Stop, versionWord } from './records/records.ts';
+import { type FailureRecord, type Stop, versionWord } from './records/records.ts';
+import { failedText, listText } from './sentences.ts';
 
-/** Returns the reason of a stop with the names of its hosts. The record has their ids. */
-export function stopReason({ groups }: FleetState, { reason, failures = [] }: Stop): string {
-  return failures.reduce((text, failure) => {
-    const host = groups.get(failure.group)?.hosts.get(failure.host);
-    if (host === undefined) return text;
-    const named = `${nameOf(host)}: ${failure.reason}`;
-    return text.replace(`${failure.host}: ${failure.reason}`, () => named);
-  }, reason);
+/**
+ * `db-1 has failed on 6.1.0-32 (it has no network)`
+ * @param about the version that the sentence has named already.
+ */
+export function stopReason(fleet: FleetState, { reason, failures }: Stop, about?: string): string {
+  // Stops before 1.2 have only their reason.
+  if (failures === undefined || failures.length === 0) return `hosts have failed (${reason})`;
+  const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {
+    const host = fleet.hosts.get(id);
+    return `${host ? nameOf(host) : id} ${failedText(version === about ? undefined : version)} (${why})`;
+  };
+  return listText(failures.map(sentence));
 }
 
-/** Waiting comes first, because `resume` lets hosts boot the version that has failed. */
+/**
+ * Waiting comes first, because `resume` lets hosts boot the version that has failed. A corrected
+ * libc brings no newer version, so it needs that command.
+ */
 export function stopCure(version: string): string {
   const resume = `lockstep reboot resume --os-version ${versionWord(version)}`;
-  return `hosts take a newer update by themselves; to try this one again: ${resume}`;
+  return `hosts take a newer version by themselves; after any other repair: ${resume}`;
+}
+
+/** A resumed group boots the same version again, unless that is stopped or paused. */
+export function groupCure(fleet: FleetState, group: string, { failures = [] }: Stop): string {
+  const resume = `repair the hosts, and then: lockstep reboot resume --group ${group}`;
+  const isFree = (version: string): boolean =>
+    !version.includes('=') &&
+    !fleet.blockedVersions.has(version) &&
+    !fleet.pausedVersions.has(version);
+  const { version } =
+    failures.find((one) => one.version !== undefined && isFree(one.version)) ?? {};
+  if (version === undefined) return resume;
+  return `if the update is at fault: lockstep reboot pause --os-version ${versionWord(version)}; ${resume}`;
 }

@@ -12,7 +12,8 @@ export function recordText({ wireValue }: KeyValue): string {
 
 export function applyRecord(fleet: Fleet, kv: KeyValue, isDeleted = false): void {
   const { wireKey: key, modRevision } = kv;
-  if (typeof key === 'string') fleet.apply(key, isDeleted ? undefined : recordText(kv), modRevision);
+  if (typeof key === 'string')
+    fleet.apply(key, isDeleted ? undefined : recordText(kv), modRevision);
 }
 
 /**

@@ -196,7 +196,9 @@ export class FleetStore {
     if (step.endsOrder === true) operations.push(op.delete(keys.now(host.id)));
     if (kind !== undefined) {
       const request = requestOf(host.phase);
-      const version = request?.target ?? host.version;
+      // A host that has failed may be back on the version before, or may never have left that.
+      const version =
+        failure?.version ?? (kind === 'failed' ? undefined : request?.target) ?? host.version;
       operations.push(
         this.historyRow({
           kind,

@@ -384,6 +384,9 @@ export class TestFleet {
   readonly #versions: readonly Version[];
   #started = 0;
 
+  /** What the receiver of the messages answers, if it does not accept them. */
+  webhookFault: { readonly why: string; readonly isPermanent: boolean } | undefined;
+
   constructor(cluster: TestCluster, options: Omit<FleetOptions, 'seed' | 'members'> = {}) {
     const { versions = [present], hostsCoordinate = false } = options;
     this.cluster = cluster;
@@ -420,7 +423,8 @@ export class TestFleet {
   coordinate(identity: string, version: Version, process: AgentProcess): void {
     const { own, over } = process;
     const { onMessage } = this;
-    const post = async (_: URL, message: Notification) => void onMessage?.(message, identity);
+    const post = async (_: URL, message: Notification) =>
+      this.webhookFault ?? void onMessage?.(message, identity);
     const sends = onMessage !== undefined && version === present;
     const coordinating = version.rebootCoordinator.coordinate(own.client, {
       ...(sends && { messenger: new Messenger(own.client, { identity, post }) }),

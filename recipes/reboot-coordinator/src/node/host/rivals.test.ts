@@ -162,7 +162,11 @@ test('a timer that is still switched off is named', async (t) => {
 test('Update-Days is named for an agent that installs, in each notation', async (t) => {
   const root = new FakeRoot(t);
   const rivals = () => findRivals({ root: root.path, env: root.bareEnv, signal, installs: true });
-  for (const setting of ['Update-Days {"Sat";"Sun"};', 'Update-Days:: "6";', 'Update-Days{ "Sat"; };']) {
+  for (const setting of [
+    'Update-Days {"Sat";"Sun"};',
+    'Update-Days:: "6";',
+    'Update-Days{ "Sat"; };',
+  ]) {
     root.write(`${apt}/50unattended-upgrades`, `Unattended-Upgrade::${setting}`);
     assert.match(String(await rivals()), /remove Unattended-Upgrade::Update-Days, .*--window/);
     root.write(`${apt}/50unattended-upgrades`, `// Unattended-Upgrade::${setting}`);

@@ -16,7 +16,9 @@ const systemctlMs = 10_000;
 export async function findRivals(context: RivalContext): Promise<readonly string[]> {
   const found = await Promise.all([
     unattendedUpgrades(context),
-    ...(context.installs ? [aptTimer(context), updateDays(context), dnfTimer(context)] : [needrestart(context)]),
+    ...(context.installs
+      ? [aptTimer(context), updateDays(context), dnfTimer(context)]
+      : [needrestart(context)]),
     dnfAutomatic(context),
     locksmith(context),
     rebootmgr(context),

@@ -1,8 +1,9 @@
 /** Updates through `unattended-upgrade`, whose settings choose the packages. */
-import { updateDaysText } from '../host/rivals.ts';
+
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PendingUpdates } from '../../agent/host.ts';
+import { updateDaysText } from '../host/rivals.ts';
 import { namesText } from '../host/sentence.ts';
 import { type CommandEnd, failureOf, runProgram } from '../host/shell-command.ts';
 import { writeSmallFile } from '../host/small-file.ts';

@@ -158,7 +158,7 @@ function addFleetMetrics(page: Page, fleet: Fleet, found: readonly Findings[], n
   );
   page.gauge(
     'breaker_open',
-    'Whether failures have opened the breaker of the group.',
+    'Whether failures have stopped the group.',
     ofEach(({ isBreakerOpen }) => Number(isBreakerOpen)),
   );
   page.gauge(

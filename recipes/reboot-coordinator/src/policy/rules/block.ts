@@ -1,5 +1,6 @@
 import { localTimeText } from '../calendar/shown-time.ts';
 import { type Order, orderText } from '../records/records.ts';
+import { waitersText } from '../sentences.ts';
 
 /** The kind of a block. Also a metric label, so the set must stay small. */
 export type BlockKind =
@@ -36,6 +37,16 @@ export interface Block {
 
 export function lasting(kind: BlockKind, message: string): Block {
   return { kind, message, isLasting: true };
+}
+
+/** `db-1 has failed on 6.1.0-32, so db-2 and db-3 wait`. Any other reason may end with its cure, and comes last. */
+export function waitSentence(
+  names: readonly string[],
+  { kind, message, isLasting }: Block,
+): string {
+  const isLimit = kind === 'full' || kind === 'zone_full' || kind === 'fleet_full';
+  const who = waitersText(names);
+  return isLimit && isLasting ? `${message}, so ${who}` : `${who}, because ${message}`;
 }
 
 /** An operator can order a host to reboot although its windows are closed. */

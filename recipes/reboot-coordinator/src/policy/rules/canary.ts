@@ -4,6 +4,7 @@ import { hasLeft } from '../departure.ts';
 import { type FleetHost, isConnected, nameOf, useOf } from '../fleet-host.ts';
 import { isHolding, requestOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
+import { downSentence } from '../sentences.ts';
 import { keptMs } from '../steps/green-time.ts';
 import { type Block, lasting } from './block.ts';
 import type { HostCase, Trial } from './cases.ts';
@@ -164,9 +165,9 @@ function behind(first: FleetHost | undefined, update: string): Trial {
 }
 
 function downBlock(host: FleetHost): Block {
-  const { health, record } = host;
-  const fault = health.kind === 'red' ? `has a red check: ${health.why}` : 'is down';
-  const message = `${nameOf(host)} of the group ${record.group} ${fault}`;
+  const { health, phase, record } = host;
+  const why = health.kind === 'red' && !isHolding(phase) ? ` (${health.why})` : '';
+  const message = `in the group ${record.group}, the canary ${downSentence([host])}${why}`;
   // A host that has left is removed without a person.
   return hasLeft(host) ? { kind: 'canary', message } : lasting('canary', message);
 }

@@ -8,7 +8,7 @@ import { granted } from '../steps/slots.ts';
 import type { Ignored } from '../usage.ts';
 import { type Block, isOfWindows, noCoordinator } from './block.ts';
 import type { Circumstances } from './circumstances.ts';
-import { budgetInDoubt, budgetsOf, doubtText, fullBlock, ignoredBy } from './limit-blocks.ts';
+import { budgetInDoubt, budgetsOf, doubtText, ignoredBy } from './limit-blocks.ts';
 import {
   blocksOf,
   fleetBlocks,
@@ -140,7 +140,9 @@ function firstOf(
 function hasRoom(fleet: Fleet, host: FleetHost): boolean {
   const budgets = budgetsOf(fleet, host.record);
   const ignored = ignoredBy(host);
-  const isFull = budgets.some((budget) => fullBlock(budget, ignored) !== undefined);
+  const isFull = budgets.some(({ usage, limit, writeOff }) =>
+    usage.isFull(limit, writeOff, ignored),
+  );
   return !isFull && budgetInDoubt(budgets, ignored) === undefined;
 }
 

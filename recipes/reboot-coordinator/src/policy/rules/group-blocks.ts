@@ -7,7 +7,7 @@ import { stateOf } from '../records/phases.ts';
 import type { PaceRecord, UnmetCondition } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { stopFor } from '../records/stops.ts';
-import { stopReason } from '../stop-text.ts';
+import { groupCure, stopReason } from '../stop-text.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
 import type { FleetCase, GroupCase } from './cases.ts';
 
@@ -49,7 +49,7 @@ export function closedWindow({ fleet, group, now }: GroupCase): Block | undefine
     opensAt === undefined
       ? 'does not open within ten years: change the windows'
       : `opens at ${localTimeText(opensAt, shownTimeZone([group.policy, fleet.policy]))}`;
-  const message = `${both.because === 'blackout' ? 'blackout' : 'outside of its windows'} (${both.text}), ${when}`;
+  const message = `${both.because === 'blackout' ? 'there is a blackout' : 'it is outside of its windows'} (${both.text}), and the group ${when}`;
   if (opensAt === undefined) return lasting('window_closed', message);
   return { kind: 'window_closed', message, until: opensAt };
 }
@@ -65,8 +65,9 @@ export function wrongClock({ fleet, group, now, clockFault }: GroupCase): Block 
 
 export function openBreaker({ fleet, group, now }: GroupCase): Block | undefined {
   if (group.policy === undefined || !group.isBreakerOpen) return undefined;
-  const reason = stopReason(fleet, group.breaker ?? stopFor(group.failures.values(), now));
-  const message = `the breaker is open after ${reason}; lockstep reboot resume --group ${group.name}`;
+  const stop = group.breaker ?? stopFor(group.failures.values(), now);
+  const cure = groupCure(fleet, group.name, stop);
+  const message = `${group.title} is stopped, since ${stopReason(fleet, stop)}; ${cure}`;
   return lasting('breaker_open', message);
 }
 

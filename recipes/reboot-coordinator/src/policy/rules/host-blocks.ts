@@ -17,6 +17,7 @@ import { requestOf } from '../records/phases.ts';
 import { versionWord } from '../records/records.ts';
 import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
 import { packagesOf } from '../records/stops.ts';
+import { hostWord, loopTexts } from '../sentences.ts';
 import { obstacleOf } from '../steps/unknown-need.ts';
 import { stopCure, stopReason } from '../stop-text.ts';
 import { type Block, lasting, pausedBlock } from './block.ts';
@@ -28,14 +29,13 @@ function timeZoneOf({ fleet, group }: OwnCase): string {
 
 export function paused(what: OwnCase): Block | undefined {
   const { paused: order, record } = what.host;
-  return order && pausedBlock('the host', order, `--host ${record.id}`, timeZoneOf(what));
+  return order && pausedBlock('the host', order, `--host ${hostWord(record)}`, timeZoneOf(what));
 }
 
 export function quarantined({ host: { record }, group }: OwnCase): Block | undefined {
   if (!isQuarantined(record, group.policy?.bootsMax)) return undefined;
-  const { boots = 0, cause = '' } = record.loop ?? {};
-  const message = `quarantined: ${boots} reboots for ${cause} did not help; lockstep reboot resume --host ${record.id}`;
-  return lasting('quarantined', message);
+  const { why, cure } = loopTexts(record);
+  return lasting('quarantined', `it is stopped, since ${why}; ${cure}`);
 }
 
 export function stoppedTarget(what: OwnCase): Block[] | undefined {
@@ -52,7 +52,7 @@ export function stoppedPackages({ fleet, host }: OwnCase): Block | undefined {
     const stopped = new Set(packagesOf(stop));
     const held = packages.filter((one) => stopped.has(one));
     if (held.length === 0) continue;
-    const message = `the update to ${packagesText(held)} is stopped after ${stopReason(fleet, stop)}; ${stopCure(version)}`;
+    const message = `the update to ${packagesText(held)} is stopped, since ${stopReason(fleet, stop, version)}; ${stopCure(version)}`;
     return lasting('version_blocked', message);
   }
   return undefined;
@@ -68,8 +68,8 @@ export function versionBlocks(fleet: FleetState, version: string, timeZone: stri
     blocks.push({ ...block, kind: 'version_blocked' });
   }
   if (fleet.blockedVersions.has(version)) {
-    const reason = stopReason(fleet, fleet.versions.stopOf(version, 0));
-    const message = `the version ${version} is stopped after ${reason}; ${stopCure(version)}`;
+    const reason = stopReason(fleet, fleet.versions.stopOf(version, 0), version);
+    const message = `the version ${version} is stopped, since ${reason}; ${stopCure(version)}`;
     blocks.push(lasting('version_blocked', message));
   }
   return blocks;
@@ -87,7 +87,7 @@ export function unknownTarget({ fleet, host }: OwnCase): Block | undefined {
 }
 
 export function disconnected({ host, group }: OwnCase): Block | undefined {
-  const { id, via } = host.record;
+  const { via } = host.record;
   if (isConnected(host)) return undefined;
   if (via !== 'agent') return { kind: 'absent', message: 'it does not ask at the moment' };
   const removalAt = removalTimeOf(host, group.policy);
@@ -96,7 +96,7 @@ export function disconnected({ host, group }: OwnCase): Block | undefined {
     const time = localTimeText(removalAt, 'UTC');
     return { kind: 'absent', message: `its agent has stopped; the host is removed at ${time}` };
   }
-  const cure = `start it, or if the host is gone, lockstep reboot decommission ${id}`;
+  const cure = `start it, or if the host is gone, lockstep reboot decommission ${hostWord(host.record)}`;
   return lasting('absent', `its agent is not connected: ${cure}`);
 }
 
@@ -114,7 +114,7 @@ export function red({ host: { health, ordered, record } }: OwnCase): Block | und
   if (health.kind !== 'red' || ordered !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
   if (health.cause === 'balancer') return lasting('red', health.why);
-  const cure = `repair it, or if a reboot is the repair, lockstep reboot now ${record.id}`;
+  const cure = `repair it, or if a reboot is the repair, lockstep reboot now ${hostWord(record)}`;
   return lasting('red', `a check is red (${health.why}): ${cure}`);
 }
 
@@ -127,7 +127,7 @@ export function retryPause({ host, now }: OwnCase): Block | undefined {
   const until = notBeforeOf(host);
   if (until === undefined || until <= now) return undefined;
   const { gaveBack = 'it gave its slot back' } = requestOf(host.phase) ?? {};
-  return { kind: 'later', message: `it waits, because ${gaveBack}`, until };
+  return { kind: 'later', message: `last time, ${gaveBack}`, until };
 }
 
 /**

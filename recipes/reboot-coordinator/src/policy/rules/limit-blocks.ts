@@ -7,6 +7,7 @@ import { showLimit } from '../records/limit.ts';
 import { isHolding, slotOf } from '../records/phases.ts';
 import type { HostRecord } from '../records/records.ts';
 import { type Limit, type PastLimits, policyDefaults } from '../records/settings.ts';
+import { downSentence } from '../sentences.ts';
 import type { Ignored, Usage } from '../usage.ts';
 import type { Block } from './block.ts';
 import type { FleetCase, GroupCase, ZoneCase } from './cases.ts';
@@ -52,21 +53,25 @@ export function ignoredBy({ record, phase, health, ordered }: FleetHost): Ignore
   return { ids: [record.id], allDown: isRed && ordered?.isForRedHost === true };
 }
 
-export function fullGroup({ group, ignored }: GroupCase): Block | undefined {
-  return fullBlock(groupBudget(group), ignored);
+export function fullGroup({ fleet, group, ignored }: GroupCase): Block | undefined {
+  return fullBlock(fleet, groupBudget(group), ignored);
 }
 
 export function fullZone({ fleet, zone, ignored }: ZoneCase): Block | undefined {
-  return fullBlock(zoneBudget(fleet, zone), ignored);
+  return fullBlock(fleet, zoneBudget(fleet, zone), ignored);
 }
 
 export function fullFleet({ fleet, ignored }: FleetCase): Block | undefined {
-  return fullBlock(fleetBudget(fleet), ignored);
+  return fullBlock(fleet, fleetBudget(fleet), ignored);
 }
 
 const namedMax = 3;
 
-export function fullBlock(budget: Budget | undefined, ignored?: Ignored): Block | undefined {
+function fullBlock(
+  fleet: FleetState,
+  budget: Budget | undefined,
+  ignored?: Ignored,
+): Block | undefined {
   if (budget === undefined) return undefined;
   const { kind, what, usage, limit, writeOff } = budget;
   const taken = usage.taken(writeOff, ignored);
@@ -76,13 +81,18 @@ export function fullBlock(budget: Budget | undefined, ignored?: Ignored): Block 
   const full = `${what} has ${taken} of ${slots} slots${share} taken${taken > slots ? ', over its limit' : ''}`;
   const down = taken - usage.count('busy', ignored);
   if (down === 0) return { kind, message: full };
-  const which =
-    usage.count('lost', ignored) > namedMax
-      ? ', which "lockstep reboot status" lists'
-      : `: ${namesText(usage.entries('lost', ignored))}`;
-  const message = `${full}, ${down} of them by hosts that are down${which}`;
   const isLasting = down - usage.leaving(ignored) >= slots;
+  const who = downText(fleet, budget, ignored);
+  // Each reader knows the limit of the host's own group.
+  const message = isLasting && kind === 'full' ? who : `${who}, and ${full}`;
   return { kind, message, ...(isLasting ? { isLasting } : {}) };
+}
+
+function downText({ hosts }: FleetState, { usage }: Budget, ignored?: Ignored): string {
+  const count = usage.count('lost', ignored);
+  if (count > namedMax) return `${count} hosts are down`;
+  const down = usage.entries('lost', ignored).flatMap(([id]) => hosts.get(id) ?? []);
+  return downSentence(down);
 }
 
 /** Returns the first budget that would be used up if its asked hosts were down. */

@@ -58,7 +58,9 @@ function stepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   // A slow installation may still succeed. An agent that cannot read its records cannot finish.
   const isExcused =
     fleet.unreadable.size > 0 ||
-    host.paused !== undefined || host.phase.kind === 'installing' || waitsForBalancer;
+    host.paused !== undefined ||
+    host.phase.kind === 'installing' ||
+    waitsForBalancer;
   return overdue(late, step, { at: now, blames: isExcused ? 'nothing' : 'update' });
 }
 

@@ -1,0 +1,68 @@
+/** Says what has happened to hosts, as a colleague would. */
+import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
+import { isHolding } from './records/phases.ts';
+import type { HostRecord } from './records/records.ts';
+
+const namedMax = 3;
+
+/** `a`, `a and b`, `a, b and c`, or `a, b, c and 2 more` */
+export function listText(all: readonly string[], count = all.length): string {
+  const shown = all.slice(0, namedMax);
+  const last = count > shown.length ? `${count - shown.length} more` : shown.pop();
+  return shown.length === 0 ? (last ?? '') : `${shown.join(', ')} and ${last}`;
+}
+
+/** Returns the word by which a command selects the host: its name, unless a shell would change that. */
+export function hostWord({ id, name }: Pick<HostRecord, 'id' | 'name'>): string {
+  return name !== undefined && /^\w[\w.-]*$/.test(name) ? name : id;
+}
+
+/** `has failed on 6.1.0-32`. Packages have a name such as `nginx=1.22`. */
+export function failedText(version: string | undefined, verb: 'has' | 'have' = 'has'): string {
+  if (version === undefined) return `${verb} failed`;
+  return `${verb} failed ${version.includes('=') ? 'with the update to' : 'on'} ${version}`;
+}
+
+/** `db-1 has failed on 6.1.0-32`, or `db-1 and db-2 fail their checks`, for hosts that count as down. */
+export function downSentence(hosts: readonly FleetHost[]): string {
+  const alike = new Map<string, { readonly several: string; readonly names: string[] }>();
+  for (const host of [...hosts].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))) {
+    const [one, several] = whyDown(host);
+    alike.set(one, { several, names: [...(alike.get(one)?.names ?? []), nameOf(host)] });
+  }
+  return [...alike]
+    .map(([one, { several, names }]) => `${listText(names)} ${names.length === 1 ? one : several}`)
+    .join(', and ');
+}
+
+function whyDown(host: FleetHost): readonly [one: string, several: string] {
+  const { phase, health, alive, record } = host;
+  const be = (what: string) => [`is ${what}`, `are ${what}`] as const;
+  if (phase.kind === 'overdue') {
+    const { version } = phase.failure;
+    return be(`not back in time${version === undefined ? '' : ` from the update to ${version}`}`);
+  }
+  if ('failure' in phase && isHolding(phase))
+    return [failedText(phase.failure.version), failedText(phase.failure.version, 'have')];
+  if (record.via === 'agent' && alive === undefined)
+    return ['gives no sign of life', 'give no sign of life'];
+  if (isUnproven(host)) return ['has only just started', 'have only just started'];
+  if (health.kind !== 'red') return be('down');
+  if (health.cause === 'check') return ['fails its checks', 'fail their checks'];
+  return be(health.cause === 'returning' ? 'only just going back into service' : 'not known to get requests');
+}
+
+/** Says why a host that reboots in vain is stopped. A mere `resume` would let it reboot in vain again. */
+export function loopTexts(host: HostRecord): { readonly why: string; readonly cure: string } {
+  const { boots = 0, cause = '' } = host.loop ?? {};
+  return {
+    why: `${boots} ${boots === 1 ? 'reboot' : 'reboots'} for ${cause} did not help`,
+    cure: `find out why, and then: lockstep reboot resume --host ${hostWord(host)}`,
+  };
+}
+
+/** `db-2 and db-3 wait` */
+export function waitersText(names: readonly string[]): string {
+  if (names.length === 0) return 'reboots wait';
+  return `${listText([...names].sort())} ${names.length === 1 ? 'waits' : 'wait'}`;
+}
