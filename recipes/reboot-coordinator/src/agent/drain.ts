@@ -162,7 +162,7 @@ async function askForVerdict(own: Holder, context: AgentContext): Promise<Object
   const isRed = await hasRedCheck(own, context);
   await holdBackStopped(context);
   const installs = own.phase.request.packages !== undefined;
-  const { packages } = installs ? await pendingUpdates(context) : {};
+  const { packages } = installs ? await pendingUpdates(context, true) : {};
   if (packages?.length === 0) return { whyNot: 'no updates are pending any more' };
   const next = installs ? { packages } : await settings.host.nextVersion(until);
   const end = { at: store.clock.now(), isRed, ...next };

@@ -100,7 +100,8 @@ export interface Stopped {
 
 /** Installs the updates of a host inside its slot. */
 export interface Installer {
-  pending(signal: AbortSignal): Promise<PendingUpdates>;
+  /** @param isDecisive whether the installation follows, so that the list must not be out of date. */
+  pending(signal: AbortSignal, isDecisive?: boolean): Promise<PendingUpdates>;
   /** Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on. */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;

@@ -125,3 +125,14 @@ test('the installer waits until others have left the package manager alone, but 
   root.write('proc/uptime', '30.00 0.00\n');
   assert.equal(await installer.obstacle(), undefined, 'no script outlasts a boot');
 });
+
+test('the list of a command is read anew before the installation, which would bring all that is new', async (t) => {
+  const root = new FakeRoot(t);
+  const install = `command:cat ${root.path}/pending`;
+  const { installer } = new LinuxHost({ install, root: root.path, stateDirectory: root.path });
+  root.write('pending', 'a=2\n');
+  await installer.pending(t.signal);
+  root.write('pending', 'a=2\nbad=2\n');
+  assert.deepEqual((await installer.pending(t.signal)).packages, ['a=2']);
+  assert.deepEqual((await installer.pending(t.signal, true)).packages, ['a=2', 'bad=2']);
+});

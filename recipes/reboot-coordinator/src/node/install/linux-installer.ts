@@ -59,7 +59,7 @@ export class LinuxInstaller implements Installer {
     this.#stopped = packages;
   }
 
-  async pending(signal: AbortSignal): Promise<PendingUpdates> {
+  async pending(signal: AbortSignal, isDecisive = false): Promise<PendingUpdates> {
     const { system, root, now = () => performance.now() } = this.#options;
     const obstacle = await packageObstacle(root);
     if (obstacle !== undefined)
@@ -78,7 +78,7 @@ export class LinuxInstaller implements Installer {
     const stopped = this.#stopped;
     const stamp = `${await system.changedAt()} ${stopped.toSorted()}`;
     const listed =
-      this.#listed?.stamp === stamp
+      this.#listed?.stamp === stamp && (system.hasOwnLists === true || !isDecisive)
         ? this.#listed
         : { stamp, pending: await system.list(stopped, signal) };
     this.#listed = signal.aborted ? undefined : listed;
