@@ -5,7 +5,7 @@ import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
 import { type Balancer, type Time, until, type Work } from './balancer.ts';
 import type { Connection } from './connections.ts';
-import { type OwnNames, ownRows, rowName, rowText, stateOfRow } from './own-rows.ts';
+import { type OwnNames, ownRows, rowName, rowText, soleBackends, stateOfRow } from './own-rows.ts';
 import type { Reading, ServerRow } from './statistics-page.ts';
 
 /** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
@@ -34,6 +34,8 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
+  /** Whether no other server of its backend serves. */
+  readonly isLast: boolean;
 }
 
 /**
@@ -47,10 +49,14 @@ const hearsWithinMs = 60_000;
 const returnsWithinMs = 10_000;
 /** A page may be away for a moment while HAProxy restarts. */
 const unseenMsMax = 3_000;
+/** As long as `timeout server` often is. */
+const newForMs = 30_000;
 const agentFailures = ['L4CON', 'L4TOUT', 'L7TOUT', 'SOCKERR'];
 
 export class Haproxy implements Balancer {
   readonly #options: HaproxyOptions;
+  /** The total of requests of each row during a drain. */
+  readonly #totals = new Map<string, { readonly total: number; readonly grewAt: number }>();
   #last: { readonly view: View; readonly freshUntil: number } | undefined;
 
   constructor(options: HaproxyOptions) {
@@ -90,8 +96,17 @@ export class Haproxy implements Balancer {
     );
   }
 
+  /** Returns why a drain would leave a backend without a server. The limits know nothing of backends. */
+  async whyNeeded(signal: AbortSignal): Promise<string | undefined> {
+    const view = await this.#read(signal);
+    const last = view.kind === 'seen' ? view.rows.find(({ isLast }) => isLast) : undefined;
+    if (last === undefined) return undefined;
+    return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: add one, or leave that backend out with "stats scope"`;
+  }
+
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { time, lever } = this.#options;
+    this.#totals.clear();
     let view: View | undefined;
     const inUse = (): OwnRow[] =>
       view?.kind === 'seen' ? view.rows.filter((row) => stateOfRow(row) === 'serving') : [];
@@ -125,7 +140,7 @@ export class Haproxy implements Balancer {
     if (view.kind === 'unseen') throw new Error(view.why);
     const ofRows = view.rows.flatMap((row): Work[] => {
       const key = `${row.at} ${rowName(row)}`;
-      const open = numbered(key, row.requests, `requests at ${rowName(row)}`);
+      const open = numbered(this.#generationOf(key, row), row.requests, `requests at ${rowName(row)}`);
       if (stateOfRow(row) !== 'serving') return open;
       // A reload forgets the drain for a moment. This work never counts as endless.
       const what = `servers that HAProxy uses again (${rowName(row)})`;
@@ -138,6 +153,15 @@ export class Haproxy implements Balancer {
     const shown = view.rows.reduce((sum, { connections }) => sum + connections, 0);
     const what = `connections to port ${ports.join(' or ')} that HAProxy does not list`;
     return [...ofRows, ...numbered('unlisted', ofHaproxy.length - shown, what)];
+  }
+
+  /** While sticky sessions bring new requests, the open ones are not the same as before. */
+  #generationOf(key: string, { total }: ServerRow): string {
+    const now = this.#options.time.now();
+    const was = this.#totals.get(key) ?? { total, grewAt: Number.NEGATIVE_INFINITY };
+    const grewAt = total > was.total ? now : was.grewAt;
+    this.#totals.set(key, { total, grewAt });
+    return now < grewAt + newForMs ? `${key} after ${total}` : key;
   }
 
   #portsOf(view: View | undefined): number[] {
@@ -191,7 +215,8 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
       return { kind: 'unseen', why };
     }
     const at = new URL(reading.page).host;
-    rows.push(...found.map((row) => ({ ...row, at })));
+    const sole = soleBackends(reading.rows, found);
+    rows.push(...found.map((row) => ({ ...row, at, isLast: sole.includes(row.backend) })));
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };

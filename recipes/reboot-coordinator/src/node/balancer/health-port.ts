@@ -4,6 +4,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { type Balancer, type Time, until } from './balancer.ts';
+import { plainAddress } from './connections.ts';
 
 /**
  * The longest that a common balancer needs with its defaults: AWS takes a host back after five
@@ -38,6 +39,8 @@ const socketsMax = 1_000;
 const requestMsMax = 5_000;
 
 export class HealthPort implements Balancer {
+  /** The addresses that have asked most recently. */
+  readonly askers = new Set<string>();
   readonly #options: HealthPortOptions;
   readonly #silenceMs: number;
   readonly #startedAt: number;
@@ -55,10 +58,16 @@ export class HealthPort implements Balancer {
     const limits = { requestTimeout: requestMsMax, connectionsCheckingInterval: requestMsMax };
     const server = createServer(limits, (_, response) => void this.#respond(response));
     server.maxConnections = socketsMax;
-    server.on('connection', (socket) => socket.unref());
+    server.on('connection', (socket) => this.#noteAsker(socket.unref().remoteAddress ?? ''));
     await once(server.listen({ port: this.#options.port, signal }), 'listening');
     // A connection that cannot be accepted is repeated by its balancer.
     server.on('error', () => {});
+  }
+
+  #noteAsker(address: string): void {
+    const [oldest = ''] = this.askers;
+    if (this.askers.size >= socketsMax) this.askers.delete(oldest);
+    this.askers.add(plainAddress(address));
   }
 
   async #respond(response: ServerResponse): Promise<void> {

@@ -49,6 +49,19 @@ export function stateOfRow({ status, weight }: ServerRow): RowState {
   return /^(UP|no check)/.test(status) && weight > 0 ? 'serving' : 'held';
 }
 
+/**
+ * Returns the backends in which only these rows serve. A site without any other server has none,
+ * because its owner knows that a reboot interrupts it.
+ */
+export function soleBackends(rows: readonly ServerRow[], own: readonly ServerRow[]): string[] {
+  const backends = new Set(own.map(({ backend }) => backend));
+  const others = rows.filter((row) => backends.has(row.backend) && !own.includes(row));
+  const servedIn = (some: readonly ServerRow[]): Set<string> =>
+    new Set(some.filter((row) => stateOfRow(row) === 'serving').map(({ backend }) => backend));
+  const covered = servedIn(others);
+  return others.length === 0 ? [] : [...servedIn(own)].filter((backend) => !covered.has(backend));
+}
+
 export function rowName({ backend, name }: ServerRow): string {
   return `${backend}/${name}`;
 }

@@ -28,6 +28,7 @@ function hostWith(options = {}) {
     ...{ backend: 'web', name: 'a', address: { host: '10.0.1.1', port: 8080 }, status: 'UP' },
     ...{ weight: service.isServing ? 1 : 0, check: 'L7OK', agent: 'CHECKED' },
     ...{ requests: open(world.requests).length, connections: open(world.requests).length },
+    total: world.requests.filter(([from]) => from <= time.ms).length,
     ...world.row,
   });
   const service = new Service({
@@ -164,6 +165,25 @@ describe('a host behind a statistics page', () => {
     assert.match((await service.obstacle(signal)).why, /does not ask the agent about api\/a/);
     world.otherRows = [api];
     assert.match((await service.drain(signal, onWait)).why, /still sends requests to api\/a$/);
+  });
+
+  test('does not drain the last server of a backend, unless it has always been alone', async () => {
+    const { world, service, row } = hostWithPage();
+    const other = { ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } };
+    const inAdmin = [row(), other].map((one) => ({ ...one, backend: 'admin' }));
+    for (const rows of [inAdmin, [{ ...other, status: 'DOWN' }]]) {
+      world.otherRows = rows;
+      assert.match((await service.drain(signal, onWait)).why, /no other server that serves in web:/);
+      assert.equal(service.isServing, true);
+    }
+    world.otherRows = [];
+    assert.deepEqual(await service.drain(signal, onWait), done);
+  });
+
+  test('does not take the requests of a sticky session for one endless request', async () => {
+    const { world, service } = hostWithPage();
+    for (let at = 0; at < 11 * minuteMs; at += 2_000) world.requests.push([at, at + 2_000]);
+    assert.match((await service.drain(signal, onWait)).why, /in use after the drain: 1 request/);
   });
 
   test('does not wait for an idle connection', async () => {

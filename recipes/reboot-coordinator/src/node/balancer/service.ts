@@ -173,7 +173,11 @@ export class Service {
     // The drain before the reboot follows that before the installation, and must not wait for the same streams again.
     if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
       return done;
-    if (was.kind === 'serving') await this.#usedGuesses?.noteTraffic(signal);
+    if (was.kind === 'serving') {
+      const why = await this.#pages?.haproxy.whyNeeded(signal);
+      if (why !== undefined) return { isDone: false, why };
+      await this.#usedGuesses?.noteTraffic(signal);
+    }
     if (signal.aborted) return { isDone: false, why: 'aborted' };
     this.#enter({ kind: 'draining' });
     const why =
@@ -235,7 +239,10 @@ export class Service {
     const { served } = this.#options;
     if (served === undefined) return [];
     const { connections, containerConnections } = this.#surroundings;
-    const inContainers = await containerConnections(this.agentCheck?.balancers ?? []);
+    const inContainers = await containerConnections([
+      ...(this.agentCheck?.balancers ?? []),
+      ...(this.healthPort?.askers ?? []),
+    ]);
     return [...(await connections([served.port])), ...inContainers];
   }
 }

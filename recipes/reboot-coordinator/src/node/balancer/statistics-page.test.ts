@@ -12,7 +12,7 @@ test('the servers are read by the names of the columns, also behind a quoted com
   assert.deepEqual(serversIn(csv), [
     {
       ...{ backend: 'web', name: 'a', address, status: 'DOWN', weight: 1 },
-      ...{ requests: 3, connections: 2, check: 'L7STS', agent: '' },
+      ...{ requests: 3, total: 0, connections: 2, check: 'L7STS', agent: '' },
     },
   ]);
 });

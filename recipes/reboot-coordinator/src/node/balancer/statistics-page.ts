@@ -17,6 +17,8 @@ export interface ServerRow {
   readonly weight: number;
   /** The requests that are open or queued. */
   readonly requests: number;
+  /** The requests since HAProxy has started. */
+  readonly total: number;
   /** The connections of the present process to the server, also idle ones. */
   readonly connections: number;
   /** The result of the last health check, such as `L7TOUT`. */
@@ -107,6 +109,7 @@ export function serversIn(csv: string): ServerRow[] {
         status: text('status'),
         weight: sum('weight'),
         requests: sum('scur', 'qcur'),
+        total: sum('stot'),
         connections: sum('srv_icur') + Math.max(sum('used_conn_cur'), sum('scur')),
         check: result('check_status'),
         agent: result('agent_status'),
