@@ -123,3 +123,14 @@ for (const [isPermanent, text] of [
     assert.deepEqual(await undelivered(), []);
   });
 }
+
+test('a host that stays red is told after ten minutes, although no host waits', async (t) => {
+  const { fleet, heard, machines } = await startWeb(t);
+  await fleet.run(fleet.operator.pause({ host: 'web-2' }));
+  for (const machine of machines.slice(0, 2)) machine.turnRed('it answers 503');
+  await fleet.pass(12 * minuteMs);
+  assert.deepEqual(
+    heard.map(({ text }) => text),
+    ['web-1 (web) may stay unpatched: a check is red: it answers 503; correct the host or the check'],
+  );
+});

@@ -1,6 +1,7 @@
 import { type Client, compare, op } from '@lockstep/client';
 import { type Alert, aboutHost, alertsIn, longWaits } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
+import type { FleetHost } from '../policy/fleet-host.ts';
 import { type Findings, findingsIn } from '../policy/problems.ts';
 import { problemText } from '../policy/problems-of-host.ts';
 import type { HistoryEntry } from '../policy/records/records.ts';
@@ -31,7 +32,7 @@ export class AlertRows {
   #checkedAt = 0;
   /** Since when this coordinator sees a group stand still, by group and kind of block. */
   #stillSince: ReadonlyMap<string, number> = new Map();
-  /** Since when this coordinator sees a host without its agent, by id. */
+  /** Since when this coordinator sees a host down, by id. */
   #absentSince: ReadonlyMap<string, number> = new Map();
   /** The groups that were able to move at some time since this coordinator began. */
   readonly #hasMoved = new Set<string>();
@@ -73,11 +74,12 @@ export class AlertRows {
     return rows;
   }
 
-  /** Returns the hosts that may need a reboot, but have no agent to ask for it. */
+  /** Returns the hosts that are down without a slot, of which no standstill tells while no host waits. */
   #absences(all: readonly Findings[], now: number): Alert[] {
     const absences = all
       .flatMap(({ ofHosts }) => ofHosts)
-      .filter(({ kind, needsPerson }) => kind === 'absent' && needsPerson)
+      .filter(({ needsPerson }) => needsPerson)
+      .filter(({ kind, host }) => kind === 'absent' || (kind === 'red' && isUnattended(host)))
       .map((one) => ({ ...one, since: this.#absentSince.get(one.host.record.id) ?? now }));
     this.#absentSince = new Map(absences.map(({ host, since }) => [host.record.id, since]));
     return absences
@@ -113,6 +115,11 @@ export class AlertRows {
     this.#stillSince = stillSince;
     return alerts;
   }
+}
+
+/** Somebody knows of a host that is paused, and is told of one that waits or has no agent. */
+function isUnattended({ paused, phase, alive }: FleetHost): boolean {
+  return paused === undefined && phase.kind !== 'waiting' && alive !== undefined;
 }
 
 /** The same key for all coordinators, so that only one of them adds the row. */

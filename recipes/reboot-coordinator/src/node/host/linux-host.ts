@@ -686,7 +686,7 @@ const commandOptions = [
 
 /** Returns whether a signal has ended a reboot command. The shutdown that it has begun may have sent it. */
 function isKilled({ kind, code = 0 }: CommandEnd): boolean {
-  return kind === 'signalled' || code > 128;
+  return kind === 'signalled' || (code > 128 && code <= 128 + 64);
 }
 
 function systemctlFailure(end: CommandEnd): string {
