@@ -234,7 +234,10 @@ await withVersions(['a5d7deb'], ([old]) => {
     await fleet.inState('db-1', 'waiting');
     second.turnRed(undefined);
     await fleet.inState('db-1', 'done');
-    assert.match((await reasonsOf(fleet, 'given back')).join(), /(down: db-2|db-2 fails its checks)$/);
+    assert.match(
+      (await reasonsOf(fleet, 'given back')).join(),
+      /(down: db-2|db-2 fails its checks)$/,
+    );
   });
 });
 
@@ -249,7 +252,10 @@ await withVersions(releasesSince('085b682'), (versions) => {
       other.turnRed('refused');
       await fleet.inState('db-1', 'waiting');
       assert.deepEqual([one.running, drained.size], ['v1', 0]);
-      assert.match((await reasonsOf(fleet, 'given back')).join(), /(down: db-2|db-2 fails its checks)$/);
+      assert.match(
+        (await reasonsOf(fleet, 'given back')).join(),
+        /(down: db-2|db-2 fails its checks)$/,
+      );
       other.turnRed(undefined);
       await fleet.inState('db-1', 'done');
     });

@@ -279,11 +279,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     t.after((await stageStuckLock(root, 'deploy')).end);
     t.after(stageFailingJob(root, 'mail', 'smtp').end);
     const page = await openAs(t, 'guest', '');
-    await shows(page.locator('.concern button:disabled'), [
-      'Run now…',
-      'Pause…',
-      'Release…',
-    ]);
+    await shows(page.locator('.concern button:disabled'), ['Run now…', 'Pause…', 'Release…']);
     assert.equal(await page.locator('.concern button:enabled, .log .undo').count(), 0);
   });
 

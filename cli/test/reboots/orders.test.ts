@@ -368,10 +368,7 @@ describe('a fleet that is not patched', () => {
     await member.client.put(new FleetKeys().breaker('app'), '{}');
     await printed(member, 'pause', '--group', 'web');
     const { stderr } = await reboot('resume', '--all');
-    assert.match(
-      stderr,
-      /app is no longer stopped.*\n.*web does not continue: .* is paused/,
-    );
+    assert.match(stderr, /app is no longer stopped.*\n.*web does not continue: .* is paused/);
     await printed(member, 'resume', '--group', 'web');
   });
 

@@ -88,7 +88,10 @@ test('a canary that is dead has not tried its version, and after a crash its tim
   await fleet.inState('early-1', 'done');
   canary.crash(12 * minuteMs);
   await fleet.pass(11 * minuteMs);
-  assert.equal(await whyNot(fleet, 'web-1'), 'in the group early, the canary early-1 gives no sign of life');
+  assert.equal(
+    await whyNot(fleet, 'web-1'),
+    'in the group early, the canary early-1 gives no sign of life',
+  );
   await fleet.pass(5 * minuteMs);
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   assert.equal(await whyNot(fleet, 'web-1'), 'the group early still tries v2');
@@ -122,7 +125,10 @@ test('hosts wait while a canary is down with their version, also if its failure 
   await fleet.inState('early-2', 'failed');
   first.habits.installed = 'v2';
   await fleet.pass(5 * minuteMs);
-  assert.match((await whyNot(fleet, 'web-1')) ?? '', /^in the group early, the canary early-2 has failed/);
+  assert.match(
+    (await whyNot(fleet, 'web-1')) ?? '',
+    /^in the group early, the canary early-2 has failed/,
+  );
 });
 
 test('an ordered host need not wait for a canary that has never run its present version', async (t) => {

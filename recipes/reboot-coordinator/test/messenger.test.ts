@@ -131,6 +131,8 @@ test('a host that stays red is told after ten minutes, although no host waits', 
   await fleet.pass(12 * minuteMs);
   assert.deepEqual(
     heard.map(({ text }) => text),
-    ['web-1 (web) may stay unpatched: a check is red: it answers 503; correct the host or the check'],
+    [
+      'web-1 (web) may stay unpatched: a check is red: it answers 503; correct the host or the check',
+    ],
   );
 });

@@ -41,7 +41,9 @@ test('a broken source shows in the status, the history, a metric and the report,
   await fleet.pass(300_000);
   const sentence = 'cannot tell whether it needs a reboot: exit code 127';
   assert.equal(hostLines(await fleet.host('web-1'), 0).at(-1), sentence);
-  assert.deepEqual(await told(fleet, 'cannot tell'), ['web-1 (web) may stay unpatched: exit code 127']);
+  assert.deepEqual(await told(fleet, 'cannot tell'), [
+    'web-1 (web) may stay unpatched: exit code 127',
+  ]);
   assert.match(await metricsOf(fleet), /hosts_cannot_tell{group="web"} 1/);
   const { isPatched, unknown } = patchReport(await fleet.status());
   assert.deepEqual([isPatched, unknown.map(({ id }) => id)], [false, ['web-1']]);

@@ -8,7 +8,10 @@ import type { Machine, TestFleet } from './support/fleet.ts';
 const red = { isGreen: false, why: 'a database is missing' } as const;
 
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
-  'the service of a neighbour dies': [/db-2 fails its checks$/, (_, other) => other.turnRed('refused')],
+  'the service of a neighbour dies': [
+    /db-2 fails its checks$/,
+    (_, other) => other.turnRed('refused'),
+  ],
   'a neighbour loses power': [/db-2 has not yet run its checks/, (_, other) => other.remove()],
   'a condition fails': [
     /a backup runs$/,

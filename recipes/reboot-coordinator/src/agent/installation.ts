@@ -6,7 +6,10 @@ import { type AgentContext, changeInSlot, factsOf, isUnderRepair, newBootOf } fr
 import type { PendingUpdates } from './host.ts';
 
 /** Returns the updates of the host, in an order that does not depend on its installer. */
-export async function pendingUpdates({ settings, until }: AgentContext, isDecisive = false): Promise<PendingUpdates> {
+export async function pendingUpdates(
+  { settings, until }: AgentContext,
+  isDecisive = false,
+): Promise<PendingUpdates> {
   const found = (await settings.host.installer?.pending(until, isDecisive)) ?? { packages: [] };
   return { ...found, packages: [...found.packages].sort().slice(0, packagesMax) };
 }

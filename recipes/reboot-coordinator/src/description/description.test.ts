@@ -172,10 +172,7 @@ test('reasonText says when a host that returned its slot tries again', () => {
   const later = { ...request, notBefore: now + 600_000, gaveBack };
   const { hosts } = statusFrom([{ id: 'a', state: 'waiting', request: later }]);
   const block = hosts[0]?.whyNot?.find(({ kind }) => kind === 'later');
-  assert.equal(
-    block && reasonText(block, now),
-    `last time, ${gaveBack}; next try in 10 min`,
-  );
+  assert.equal(block && reasonText(block, now), `last time, ${gaveBack}; next try in 10 min`);
 });
 
 test('reasonText says how long a reason lasts', () => {

@@ -42,7 +42,9 @@ export function causeText({ request, failure, refusedAt }: HostStatus): string {
   const refusal = refusedAt === undefined ? undefined : 'another agent with its id was refused';
   const troubles = [refusal, failure?.reason].filter((text) => text !== undefined);
   if (request === undefined) return troubles.join('; ');
-  return troubles.length === 0 ? request.reason : `${troubles.join('; ')}; it reboots for: ${request.reason}`;
+  return troubles.length === 0
+    ? request.reason
+    : `${troubles.join('; ')}; it reboots for: ${request.reason}`;
 }
 
 /**

@@ -143,7 +143,10 @@ test('a stop names its hosts by their names, and advises a newer update before r
   assert.deepEqual(problems.map(problemText), [text]);
   assert.equal(versionBlocks?.[0]?.message, `the version v2 is stopped, since ${text}`);
   assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is stopped, since ${text}`);
-  assert.match(groups[0]?.problems?.[0]?.why ?? '', /stopped, since web-1 has failed on v2 \(no network\)/);
+  assert.match(
+    groups[0]?.problems?.[0]?.why ?? '',
+    /stopped, since web-1 has failed on v2 \(no network\)/,
+  );
 });
 
 test('the problems of a host read the same a minute later', () => {

@@ -49,7 +49,11 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
   if (isUnproven(host)) return ['has only just started', 'have only just started'];
   if (health.kind !== 'red') return be('down');
   if (health.cause === 'check') return ['fails its checks', 'fail their checks'];
-  return be(health.cause === 'returning' ? 'only just going back into service' : 'not known to get requests');
+  return be(
+    health.cause === 'returning'
+      ? 'only just going back into service'
+      : 'not known to get requests',
+  );
 }
 
 /** Says why a host that reboots in vain is stopped. A mere `resume` would let it reboot in vain again. */

@@ -140,7 +140,11 @@ export class Haproxy implements Balancer {
     if (view.kind === 'unseen') throw new Error(view.why);
     const ofRows = view.rows.flatMap((row): Work[] => {
       const key = `${row.at} ${rowName(row)}`;
-      const open = numbered(this.#generationOf(key, row), row.requests, `requests at ${rowName(row)}`);
+      const open = numbered(
+        this.#generationOf(key, row),
+        row.requests,
+        `requests at ${rowName(row)}`,
+      );
       if (stateOfRow(row) !== 'serving') return open;
       // A reload forgets the drain for a moment. This work never counts as endless.
       const what = `servers that HAProxy uses again (${rowName(row)})`;

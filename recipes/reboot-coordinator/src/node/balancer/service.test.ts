@@ -173,7 +173,10 @@ describe('a host behind a statistics page', () => {
     const inAdmin = [row(), other].map((one) => ({ ...one, backend: 'admin' }));
     for (const rows of [inAdmin, [{ ...other, status: 'DOWN' }]]) {
       world.otherRows = rows;
-      assert.match((await service.drain(signal, onWait)).why, /no other server that serves in web:/);
+      assert.match(
+        (await service.drain(signal, onWait)).why,
+        /no other server that serves in web:/,
+      );
       assert.equal(service.isServing, true);
     }
     world.otherRows = [];
