@@ -24,7 +24,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'reboot: agent',
     files: ['recipes/reboot-coordinator/src/agent'],
-    modules: ['client', 'reboot: policy', 'reboot: store'],
+    modules: ['client', 'reboot: policy', 'reboot: feed', 'reboot: store'],
   },
   {
     name: 'reboot: FleetLock',
@@ -52,6 +52,7 @@ export const modules: readonly ModuleRule[] = [
       'recipes/election',
       'reboot: policy',
       'reboot: description',
+      'reboot: feed',
       'reboot: store',
       'reboot: agent',
       'reboot: FleetLock',

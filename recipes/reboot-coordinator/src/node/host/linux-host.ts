@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { LinkedController } from '@lockstep/client/internal';
+import { LinkedController, systemClock } from '@lockstep/client/internal';
 import {
   type Abilities,
   type CheckResult,
@@ -272,7 +272,11 @@ export class LinuxHost implements Host {
    */
   async leaveBalancers(): Promise<void> {
     if (this.#service.agentCheck === undefined || this.#service.isServing) return;
-    const signal = AbortSignal.timeout(leaveMsMax);
+    const late = new LinkedController().abortAfter(systemClock, leaveMsMax);
+    await late.during((signal) => this.#takeDrainBack(signal));
+  }
+
+  async #takeDrainBack(signal: AbortSignal): Promise<void> {
     const system = this.#system(signal);
     if ((await hasSystemd(system)) && (await isStopping(system))) return;
     const mayServe =

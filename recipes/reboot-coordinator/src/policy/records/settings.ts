@@ -253,7 +253,7 @@ export const groupRows = {
   },
   bootsMax: {
     kind: 'count',
-    help: 'reboots for the same cause after which a host is stopped',
+    help: 'reboots for the same cause after which a host is quarantined',
     label: 'boots at most',
     default: policyDefaults.bootsMax,
     least: 1,
@@ -312,7 +312,7 @@ export const fleetRows = {
   },
   breakAfter: {
     kind: 'count',
-    help: 'number of failed hosts after which a version is stopped',
+    help: 'number of failed hosts after which a version is blocked',
     default: policyDefaults.versionBreakAfter,
     zero: 'never',
     unit: 'failures',

@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { httpPost } from '../../../recipes/reboot-coordinator/src/node/server/webhook-post.ts';
-import { startLockstep } from '../../../test/support/command.ts';
-import { CommandedMember } from '../../../test/support/commanded-member.ts';
-import { temporaryDirectory, until } from '../../../test/support/processes.ts';
+import { httpPost } from '../../recipes/reboot-coordinator/src/node/server/webhook-post.ts';
+import { startLockstep } from '../support/command.ts';
+import { CommandedMember } from '../support/commanded-member.ts';
+import { temporaryDirectory, until } from '../support/processes.ts';
 
 async function startReceiver(t) {
   const receiver = { url: '', status: 200, headers: {}, texts: [] as string[] };
