@@ -20,8 +20,8 @@ const refused: readonly (readonly [pattern: RegExp, why: string])[] = [
   ],
 ];
 
-/** Addresses of the manual at which a member, a gateway or an etcd listens. */
-const addresses = /\b(127\.0\.0\.1|localhost|10\.0\.0\.\d|etcd-\d):(2379|2380|2479|3333)\b/g;
+/** Addresses of the manual at which a member, a gateway, an etcd or a statistics page listens. */
+const addresses = /\b(127\.0\.0\.1|localhost|10\.0\.0\.\d|etcd-\d):(2379|2380|2479|3333|8404)\b/g;
 const portsMax = 16;
 
 /**
