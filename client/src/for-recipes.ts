@@ -3,7 +3,7 @@
 import * as platform from '#platform';
 import { isObject } from './base/is-object.ts';
 import type { Client } from './client.ts';
-import { tasksOf } from './connection/life-cycle.ts';
+import * as life from './connection/life-cycle.ts';
 import type { StoreHistory } from './connection/store-identity.ts';
 import type { TraceChannel, TracingChannels } from './connection/trace.ts';
 import { wireOf } from './connection/wire.ts';
@@ -62,14 +62,22 @@ export function onStoreReplaced(client: Client, run: () => void): () => void {
 
 /** Returns whether {@link Client.close} was called with `drainMs`. */
 export function hasDrainTime(client: Client): boolean {
-  const { state } = wireOf(client).life;
-  return state.phase !== 'open' && state.awaitsLocks;
+  return life.awaitsLocks(wireOf(client).life);
 }
 
 /** Returns whether the client is being closed, and only waits for tasks that run already. */
 export function isFinishing(client: Client): boolean {
-  const { phase } = wireOf(client).life.state;
-  return phase !== 'open' && phase !== 'draining';
+  return life.isFinishing(wireOf(client).life);
+}
+
+/** Returns a function that tells whether the client still gives a lock to the present caller. */
+export function admissionOf(client: Client, caller: 'plain' | 'under a task'): () => boolean {
+  return life.admission(wireOf(client).life, caller);
+}
+
+/** Tells a client that is being closed of a held lock, until the returned function is called. */
+export function holdInClose(client: Client, lock: life.HeldInClose): () => void {
+  return life.addLock(wireOf(client).life, lock);
 }
 
 /**
@@ -78,7 +86,7 @@ export function isFinishing(client: Client): boolean {
  * @param session keeps its lease if the work takes longer.
  */
 export function keepOpen(client: Client, isCaller: () => boolean, session?: Session): () => void {
-  return tasksOf(wireOf(client).life).begin(isCaller, session);
+  return life.tasksOf(wireOf(client).life).begin(isCaller, session);
 }
 
 /**

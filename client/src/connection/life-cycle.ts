@@ -12,6 +12,8 @@ import { TransientMap } from '../transient-map.ts';
  * | `finishing` | the tasks that began after `close` | yes            | only under some lock |
  * | `ending`    | sessions and pending calls         | `lease.revoke` | no                   |
  * | `closed`    |                                    | no             | no                   |
+ *
+ * {@link refusesCalls} and {@link admission} are the last two columns as code.
  */
 type LifeState = { readonly phase: 'open' } | Closing;
 
@@ -38,6 +40,8 @@ export class LifeCycle {
   readonly closing = new AbortController();
   /** Made with the first task, so that a page without locks does not load its code. */
   declare tasks?: Tasks;
+  /** The locks that are held while the client is being closed. */
+  declare locks?: Set<ClosingLock>;
   /** For each session, the function that closes it. */
   readonly sessions = new Set<() => Promise<void>>();
   #closed!: Promise<boolean>;
@@ -74,6 +78,52 @@ export class LifeCycle {
 
 export function refusesCalls({ state }: LifeCycle): boolean {
   return state.phase === 'closed' || state.phase === 'ending';
+}
+
+export function isFinishing({ state }: LifeCycle): boolean {
+  return state.phase !== 'open' && state.phase !== 'draining';
+}
+
+export function awaitsLocks({ state }: LifeCycle): boolean {
+  return state.phase !== 'open' && state.awaitsLocks;
+}
+
+/**
+ * Returns a function that tells whether the present caller may still get a lock.
+ *
+ * Nothing shows which code works under a lock from `acquire`, so any call that begins while such a
+ * lock is held may belong to that work. Locks from the phase `finishing` do not count, or loops
+ * would keep each other going.
+ */
+export function admission(life: LifeCycle, caller: 'plain' | 'under a task'): () => boolean {
+  if (caller === 'under a task') return () => true;
+  const beside = awaitsLocks(life) ? [...(life.locks ?? [])].filter(({ isLate }) => !isLate) : [];
+  return () =>
+    !isFinishing(life) || beside.some((lock) => life.locks?.has(lock) && !lock.hasTask());
+}
+
+export interface HeldInClose {
+  readonly session: object;
+  /** Returns false for a lock from `acquire`, `tryAcquire` or `campaign`. */
+  hasTask(): boolean;
+  /** See {@link Task.isCaller}. */
+  isCaller(): boolean;
+}
+
+interface ClosingLock extends HeldInClose {
+  /** Whether the lock was acquired after the phase `draining`. */
+  readonly isLate: boolean;
+}
+
+/** Adds a lock of a client that is being closed. Returns the function to call at its release. */
+export function addLock(life: LifeCycle, held: HeldInClose): () => void {
+  const lock: ClosingLock = { ...held, isLate: isFinishing(life) };
+  const end = awaitsLocks(life) ? tasksOf(life).begin(held.isCaller, held.session) : undefined;
+  life.locks = (life.locks ?? new Set<ClosingLock>()).add(lock);
+  return () => {
+    life.locks?.delete(lock);
+    end?.();
+  };
 }
 
 /** Adds a session. `close` must not reject. Returns a function that removes the session. */

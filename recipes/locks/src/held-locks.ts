@@ -2,7 +2,7 @@ import { type Client, type KeyValue, op, type Session } from '@lockstep/client';
 import {
   follow,
   hasDrainTime,
-  isFinishing,
+  holdInClose,
   type KeySource,
   messageOf,
   TransientMap,
@@ -10,17 +10,18 @@ import {
   whenAborted,
 } from '@lockstep/client/internal';
 import type { Claim } from './claim.ts';
-import { type DrainingLock, drainingLocks } from './draining-locks.ts';
 import { LockLostError } from './errors.ts';
 import { freedBy } from './free-lock.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { runsOf } from './reentry.ts';
 import { noDeadline } from './wait-deadline.ts';
 
-export interface HeldLock extends DrainingLock {
+export interface HeldLock {
   readonly keys: readonly string[];
   readonly token: number;
   readonly entries: readonly QueueEntry[];
+  /** Returns false for a lock from `acquire`, `tryAcquire` or `campaign`. */
+  hasTask(): boolean;
   /** Called when the lock is lost. */
   lost(reason: LockLostError): void;
 }
@@ -115,21 +116,14 @@ export class HeldLocks {
     known?.finish?.();
   }
 
-  /** Makes `close` wait for the end of a lock, if it was given a time for that. Otherwise it only waits for tasks of `run`. */
   #keepOpen(lock: HeldLock): void {
-    const { client } = this.#session;
+    const session = this.#session;
+    const { client } = session;
     const known = this.#held.get(lock);
-    if (known === undefined || !hasDrainTime(client)) return;
-    if (!isFinishing(client)) drainingLocks(client).add(lock);
-    const ended = new Promise<void>((resolve) => {
-      known.finish = () => {
-        drainingLocks(client).delete(lock);
-        resolve();
-      };
-    });
+    if (known === undefined) return;
     const isCaller = (): boolean =>
       runsOf(client).some((run) => run.keys[0] === lock.keys[0] && run.awaitsCaller());
-    this.#session.waitUntil(ended, isCaller);
+    known.finish = holdInClose(client, { session, hasTask: lock.hasTask, isCaller });
   }
 
   /** Names the locks that a plain `close()` takes from code that may still work under them. */

@@ -1,6 +1,5 @@
 import { type Client, DeadlineError, type Session } from '@lockstep/client';
-import { isFinishing, whenAborted } from '@lockstep/client/internal';
-import { mayBeUnderLock } from './draining-locks.ts';
+import { admissionOf, whenAborted } from '@lockstep/client/internal';
 import { isUnderLock } from './reentry.ts';
 import type { SessionSource } from './session-source.ts';
 
@@ -41,10 +40,7 @@ export interface WaitEnds {
 export class WaitDeadline {
   readonly #ended = spares.pop() ?? newController();
   readonly #undo: (() => void)[] = [];
-  readonly #client: Client;
-  readonly #isUnderLock: boolean;
-  /** Set for a wait that begins while the client is being closed. */
-  readonly #mayBeUnderLock: (() => boolean) | undefined;
+  readonly #isAdmitted: () => boolean;
   #waitsFor: 'store' | 'lock' = 'store';
 
   /** @param session may be only its client: then the wait begins before the session is known, see {@link currentSession}. */
@@ -52,10 +48,9 @@ export class WaitDeadline {
     { client, lost }: { readonly client: Client; readonly lost?: AbortSignal | undefined },
     ends: WaitEnds,
   ) {
-    this.#client = client;
-    this.#isUnderLock = isUnderLock(client);
-    if (client.closing.aborted) this.#mayBeUnderLock = mayBeUnderLock(client);
-    const { signal, timeoutMs, what, outlastsClosing = this.#isUnderLock } = ends;
+    const isNested = isUnderLock(client);
+    this.#isAdmitted = admissionOf(client, isNested ? 'under a task' : 'plain');
+    const { signal, timeoutMs, what, outlastsClosing = isNested } = ends;
     this.#endOn(signal);
     this.#endOn(lost);
     if (!outlastsClosing) this.#endOn(client.closing);
@@ -84,7 +79,7 @@ export class WaitDeadline {
 
   /** True if the client is being closed, and the tasks that ran then have ended. Only code under a lock may still start one. */
   get isTooLate(): boolean {
-    return !this.#isUnderLock && isFinishing(this.#client) && !this.#mayBeUnderLock?.();
+    return !this.#isAdmitted();
   }
 
   /** Does the work of {@link currentSession} if that needs no wait; otherwise returns undefined. */

@@ -119,7 +119,7 @@ export const jobBugs: readonly PlantedBug[] = [
       },
       {
         file: 'recipes/locks/src/held-locks.ts',
-        find: 'this.#session.waitUntil(ended, isCaller);',
+        find: 'known.finish = holdInClose(client, { session, hasTask: lock.hasTask, isCaller });',
         replace: '',
       },
     ],

@@ -66,7 +66,7 @@ export const lockBugs: readonly PlantedBug[] = [
       },
       {
         file: 'recipes/locks/src/held-locks.ts',
-        find: 'this.#session.waitUntil(ended, isCaller);',
+        find: 'known.finish = holdInClose(client, { session, hasTask: lock.hasTask, isCaller });',
         replace: '',
       },
     ],
