@@ -70,6 +70,16 @@ export function isFinishing(client: Client): boolean {
   return life.isFinishing(wireOf(client).life);
 }
 
+/** Returns the signal that aborts at the first step of a stop, before the client is closed. */
+export function stoppingOf(client: Client): AbortSignal {
+  return life.stopping(wireOf(client).life).signal;
+}
+
+/** Takes the first step of a stop, which may last for `drainMs`. */
+export function announceStop(client: Client, drainMs: number): void {
+  life.announceStop(wireOf(client).life, client.clock.now() + drainMs);
+}
+
 /** Returns a function that tells whether the client still gives a lock to the present caller. */
 export function admissionOf(client: Client, caller: 'plain' | 'under a task'): () => boolean {
   return life.admission(wireOf(client).life, caller);
@@ -84,9 +94,15 @@ export function holdInClose(client: Client, lock: life.HeldInClose): () => void 
  * Makes {@link Client.close} wait for work, for at most `drainMs`, until the returned function is called.
  * @param isCaller returns whether `close` is awaited by a task that has started this work, and may hold what it waits for.
  * @param session keeps its lease if the work takes longer.
+ * @param name for the message if the work is cut off.
  */
-export function keepOpen(client: Client, isCaller: () => boolean, session?: Session): () => void {
-  return life.tasksOf(wireOf(client).life).begin(isCaller, session);
+export function keepOpen(
+  client: Client,
+  isCaller: () => boolean,
+  session?: Session,
+  name?: life.WorkName,
+): () => void {
+  return life.tasksOf(wireOf(client).life).begin(isCaller, session, name);
 }
 
 /**

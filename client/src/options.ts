@@ -76,6 +76,7 @@ export interface CloseOptions {
   /**
    * Time for tasks under locks and for pending calls to finish, in milliseconds. 0 aborts them at once. Default 5,000. If
    * it is given, `close` also waits for the release of locks from `acquire`, `tryAcquire` and `campaign`.
+   * Of several calls, and of `closeOnSignals`, the longest time applies.
    *
    * Locks can still be acquired meanwhile, and `close` waits for their tasks too. Their `signal` is
    * aborted from the start. If a task fails for that reason, `run` throws a ClosedError.

@@ -2,12 +2,16 @@
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { inspectMutex } from '@lockstep/locks';
 import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { codeOf } from './manual/blocks.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const command = '"$NODE" --input-type=module -e "$PROGRAM"';
@@ -15,6 +19,7 @@ const preamble = `
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, closeOnSignals } from '@lockstep/client';
+import { PeriodicJob } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
 const { log } = console;
 const connect = () => new Client({ endpoints: process.env.ENDPOINTS });
@@ -125,6 +130,88 @@ test('closeOnSignals', async (t) => {
     const { errors, ...outcome } = await stopped(t, program);
     assert.deepEqual(outcome, { end: 1, lines: ['began'], isFree: false });
     assert.match(errors, /before did not end within 100 ms.*is cut off.*after did not end/s);
+    assert.match(errors, /the work under "ends a process that hangs.*" did not end within drainMs/);
+    assert.doesNotMatch(errors, /something else/);
+  });
+
+  await t.test('gives work all of drainMs if before closes the client itself', async (t) => {
+    const program = `
+      closeOnSignals(client, { drainMs: 8_000, before: () => client.close({ drainMs: 1 }) });
+      await mutex.run(async (lock) => { await work(lock); await sleep(4_000); lock.assertHeld(); });`;
+    assert.deepEqual(await stopped(t, program), clean);
+  });
+
+  await t.test('starts no run of a job during before', async (t) => {
+    const program = `
+      const signalled = once(process, 'SIGTERM');
+      let isStopping = false;
+      closeOnSignals(client, { before: () => sleep(1_000).then(() => log('before')) });
+      const task = async (_, { number }) => {
+        if (isStopping) log('too late');
+        if (number > 1) return;
+        log('began');
+        await signalled;
+        isStopping = true;
+      };
+      await new PeriodicJob(client, process.env.LOCK, { everyMs: 50, task }).run();
+      log('over');`;
+    const lines = ['began', 'before', 'over'];
+    assert.deepEqual(await stopped(t, program), { ...clean, lines });
+  });
+
+  await t.test('names the work that another exit cuts off, in one line', async (t) => {
+    const program = `
+      closeOnSignals(client);
+      process.on('SIGTERM', () => setTimeout(() => process.exit(0), 50));
+      const hang = () => new Promise(() => {});
+      await new Mutex(client, 'held').acquire();
+      await new Promise((begun) => new Mutex(client, 'import').run(() => hang(begun())));
+      new PeriodicJob(client, 'idle', { cron: '0 0 29 2 *', task: hang }).run();
+      await new PeriodicJob(client, 'mail', { everyMs: 50, task: () => hang(log('began')) }).run();`;
+    const { end, errors } = await stopped(t, program);
+    const work = 'the work under "import", run 1 of "mail", the work under "held"';
+    const line = `closeOnSignals(): something else ends the process, and cuts off ${work}\n`;
+    assert.deepEqual([end, errors], [0, line]);
+  });
+
+  for (const flag of ['--report-on-signal', '--heapsnapshot-signal=SIGUSR2']) {
+    await t.test(`goes on at SIGUSR2 with ${flag}`, async (t) => {
+      const folder = mkdtempSync(join(tmpdir(), 'lockstep-dumps-'));
+      t.after(() => rmSync(folder, { recursive: true }));
+      const program = `
+        process.chdir(${JSON.stringify(folder)});
+        closeOnSignals(client);
+        process.on('SIGUSR2', () => setImmediate(() => process.kill(process.pid, 'SIGTERM')));
+        await mutex.run(work);`;
+      const how = { signal: 'SIGUSR2', env: { NODE_OPTIONS: flag } } as const;
+      const { end, lines } = await stopped(t, program, how);
+      assert.deepEqual([end, lines, readdirSync(folder).length], ['SIGTERM', clean.lines, 1]);
+    });
+  }
+
+  await t.test('closes the database of Fastify after the work, as the manual shows', async (t) => {
+    const program = `
+      const { default: fastify } = await import('fastify');
+      const app = fastify();
+      app.addHook('onClose', async () => log('database closed'));
+      app.get('/', async () => {
+        const signalled = once(process, 'SIGTERM');
+        log('began');
+        await signalled;
+        return new Mutex(client, 'request').run(({ signal }) => (signal.aborted ? 'cut' : 'answered'));
+      });
+      const url = await app.listen({ host: '127.0.0.1', port: 0 });
+      ${codeOf('docs/guide/stop-a-service.md: Fastify', 'js')[0]}
+      await mutex.run(async ({ signal }) => {
+        const { get } = await import('node:http');
+        const [response] = await once(get(url, { agent: false }), 'response');
+        log(String(await once(response, 'data')));
+        if (!signal.aborted) await once(signal, 'abort');
+        await sleep(200);
+        log('ended');
+      });`;
+    const lines = ['began', 'answered', 'ended', 'database closed'];
+    assert.deepEqual(await stopped(t, program), { ...clean, lines });
   });
 
   const plain = 'closeOnSignals(client); await mutex.run(work);';

@@ -13,14 +13,15 @@ import { TransientMap } from '../transient-map.ts';
  * | `ending`    | sessions and pending calls         | `lease.revoke` | no                   |
  * | `closed`    |                                    | no             | no                   |
  *
- * {@link refusesCalls} and {@link admission} are the last two columns as code.
+ * {@link refusesCalls} and {@link admission} are the last two columns as code. Runs of jobs and
+ * terms of `election.run` start only while the client is open, and until {@link announceStop}.
  */
 type LifeState = { readonly phase: 'open' } | Closing;
 
 interface Closing {
   phase: 'draining' | 'finishing' | 'ending' | 'closed';
   /** Whether a lock from `acquire` counts as a task. */
-  readonly awaitsLocks: boolean;
+  awaitsLocks: boolean;
 }
 
 interface Connection {
@@ -42,38 +43,79 @@ export class LifeCycle {
   declare tasks?: Tasks;
   /** The locks that are held while the client is being closed. */
   declare locks?: Set<ClosingLock>;
+  /** See {@link announceStop}. */
+  declare stopping?: AbortController;
+  /** Until when an announced stop lets tasks finish, by the monotonic clock. */
+  declare stopsAt?: number;
+  /** The tasks that have not ended in time. */
+  declare cutOff?: readonly Task[];
   /** For each session, the function that closes it. */
   readonly sessions = new Set<() => Promise<void>>();
   #closed!: Promise<boolean>;
+  #drainMs = 0;
 
-  /** Resolves with whether all tasks have ended in time. Only the first call sets `drainMs`. */
+  /**
+   * Resolves with whether all tasks have ended in time. The longest `drainMs` of all calls applies,
+   * and counts from the first call.
+   */
   async close(connection: Connection, drainMs: number | undefined): Promise<boolean> {
-    if (this.state.phase === 'open') this.#closed = this.#passPhases(connection, drainMs);
+    const { state } = this;
+    this.#drainMs = Math.max(this.#drainMs, drainMs ?? drainMsDefault);
+    if (state.phase === 'open') this.#closed = this.#passPhases(connection, drainMs);
+    else if (drainMs) {
+      state.awaitsLocks = true;
+      for (const lock of this.locks ?? []) lock.countAsTask();
+    }
     await this.tasks?.endCallers();
     return this.#closed;
   }
 
   async #passPhases(connection: Connection, givenMs: number | undefined): Promise<boolean> {
     const { clock } = connection;
-    const drainMs = givenMs ?? drainMsDefault;
-    const endsAt = clock.now() + drainMs;
-    const state: Closing = { phase: 'draining', awaitsLocks: givenMs !== undefined };
+    const beganAt = clock.now();
+    const leftMs = (): number => beganAt + this.#drainMs - clock.now();
+    this.#drainMs = Math.max(this.#drainMs, (this.stopsAt ?? beganAt) - beganAt);
+    const state: Closing = {
+      phase: 'draining',
+      awaitsLocks: (givenMs ?? this.stopsAt) !== undefined,
+    };
     // Listeners of `closing` read the state, add tasks, and may call `close` again.
     this.state = state;
     this.closing.abort(new ClosedError());
-    if (drainMs > 0 && this.tasks?.size) await within(clock, drainMs, this.tasks.drain(state));
-    const isDrained = !this.tasks?.size;
+    for (let waitedMs = 0; waitedMs < this.#drainMs && this.tasks?.size; ) {
+      waitedMs = this.#drainMs;
+      await within(clock, leftMs(), this.tasks.drain(state));
+    }
+    this.cutOff = [...(this.tasks?.keys() ?? [])];
     state.phase = 'ending';
     const ends = [...[...this.sessions].map((close) => close()), connection.drain()];
-    if (drainMs > 0 && connection.isUp) {
+    if (this.#drainMs > 0 && connection.isUp) {
       // Tasks that used up the time must not prevent the release of other locks.
-      const leftMs = Math.max(endsAt - clock.now(), Math.min(drainMs, endingMsMin));
-      await within(clock, leftMs, Promise.all(ends));
+      const ms = Math.max(leftMs(), Math.min(this.#drainMs, endingMsMin));
+      await within(clock, ms, Promise.all(ends));
     }
     state.phase = 'closed';
     connection.close();
-    return isDrained;
+    return this.cutOff.length === 0;
   }
+}
+
+/**
+ * Takes the first step of a stop: no run of a job and no term of `election.run` starts any more.
+ * Running work is asked to end only by `close`, which lets it finish until `stopsAt`.
+ */
+export function announceStop(life: LifeCycle, stopsAt: number): void {
+  life.stopsAt = stopsAt;
+  stopping(life).abort(new ClosedError());
+}
+
+export function stopping(life: LifeCycle): AbortController {
+  life.stopping ??= new AbortController();
+  return life.stopping;
+}
+
+export function namesOf(tasks: Iterable<Task> = []): readonly string[] {
+  return [...new Set([...tasks].flatMap(({ name }) => name?.() ?? []))];
 }
 
 export function refusesCalls({ state }: LifeCycle): boolean {
@@ -108,17 +150,23 @@ export interface HeldInClose {
   hasTask(): boolean;
   /** See {@link Task.isCaller}. */
   isCaller(): boolean;
+  readonly name: WorkName;
 }
 
 interface ClosingLock extends HeldInClose {
   /** Whether the lock was acquired after the phase `draining`. */
   readonly isLate: boolean;
+  countAsTask(): void;
 }
 
 /** Adds a lock of a client that is being closed. Returns the function to call at its release. */
 export function addLock(life: LifeCycle, held: HeldInClose): () => void {
-  const lock: ClosingLock = { ...held, isLate: isFinishing(life) };
-  const end = awaitsLocks(life) ? tasksOf(life).begin(held.isCaller, held.session) : undefined;
+  let end: (() => void) | undefined;
+  const countAsTask = (): void => {
+    end ??= tasksOf(life).begin(held.isCaller, held.session, held.name);
+  };
+  const lock: ClosingLock = { ...held, isLate: isFinishing(life), countAsTask };
+  if (awaitsLocks(life)) countAsTask();
   life.locks = (life.locks ?? new Set<ClosingLock>()).add(lock);
   return () => {
     life.locks?.delete(lock);
@@ -133,8 +181,12 @@ export function addSession(life: LifeCycle, close: () => Promise<void>): () => v
   return () => life.sessions.delete(close);
 }
 
+/** Returns a text such as `the lock "import"`, or undefined if other work stands for this work. */
+export type WorkName = () => string | undefined;
+
 /** Work that a closing client waits for. */
 interface Task {
+  readonly name: WorkName | undefined;
   /** The session whose lease must not be revoked while the task runs. */
   readonly session: object | undefined;
   /** Resolves at {@link end}. */
@@ -147,7 +199,7 @@ interface Task {
 /** The running tasks of a client. */
 class Tasks extends TransientMap<Task, Task> {
   /** Adds a task. Returns the function that ends it. */
-  begin(isCaller: () => boolean, session?: object): () => void {
+  begin(isCaller: () => boolean, session?: object, name?: WorkName): () => void {
     let resolveEnded = (): void => {};
     const ended = new Promise<void>((resolve) => {
       resolveEnded = resolve;
@@ -156,7 +208,7 @@ class Tasks extends TransientMap<Task, Task> {
       this.delete(task);
       resolveEnded();
     };
-    const task: Task = { session, ended, end, isCaller };
+    const task: Task = { name, session, ended, end, isCaller };
     this.set(task, task);
     return end;
   }

@@ -13,8 +13,8 @@ import type { Dial } from './transport.ts';
  */
 export interface Platform {
   dial(): Promise<Dial>;
-  /** Calls `stop` at a signal, and then ends the process. Undefined in browsers. */
-  readonly onStopSignal?: (drainMs: number, stop: () => Promise<boolean>) => void;
+  /** Stops a service at a signal, and then ends the process. Undefined in browsers. */
+  readonly onStopSignal?: (service: Service) => void;
   /** Has a lease revoked when this process dies. Undefined in browsers. */
   readonly guard?: (client: Client, lease: GuardedLease) => Promise<Guard>;
   /** Undefined if the runtime has no worker threads. */
@@ -22,6 +22,14 @@ export interface Platform {
     source: ConnectionSource,
     lease: KeepAliveParams,
   ) => Promise<KeepAliveWorker>;
+}
+
+export interface Service {
+  readonly drainMs: number;
+  /** Resolves with whether the stop was clean. Never rejects. */
+  readonly stop: () => Promise<boolean>;
+  /** Returns the names of the work that an exit would cut off without a word. */
+  readonly unfinished: () => readonly string[];
 }
 
 export interface GuardedLease {

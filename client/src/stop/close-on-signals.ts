@@ -1,16 +1,20 @@
 import { platform } from '#platform';
 import type { Client } from '../client.ts';
 import { type Clock, within } from '../clock.ts';
+import { namesOf } from '../connection/life-cycle.ts';
 import { wireOf } from '../connection/wire.ts';
 import { invalid } from '../errors.ts';
-import { checkedClient } from '../for-recipes.ts';
+import { announceStop, checkedClient } from '../for-recipes.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
 
 export interface CloseOnSignalsOptions {
   /** The time for `before`, the work under locks and `after`, in milliseconds. Default 25,000. */
   readonly drainMs?: number | undefined;
-  /** Runs first, for example to close an HTTP server. Is awaited for at most half of `drainMs`. */
+  /**
+   * Runs before the work is asked to end, for example to close an HTTP server. Is awaited for at
+   * most half of `drainMs`.
+   */
   readonly before?: (() => unknown) | undefined;
   /** Runs when the client is closed, for example to close a database. */
   readonly after?: (() => unknown) | undefined;
@@ -26,9 +30,12 @@ const drainMsDefault = 25_000;
 const afterMsMin = 500;
 
 /**
- * Stops a service at SIGTERM, SIGINT or SIGUSR2: lets the work under locks finish, closes the
- * client, and ends the process by the same signal. If a step fails or takes too long, the exit code
- * is 1. With several clients, call it for each: the process ends when all are closed.
+ * Stops a service at SIGTERM, SIGINT or SIGUSR2: starts no more runs of jobs and terms of
+ * `election.run`, calls `before`, lets the work under locks finish, closes the client, and ends the
+ * process by the same signal. If a step fails or takes too long, the exit code is 1. With several
+ * clients, call it for each: the process ends when all are closed.
+ *
+ * SIGUSR2 is ignored if Node uses it for reports or heap snapshots.
  *
  * Further signals change nothing. An uncaught error during the stop also causes the exit code 1,
  * unless it is a ClosedError.
@@ -40,43 +47,90 @@ export function closeOnSignals(client: Client, given: CloseOnSignalsOptions = {}
   if (platform.onStopSignal === undefined) {
     throw invalid('closeOnSignals() requires Node; call client.close() in this runtime');
   }
-  const { drainMs = drainMsDefault, before, after } = options;
-  const wire = wireOf(client);
-  const { clock, life } = wire;
-  platform.onStopSignal(drainMs, async () => {
-    const endsAt = clock.now() + drainMs;
-    const leftMs = (): number => Math.max(1, Math.round(endsAt - clock.now()));
-    const isPrepared = await runStep(clock, 'before', before, drainMs / 2);
-    const isDrained = await life.close(wire, leftMs());
-    if (!isDrained) {
-      warn(
-        'closeOnSignals(): work under a lock did not end within drainMs, and is cut off; ' +
-          'let the work end when its signal aborts, or raise drainMs',
-      );
-    }
-    // Work that still runs must end with the process, before its lease expires.
-    const afterMs = isDrained ? Math.max(leftMs(), afterMsMin) : afterMsMin;
-    return (await runStep(clock, 'after', after, afterMs)) && isPrepared && isDrained;
+  const { drainMs = drainMsDefault } = options;
+  const { life } = wireOf(client);
+  let hasNamedWork = false;
+  const cutOff = (): void => {
+    hasNamedWork = true;
+    warn(
+      `closeOnSignals(): ${namesOf(life.cutOff).join(', ') || 'work under a lock'} did not end within ` +
+        'drainMs, and is cut off; let the work end when its signal aborts, or raise drainMs',
+    );
+  };
+  platform.onStopSignal({
+    drainMs,
+    stop: () => stop(client, { ...options, drainMs }, cutOff),
+    unfinished: () => (hasNamedWork ? [] : namesOf(life.tasks?.keys())),
   });
 }
 
-/** Returns whether the step has succeeded in time, and warns otherwise. */
-async function runStep(
-  clock: Clock,
-  name: string,
-  step: (() => unknown) | undefined,
-  ms: number,
+/** Resolves with whether the stop was clean. */
+async function stop(
+  client: Client,
+  { drainMs, before, after }: CloseOnSignalsOptions & { readonly drainMs: number },
+  onCutOff: () => void,
 ): Promise<boolean> {
-  let problem: string | undefined = `did not end within ${ms} ms`;
-  const run = async (): Promise<void> => {
+  const wire = wireOf(client);
+  const { clock, life } = wire;
+  const endsAt = clock.now() + drainMs;
+  const leftMs = (): number => Math.max(1, Math.round(endsAt - clock.now()));
+  announceStop(client, drainMs);
+  const preparation = new Step(clock, 'before', before);
+  await preparation.wait(drainMs / 2);
+  // A hook of a framework may have closed the client, so that `before` waits for the tasks too.
+  const mayAwaitClose = client.closing.aborted;
+  if (!mayAwaitClose) preparation.judge();
+  const isDrained = await life.close(wire, leftMs());
+  if (!isDrained) onCutOff();
+  // Work that still runs must end with the process, before its lease expires.
+  const restMs = (): number => (isDrained ? Math.max(leftMs(), afterMsMin) : afterMsMin);
+  if (mayAwaitClose) await preparation.wait(restMs());
+  const isPrepared = preparation.judge();
+  const cleanUp = new Step(clock, 'after', after);
+  await cleanUp.wait(restMs());
+  return cleanUp.judge() && isPrepared && isDrained;
+}
+
+/** A call of `before` or `after`. */
+class Step {
+  readonly #clock: Clock;
+  readonly #name: string;
+  readonly #running: Promise<void>;
+  #outcome: 'running' | 'succeeded' | { readonly error: unknown } = 'running';
+  #waitedMs = 0;
+  #verdict: boolean | undefined;
+
+  constructor(clock: Clock, name: string, callback: (() => unknown) | undefined) {
+    this.#clock = clock;
+    this.#name = name;
+    this.#running = this.#run(callback);
+  }
+
+  async #run(callback: (() => unknown) | undefined): Promise<void> {
     try {
-      await step?.();
-      problem = undefined;
+      await callback?.();
+      this.#outcome = 'succeeded';
     } catch (error) {
-      problem = `has failed: ${error instanceof Error ? error.stack : String(error)}`;
+      this.#outcome = { error };
     }
-  };
-  await within(clock, ms, run());
-  if (problem !== undefined) warn(`closeOnSignals(): ${name} ${problem}`);
-  return problem === undefined;
+  }
+
+  wait(ms: number): Promise<void> {
+    this.#waitedMs += ms;
+    return within(this.#clock, ms, this.#running);
+  }
+
+  /** Returns whether the callback had succeeded at the first call, and warns once otherwise. */
+  judge(): boolean {
+    const outcome = this.#outcome;
+    if (this.#verdict === undefined && outcome !== 'succeeded') {
+      const problem =
+        outcome === 'running'
+          ? `did not end within ${this.#waitedMs} ms`
+          : `has failed: ${outcome.error instanceof Error ? outcome.error.stack : String(outcome.error)}`;
+      warn(`closeOnSignals(): ${this.#name} ${problem}`);
+    }
+    this.#verdict ??= outcome === 'succeeded';
+    return this.#verdict;
+  }
 }

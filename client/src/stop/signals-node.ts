@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import { reasonBehind } from '../base/linked-controller.ts';
 import { pause, systemClock } from '../clock.ts';
+import type { Service } from '../connection/platform.ts';
 import { shared } from '../connection/shared-node.ts';
 import { ClosedError, invalid } from '../errors.ts';
 import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
@@ -11,14 +12,35 @@ import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
 const signals = ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const;
 type Signal = (typeof signals)[number];
 
-/** Resolves with whether the stop was clean. Never rejects. */
-type Stop = () => Promise<boolean>;
+type Stop = Service['stop'];
 
-export function onStopSignal(drainMs: number, stop: Stop): void {
+export function onStopSignal({ drainMs, stop, unfinished }: Service): void {
   if (!isMainThread)
     throw invalid('call closeOnSignals() in the main thread, which gets the signals');
   warnIfPm2KillsEarly(drainMs);
   shared('stops 1', listen).push(stop);
+  shared('unfinished work 1', listenForExit).push(unfinished);
+}
+
+/** Returns the list of the functions that name the work which an exit cuts off. */
+function listenForExit(): Service['unfinished'][] {
+  const sources: Service['unfinished'][] = [];
+  process.once('exit', () => {
+    const names = sources.flatMap((unfinished) => unfinished());
+    // Node prints a warning only in the next turn of the event loop.
+    if (names.length > 0)
+      console.error(
+        `closeOnSignals(): something else ends the process, and cuts off ${names.join(', ')}`,
+      );
+  });
+  return sources;
+}
+
+/** Returns whether Node writes a report or a heap snapshot at SIGUSR2. */
+function dumpsAtSigusr2(): boolean {
+  const { report, execArgv, env } = process;
+  if (report?.reportOnSignal && report.signal === 'SIGUSR2') return true;
+  return /--heapsnapshot[-_]signal[= ]"?SIGUSR2/.test([env.NODE_OPTIONS, ...execArgv].join(' '));
 }
 
 /** Returns the list of the functions that the first signal calls. */
@@ -26,7 +48,7 @@ function listen(): Stop[] {
   const stops: Stop[] = [];
   let isStopping = false;
   const onSignal = (signal: Signal): void => {
-    if (isStopping) return;
+    if (isStopping || (signal === 'SIGUSR2' && dumpsAtSigusr2())) return;
     isStopping = true;
     void stopAll(stops, signal);
   };

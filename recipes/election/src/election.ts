@@ -31,6 +31,7 @@ import {
   type QueueKind,
   WaitDeadline,
   type WaitEnds,
+  workUnder,
 } from '@lockstep/locks/internal';
 import { waitUntilElected } from './candidacy.ts';
 import {
@@ -263,7 +264,9 @@ export class Election<Value = string> {
     this.#isRunning = true;
     try {
       const work = typeof task === 'function' ? task : taskOf(task);
-      await runTerms(this.#client, (call) => this.#campaign(call, {}), work, options);
+      const campaign = (call: CampaignOptions): Promise<Term<Value>> => this.#campaign(call, {});
+      const workName = this.#keys.kind === 'job' ? undefined : workUnder([this.name]);
+      await runTerms(this.#client, { campaign, workName }, work, options);
     } finally {
       this.#isRunning = false;
     }

@@ -7,7 +7,14 @@ import {
   LeaseLostError,
   pause,
 } from '@lockstep/client';
-import { backoffMs, messageOf, warn } from '@lockstep/client/internal';
+import {
+  backoffMs,
+  keepOpen,
+  LinkedController,
+  messageOf,
+  stoppingOf,
+  warn,
+} from '@lockstep/client/internal';
 import { LockLostError } from '@lockstep/locks';
 import { detectLoss, isOutage, Run, whenAborted } from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
@@ -60,25 +67,36 @@ const shortTermMs = 1_000;
 /** So many short terms in a row that are lost have no usual cause. */
 const shortLossesMax = 10;
 
+interface Candidacy<Value> {
+  campaign(call: { readonly signal: AbortSignal }): Promise<Term<Value>>;
+  /** Names the task if it is cut off. A job names its runs instead. */
+  readonly workName: string | undefined;
+}
+
 /** Campaigns and runs the task, repeatedly. A campaign only begins when the task of the last term has finished. */
 export async function runTerms<Value>(
   client: Client,
-  campaign: (call: { readonly signal?: AbortSignal | undefined }) => Promise<Term<Value>>,
+  { campaign, workName }: Candidacy<Value>,
   task: LeaderWork<Value>,
   options: RunOptions,
 ): Promise<void> {
   const { clock, closing } = client;
+  const stopping = stoppingOf(client);
   const { signal, restart = 'always', onError = warn } = options;
   const isStopped = (): boolean => signal?.aborted === true || closing.aborted;
   if (signal?.aborted !== true) closing.throwIfAborted();
   let failures = 0;
   let shortLosses = 0;
   while (!isStopped()) {
+    // The code after `run` may close what the first step of the stop still needs.
+    if (stopping.aborted) return untilAborted(new LinkedController(signal, closing).signal);
     let term: Term<Value>;
     try {
-      term = await campaign({ signal });
+      term = await new LinkedController(signal, stopping).during((end) =>
+        campaign({ signal: end }),
+      );
     } catch (error) {
-      if (isStopped()) return;
+      if (isStopped() || stopping.aborted) continue;
       if (restart === 'never' || isFinal(error)) throw error;
       onError(error);
       const ms = backoffMs(failures++, backoffMsBase, backoffMsMax);
@@ -87,12 +105,18 @@ export async function runTerms<Value>(
     }
     failures = 0;
     const startedMs = clock.now();
-    const { wasLost, reason, outcome, onlyStopped, metOutage } = await serve(term, task, signal);
+    const { wasLost, reason, outcome, onlyStopped, metOutage } = await serve(
+      term,
+      task,
+      signal,
+      workName,
+    );
     const failed = 'error' in outcome && !onlyStopped;
     const triesAgain = metOutage && restart === 'always' && !isStopped();
     if (!wasLost && !triesAgain) {
       if (failed) throw outcome.error;
-      if (!isStopped() && clock.now() - startedMs < shortTermMs) warnOfShortTerm();
+      const isShort = clock.now() - startedMs < shortTermMs;
+      if (isShort && !isStopped() && !stopping.aborted) warnOfShortTerm();
       return;
     }
     if (restart === 'never' && !isStopped()) {
@@ -107,6 +131,12 @@ export async function runTerms<Value>(
   }
 }
 
+function untilAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    whenAborted(signal, () => resolve());
+  });
+}
+
 /** Returns a task that lasts until the leader must stop. */
 export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Value> {
   return async (term, stop) => {
@@ -118,9 +148,7 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
         isStarting = false;
       }
     })();
-    const stopped = new Promise((resolve) => {
-      whenAborted(stop, resolve);
-    });
+    const stopped = untilAborted(stop);
     try {
       await Promise.race([starting, stopped]);
       await stopped;
@@ -166,11 +194,19 @@ function serve<Value>(
   term: Term<Value>,
   task: LeaderWork<Value>,
   signal: AbortSignal | undefined,
+  name: string | undefined,
 ): Promise<Served> {
   const { session } = term;
-  const run = new Run(session.client, [], term.keys);
+  const { client } = session;
+  const run = new Run(client, [], term.keys);
   const served = serveTerm(term, (stop) => run.perform(async () => task(term, stop)), signal);
-  session.waitUntil(served, () => run.awaitsCaller());
+  const end = keepOpen(
+    client,
+    () => run.awaitsCaller(),
+    session,
+    () => name,
+  );
+  served.then(end, end);
   return served;
 }
 

@@ -123,7 +123,10 @@ export class HeldLocks {
     if (known === undefined) return;
     const isCaller = (): boolean =>
       runsOf(client).some((run) => run.keys[0] === lock.keys[0] && run.awaitsCaller());
-    known.finish = holdInClose(client, { session, hasTask: lock.hasTask, isCaller });
+    const { hasTask, entries } = lock;
+    const name = (): string | undefined =>
+      hasTask() ? undefined : workUnder(entries.map(queueOf));
+    known.finish = holdInClose(client, { session, hasTask, isCaller, name });
   }
 
   /** Names the locks that a plain `close()` takes from code that may still work under them. */
@@ -131,7 +134,7 @@ export class HeldLocks {
     const { client, endedBy } = this.#session;
     if (!client.closing.aborted || hasDrainTime(client) || endedBy !== 'close') return;
     const entries = [...this.#held.keys()].flatMap((lock) => (lock.hasTask() ? [] : lock.entries));
-    const names = new Set(entries.map((entry) => nameOf(entry) ?? entry.rules.prefix.slice(0, -1)));
+    const names = new Set(entries.map(queueOf));
     if (names.size === 0) return;
     const shown = [...names].slice(0, namesShownMax).map((name) => JSON.stringify(name));
     const more = names.size > shown.length ? ` and ${names.size - shown.length} more` : '';
@@ -209,6 +212,15 @@ export class HeldLocks {
 /** Returns undefined for the entry of an election, which has no claim. */
 function nameOf({ rules }: QueueEntry): string | undefined {
   return (rules as Partial<Claim>).name;
+}
+
+function queueOf(entry: QueueEntry): string {
+  return nameOf(entry) ?? entry.rules.prefix.slice(0, -1);
+}
+
+/** Names the work under these locks, for people. */
+export function workUnder(names: readonly string[]): string {
+  return `the work under ${names.map((name) => JSON.stringify(name)).join(' and ')}`;
 }
 
 /** Reports the loss of a lock whose key is gone, or tells its holder to stop. */

@@ -4,6 +4,7 @@
 export { whenAborted, whenAborted as onAbort } from '@lockstep/client/internal';
 export { detectLoss } from './detect-loss.ts';
 export { entryGone, isOutage } from './errors.ts';
+export { workUnder } from './held-locks.ts';
 export { checkedHolder, holderOf, holderRules, objectIn } from './holder.ts';
 export { measuredWait } from './measured-wait.ts';
 export { holderOfMutex } from './mutex.ts';
@@ -27,7 +28,7 @@ export {
   type TurnOptions,
 } from './queue-entry.ts';
 export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
-export { Run } from './reentry.ts';
+export { Run, runsOf } from './reentry.ts';
 export { Refusals } from './refusals.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export {

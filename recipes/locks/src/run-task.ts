@@ -8,6 +8,7 @@ import {
 } from '@lockstep/client/internal';
 import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
+import { workUnder } from './held-locks.ts';
 import type { Lock } from './lock.ts';
 import { Run } from './reentry.ts';
 
@@ -48,7 +49,8 @@ export async function runTask<Held extends Lock, Result>(
     const late = new DeadlineError(message, undefined, 'task');
     return withLimit(running, { lock, maxMs, stop, late });
   };
-  const finish = keepOpen(client, () => run.awaitsCaller(), session);
+  const name = (): string => workUnder(claims.map((claim) => claim.name));
+  const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
   try {
     return await releasedAfter(work(), {
       current: () => lock.current,

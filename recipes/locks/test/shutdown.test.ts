@@ -375,7 +375,7 @@ test('a plain close waits 5 s for a task, and then frees the locks of other sess
   await assert.rejects(one.get('idle'), ClosedError);
 });
 
-test('the first call of close sets the time, also if a listener of closing calls it again', async () => {
+test('a later call of close does not shorten the time, also if a listener of closing makes it', async () => {
   await using cluster = await createTestCluster();
   const client = cluster.client();
   const lock = await new Mutex(client, 'a').acquire();
@@ -385,6 +385,22 @@ test('the first call of close sets the time, also if a listener of closing calls
   assert.equal(await lock.release(), true);
   await cluster.advanceUntil(closed, 100);
 });
+
+for (const first of [{}, { drainMs: 1_000 }]) {
+  test(`a longer drainMs wins over an earlier close(${JSON.stringify(first)}), also for locks from acquire`, async () => {
+    await using cluster = await createTestCluster();
+    const client = cluster.client();
+    const lock = await new Mutex(client, 'a').acquire();
+    const task = new Mutex(client, 'b').run(() => pause(client.clock, 10_000).then(() => 'done'));
+    await cluster.advance(100);
+    const closed = client.close(first);
+    await cluster.advance(500);
+    void client.close({ drainMs: 25_000 });
+    await cluster.advance(20_000);
+    assert.deepEqual([await task, await lock.release()], ['done', true]);
+    await cluster.advanceUntil(closed, 100);
+  });
+}
 
 test('closing a session frees its locks without waiting for their tasks', async () => {
   await using cluster = await createTestCluster();

@@ -114,12 +114,17 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${election}/running.ts`,
-        find: 'session.waitUntil(served, () => run.awaitsCaller());',
-        replace: '',
+        find: 'served.then(end, end);',
+        replace: 'end();',
+      },
+      {
+        file: `${jobs}/job-call.ts`,
+        find: 'keepOpen(client, isCaller, undefined, () => what);',
+        replace: '() => {};',
       },
       {
         file: 'recipes/locks/src/held-locks.ts',
-        find: 'known.finish = holdInClose(client, { session, hasTask: lock.hasTask, isCaller });',
+        find: 'known.finish = holdInClose(client, { session, hasTask, isCaller, name });',
         replace: '',
       },
     ],

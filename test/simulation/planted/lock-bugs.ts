@@ -61,12 +61,12 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/run-task.ts`,
-        find: 'keepOpen(client, () => run.awaitsCaller(), session);',
+        find: 'keepOpen(client, () => run.awaitsCaller(), session, name);',
         replace: '() => {};',
       },
       {
         file: 'recipes/locks/src/held-locks.ts',
-        find: 'known.finish = holdInClose(client, { session, hasTask: lock.hasTask, isCaller });',
+        find: 'known.finish = holdInClose(client, { session, hasTask, isCaller, name });',
         replace: '',
       },
     ],

@@ -13,7 +13,7 @@ import { projectWithPacked, run } from '../../support/installed-package.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
 
-const bundleBytesMax = 17_500;
+const bundleBytesMax = 17_600;
 
 async function bundled(
   source: string,

@@ -1,6 +1,6 @@
 import { DeadlineError } from '@lockstep/client';
-import { LinkedController } from '@lockstep/client/internal';
-import { Run, withLimit } from '@lockstep/locks/internal';
+import { keepOpen, LinkedController } from '@lockstep/client/internal';
+import { Run, runsOf, withLimit } from '@lockstep/locks/internal';
 import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
 import type { ScheduledRun, ScheduledTask } from './job-run.ts';
@@ -29,6 +29,11 @@ export async function callTask(
   const stop = new AbortController();
   const linked = new LinkedController(stop.signal, jobStop);
   const { signal } = linked;
+  const { client } = term.session;
+  const what = `run ${run.number} of ${JSON.stringify(name)}`;
+  const around = runsOf(client);
+  const isCaller = (): boolean => around.some((one) => one.awaitsCaller());
+  const finish = keepOpen(client, isCaller, undefined, () => what);
   const call = async (): Promise<CallEnd> => {
     try {
       term.beginTask(signal);
@@ -38,12 +43,13 @@ export async function callTask(
       return { state: isStopReason(error, jobStop) ? 'interrupted' : 'failed', error };
     } finally {
       linked.unlink();
+      finish();
     }
   };
   if (maxMs === undefined) return call();
-  const what = `run ${run.number} of ${JSON.stringify(name)} did not end within ${maxMs} ms`;
-  const late = new DeadlineError(what, undefined, 'task');
-  const { clock } = term.session.client;
+  const tooLong = `${what} did not end within ${maxMs} ms`;
+  const late = new DeadlineError(tooLong, undefined, 'task');
+  const { clock } = client;
   const beganMs = clock.now();
   try {
     const end = await withLimit(call(), { lock: term, maxMs, stop, late });
@@ -53,8 +59,9 @@ export async function callTask(
     const isCutShort = end.state === 'succeeded' || isStopReason(end.error, stop.signal);
     return stop.signal.aborted && isCutShort ? { state: 'failed', error: late } : end;
   } catch {
+    finish();
     const error = new DeadlineError(
-      `${what}, and ignores its signal stop: it loses the leadership, and may overlap with the next run`,
+      `${tooLong}, and ignores its signal stop: it loses the leadership, and may overlap with the next run`,
       undefined,
       'task',
     );

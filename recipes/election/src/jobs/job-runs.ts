@@ -1,4 +1,5 @@
 import { type Client, compare, op, pause } from '@lockstep/client';
+import { LinkedController, stoppingOf } from '@lockstep/client/internal';
 import { Refusals } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import { isStopReason } from '../running.ts';
@@ -62,7 +63,10 @@ export class JobRuns {
   readonly #reports: JobReports;
   readonly #ended: AbortSignal;
   readonly #term: Term;
+  /** Asks a running task to end. */
   readonly #stop: AbortSignal;
+  /** Aborts when no run may start any more: with `#stop`, or at the first step of a stop. */
+  readonly #halt: LinkedController;
   readonly #feed: JobFeed;
   /** When the times that a pause has cost are reported next, by the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
@@ -77,22 +81,24 @@ export class JobRuns {
     this.#ended = ended;
     this.#term = term;
     this.#stop = stop;
+    this.#halt = new LinkedController(stop, stoppingOf(job.client));
     this.#feed = new JobFeed(job.client, job.name, reports);
   }
 
-  /** Resolves when `stop` has aborted, and a running task has finished or was abandoned. */
+  /** Resolves when no run may start any more, and a running task has finished or was abandoned. */
   async lead(): Promise<void> {
     const refusals = new Refusals(this.#term.session);
-    while (!this.#stop.aborted) {
+    const halt = this.#halt.signal;
+    while (!halt.aborted) {
       try {
-        const keys = await this.#feed.read({ signal: this.#stop });
+        const keys = await this.#feed.read({ signal: halt });
         await this.#take(this.#stepFor(keys), keys);
         refusals.note();
       } catch (error) {
-        if (isStopReason(error, this.#stop)) break;
+        if (isStopReason(error, halt)) break;
         this.#reports.error(error);
         refusals.note(error);
-        await pause(this.#job.client.clock, retryMs, this.#stop);
+        await pause(this.#job.client.clock, retryMs, halt);
       }
     }
     void this.#recordEndLater();
@@ -135,7 +141,7 @@ export class JobRuns {
     switch (step.kind) {
       case 'wait':
         this.#checkClock(keys.record);
-        return this.#feed.wait(keys, step.ms, this.#stop);
+        return this.#feed.wait(keys, step.ms, this.#halt.signal);
       case 'start':
       case 'start on request':
         return this.#start(step, step.run, keys);
@@ -182,7 +188,7 @@ export class JobRuns {
     const written = await this.#write(step, keys);
     if (written === undefined) return;
     // After a stop during the write, the next leader starts the run. A request has its answer.
-    if (this.#stop.aborted && step.kind === 'start')
+    if (this.#halt.signal.aborted && step.kind === 'start')
       await this.#write({ kind: 'adopt', record: keys.record }, written);
     else await this.#call(run, written);
   }
