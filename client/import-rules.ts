@@ -34,6 +34,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'client: Node alone',
     files: [
       'client/src/connection/debug-log-node.ts',
+      'client/src/connection/deno-node.ts',
       'client/src/connection/error-copies-node.ts',
       'client/src/connection/frames-node.ts',
       'client/src/connection/frozen-member-node.ts',
@@ -46,7 +47,7 @@ export const modules: readonly ModuleRule[] = [
       'client/src/connection/transport-node.ts',
       'client/src/client-options-node.ts',
       'client/src/replace-file-node.ts',
-      'client/src/session/keep-alive-worker-node.ts',
+      'client/src/session/stand-in-thread-node.ts',
       'client/src/session/keep-alive-thread.ts',
       'client/src/stop/npm-and-pm2-node.ts',
       'client/src/stop/signals-node.ts',

@@ -11,6 +11,7 @@ export * from './documents/yaml-words.ts';
 export { invalid } from './errors.ts';
 export * from './for-recipes.ts';
 export { toWireBytes } from './key-value.ts';
+export { type LeaseHold, simulateThread } from './session/lease-holds.ts';
 export { leaseOptionRules } from './session/session.ts';
 export { SharedSession } from './session/shared-session.ts';
 export * from './time-zones.ts';

@@ -3,6 +3,7 @@ import { messageOf } from '../base/message-of.ts';
 import { bundleAdvice } from '../errors.ts';
 import { onStopSignal } from '../stop/signals-node.ts';
 import { startDebugLog } from './debug-log-node.ts';
+import { isPermitted } from './deno-node.ts';
 import { acceptErrorsOfOtherCopies } from './error-copies-node.ts';
 import type { Platform } from './platform.ts';
 import { shared } from './shared-node.ts';
@@ -31,8 +32,8 @@ export const platform: Platform = {
   onStopSignal,
   guard: async (client, lease) =>
     (await import('../guardian/guardian-node.ts')).Guardian.guard(client, lease),
-  keepAliveWorker: async (source, lease) =>
-    (await import('../session/keep-alive-worker-node.ts')).start(source, lease),
+  startStandIn: async (wire, lease, events) =>
+    (await import('../session/stand-in-thread-node.ts')).startStandIn(wire, lease, events),
 };
 
 function explainBundle(cause: unknown): never {
@@ -46,17 +47,6 @@ let ownName: string | undefined;
 
 /** Returns the host and the id of this process, for people who look at its locks. */
 export function processName(): string {
-  ownName ??= `${mayReadHostName() ? hostname() : 'unknown host'} pid ${process.pid}`;
+  ownName ??= `${isPermitted({ name: 'sys', kind: 'hostname' }) ? hostname() : 'unknown host'} pid ${process.pid}`;
   return ownName;
-}
-
-interface DenoPermissions {
-  querySync(permission: { name: string; kind: string }): { state: string };
-}
-
-/** Deno would ask the user. */
-function mayReadHostName(): boolean {
-  const { Deno } = globalThis as { Deno?: { permissions: DenoPermissions } };
-  const permission = Deno?.permissions.querySync({ name: 'sys', kind: 'hostname' });
-  return permission === undefined || permission.state === 'granted';
 }

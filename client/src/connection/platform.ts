@@ -1,11 +1,8 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../client.ts';
-import type {
-  ConnectionSource,
-  KeepAliveParams,
-  KeepAliveWorker,
-} from '../session/keep-alive-worker.ts';
+import type { HeldLease, StandInEvents, StandInLine } from '../session/stand-in.ts';
 import type { Dial } from './transport.ts';
+import type { Wire } from './wire.ts';
 
 /**
  * The runtime-specific parts. The import `#platform` resolves to one of two files (see `imports` in package.json), so
@@ -17,11 +14,12 @@ export interface Platform {
   readonly onStopSignal?: (service: Service) => void;
   /** Has a lease revoked when this process dies. Undefined in browsers. */
   readonly guard?: (client: Client, lease: GuardedLease) => Promise<Guard>;
-  /** Undefined if the runtime has no worker threads. */
-  readonly keepAliveWorker?: (
-    source: ConnectionSource,
-    lease: KeepAliveParams,
-  ) => Promise<KeepAliveWorker>;
+  /** Starts a stand-in in a thread. Undefined if the runtime has no worker threads. */
+  readonly startStandIn?: (
+    wire: Wire,
+    lease: HeldLease,
+    events: StandInEvents,
+  ) => Promise<StandInLine>;
 }
 
 export interface Service {

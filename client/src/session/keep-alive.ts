@@ -1,36 +1,22 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Wire } from '../connection/wire.ts';
 import { DeadlineError } from '../errors.ts';
-import type { KeyValue } from '../key-value.ts';
 import { type Lifetime, type Moment, momentOf } from './lifetime.ts';
 
 export interface KeepAliveEvents {
   renewed(sent: Moment): void;
   gone(): void;
-}
-
-/** Called with undefined if the key does not exist. */
-export type OnRead = (kv: Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined) => void;
-
-export interface KeepAlive {
-  start(events: KeepAliveEvents): void;
-  stop(): void;
-  /** Reports keep-alives whose messages are still queued in this thread. */
-  poll?(): void;
-  /** While this thread is blocked, so that no watch tells it anything, reads a key at each renewal for `poll`. Returns the end of that. */
-  follow?(key: string, onRead: OnRead): () => void;
-  /** The error of the last keep-alive; undefined if it succeeded. */
-  readonly lastFailure: unknown;
+  readonly failed?: (() => void) | undefined;
 }
 
 /** A lease is renewed this many times per TTL. The timeout of a keep-alive is half of that interval. */
-const renewalsPerTtl = 3;
+export const renewalsPerTtl = 3;
 const attemptMsMax = 2_000;
 const retryMsMin = 20;
 const retryMsMax = 200;
 
 /** Renews a lease in this thread, over the client's connection. */
-export class KeepAliveLoop implements KeepAlive {
+export class KeepAliveLoop {
   readonly #wire: Wire;
   readonly #leaseId: LeaseId;
   readonly #ttlMs: number;
@@ -38,6 +24,7 @@ export class KeepAliveLoop implements KeepAlive {
   readonly #stopping = new AbortController();
   #cancelNext: () => void = () => {};
   #events: KeepAliveEvents | undefined;
+  /** The error of the last keep-alive; undefined if it succeeded. */
   lastFailure: unknown;
 
   constructor(
@@ -93,6 +80,7 @@ export class KeepAliveLoop implements KeepAlive {
     } catch (error) {
       if (this.#events === undefined) return;
       this.lastFailure = error;
+      this.#events.failed?.();
       // The member is connected but does not respond, so try another one.
       if (error instanceof DeadlineError) this.#wire.rotate('a lease keep-alive timed out');
       this.#schedule(retryMsMin + clock.random() * (retryMsMax - retryMsMin));

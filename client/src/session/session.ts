@@ -4,22 +4,23 @@ import type { Client } from '../client.ts';
 import { type Clock, systemClock } from '../clock.ts';
 import { addSession, tasksOf } from '../connection/life-cycle.ts';
 import type { Guard, GuardedLease } from '../connection/platform.ts';
-import { type Wire, wireOf } from '../connection/wire.ts';
+import { wireOf } from '../connection/wire.ts';
 import { AmbiguousError, ClosedError, invalid, LeaseLostError } from '../errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { checkTtl } from '../option-warnings.ts';
-import { type KeepAlive, KeepAliveLoop, type OnRead } from './keep-alive.ts';
-import { RemoteKeepAlive } from './keep-alive-remote.ts';
+import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
+import { type LeaseHold, LeaseHolds } from './lease-holds.ts';
 import { Lifetime, momentOf } from './lifetime.ts';
 import { SessionSupply } from './session-supply.ts';
+import type { KeyRead } from './stand-in.ts';
 
 /** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
 type KeepAliveOption =
   | {
       /**
-       * `loop`, the default, renews the lease in the event loop of this thread. `worker` (Node only) uses a worker thread
+       * `loop`, the default, renews the lease in the event loop of this thread. `worker` (Node only) also uses a worker thread
        * with its own connection, for programs that block their event loop for longer than the TTL. If the client's `tls` or
-       * `auth` is a function, the thread gets new values only while the event loop runs.
+       * `auth` is a function, the thread gets new values only while the event loop runs. A process has one such thread at most.
        */
       readonly keepAlive?: 'loop' | 'worker';
     }
@@ -99,7 +100,8 @@ export class Session implements AsyncDisposable {
   readonly marginMs: number;
   readonly #clock: Clock;
   readonly #lifetime: Lifetime;
-  readonly #keepAlive: KeepAlive;
+  readonly #keepAlive: KeepAliveLoop;
+  readonly #holds: LeaseHolds;
   readonly #lost = new AbortController();
   readonly #revoke: () => Promise<unknown>;
   readonly #stopListening: () => void;
@@ -118,7 +120,7 @@ export class Session implements AsyncDisposable {
     readonly marginMs: number;
     readonly clock: Clock;
     readonly lifetime: Lifetime;
-    readonly keepAlive: KeepAlive;
+    readonly holds: LeaseHolds;
     readonly revoke: () => Promise<unknown>;
     readonly ended: () => void;
     readonly options: SessionOptions;
@@ -130,20 +132,26 @@ export class Session implements AsyncDisposable {
     this.marginMs = made.marginMs;
     this.#clock = made.clock;
     this.#lifetime = made.lifetime;
-    this.#keepAlive = made.keepAlive;
+    this.#keepAlive = new KeepAliveLoop(wireOf(made.client), made);
+    this.#holds = made.holds;
     this.#revoke = made.revoke;
     this.#ended = made.ended;
     const { whenReplaced } = wireOf(made.client);
     const onReplaced = (): void => this.#onReplaced();
     whenReplaced.add(onReplaced);
     this.#stopListening = () => whenReplaced.delete(onReplaced);
+    const events: KeepAliveEvents = {
+      renewed: (sent) => this.#lifetime.renewed(sent),
+      gone: () => this.leaseGone(),
+    };
+    this.#holds.begin(events);
     this.#keepAlive.start({
+      ...events,
       renewed: (sent) => {
-        this.#lifetime.renewed(sent);
+        events.renewed(sent);
         // Ends the session if this keep-alive was sent too long ago.
         this.#check();
       },
-      gone: () => this.leaseGone(),
     });
     this.#check();
   }
@@ -179,13 +187,7 @@ export class Session implements AsyncDisposable {
 
   static async #open(client: Client, options: SessionOptions, ended: () => void): Promise<Session> {
     const wire = wireOf(client);
-    const {
-      ttl = ttlDefault,
-      signal,
-      timeoutMs,
-      handoverDelayMs = 0,
-      keepAlive = 'loop',
-    } = options;
+    const { ttl = ttlDefault, signal, timeoutMs, handoverDelayMs = 0, keepAlive } = options;
     const { clock, requests } = wire;
     const call = { signal, timeoutMs };
     signal?.throwIfAborted();
@@ -219,11 +221,10 @@ export class Session implements AsyncDisposable {
         await requests.call('lease.keepAlive', { id: leaseId }, call);
       }
       const lifetime = new Lifetime(clock, ttlMs - marginMs, sent);
-      const renewing =
-        keepAlive === 'loop'
-          ? new KeepAliveLoop(wire, { leaseId, ttlMs, lifetime })
-          : await keepAliveWorker(wire, { leaseId, ttlMs });
-      const parts = { client, leaseId, ttlMs, marginMs, clock, lifetime, keepAlive: renewing };
+      const lease = { leaseId, ttlMs, lifetime };
+      const holds = new LeaseHolds(client, { ...lease, handoverDelayMs, keepAlive });
+      if (keepAlive === 'worker') await holds.holdForSession();
+      const parts = { ...lease, client, marginMs, clock, holds };
       const session = new Session({ ...parts, revoke, ended, options });
       session.assertValid();
       if (guard !== undefined) session.lost.addEventListener('abort', guard.abandoned);
@@ -325,7 +326,7 @@ export class Session implements AsyncDisposable {
   }
 
   #expire(): void {
-    this.#keepAlive.poll?.();
+    this.#holds.poll();
     if (this.lost.aborted || this.#lifetime.remainingMs() > 0) return;
     const seconds = (this.ttlMs / 1_000).toString();
     this.#onLost(`its lease of ${seconds} s was not renewed in time`);
@@ -341,9 +342,17 @@ export class Session implements AsyncDisposable {
     this.#cancelCheck = this.#clock.after(ms, () => this.#check());
   }
 
-  /** @internal See `KeepAlive.follow`. Returns undefined if the lease is renewed in this thread. */
-  follow(key: string, onRead: OnRead): (() => void) | undefined {
-    return this.#keepAlive.follow?.(key, onRead);
+  /** @internal See `LeaseHolds.follow`. */
+  follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
+    return this.#holds.follow(key, onRead);
+  }
+
+  /**
+   * @internal Keeps the lease alive for the task of the job with this entry, also while the event
+   * loop is blocked, and after this session is lost. Never rejects.
+   */
+  hold(key: string): Promise<LeaseHold> {
+    return this.#holds.hold(key);
   }
 
   /** @internal Ends the session when a request has shown that its lease does not exist, before the next renewal does. */
@@ -375,6 +384,7 @@ export class Session implements AsyncDisposable {
     this.#endedBy = change === 'lost' ? 'loss' : 'close';
     this.#cancelCheck();
     this.#keepAlive.stop();
+    this.#holds.end(change);
     this.#stopListening();
     this.#ended();
     if (sessionChannel.hasSubscribers) {
@@ -393,14 +403,4 @@ async function guardOf(client: Client, lease: GuardedLease): Promise<Guard | und
   if (platform.guard === undefined) throw invalid('releaseOnDeath requires Node');
   // A test cluster has a clock of its own, and dies with this process.
   return client.clock === systemClock ? platform.guard(client, lease) : undefined;
-}
-
-async function keepAliveWorker(
-  wire: Wire,
-  lease: { readonly leaseId: LeaseId; readonly ttlMs: number },
-): Promise<KeepAlive> {
-  if (platform.keepAliveWorker === undefined) {
-    throw invalid("keepAlive: 'worker' requires Node; use 'loop' in this runtime");
-  }
-  return new RemoteKeepAlive(await platform.keepAliveWorker(wire, lease), wire.clock);
 }

@@ -29,7 +29,7 @@ export interface HeldLock {
 interface Holding {
   /** By the monotonic clock. */
   readonly since: number;
-  /** For each key, if a worker thread follows it. */
+  /** For each key, if the stand-in of the session follows it. */
   readonly unfollow: readonly ((() => void) | undefined)[];
   /** Called at the end: leaves the watch, and lets a closing client continue. */
   leave?: () => void;

@@ -1,0 +1,13 @@
+type Permission =
+  | { readonly name: 'sys'; readonly kind: string }
+  | { readonly name: 'read'; readonly path: URL };
+
+interface DenoPermissions {
+  querySync(permission: Permission): { readonly state: string };
+}
+
+/** Returns false if Deno would refuse an access, or ask the user. Returns true in other runtimes. */
+export function isPermitted(permission: Permission): boolean {
+  const { Deno } = globalThis as { Deno?: { permissions: DenoPermissions } };
+  return (Deno?.permissions.querySync(permission).state ?? 'granted') === 'granted';
+}

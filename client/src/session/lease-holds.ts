@@ -1,0 +1,228 @@
+import { platform } from '#platform';
+import { messageOf } from '../base/message-of.ts';
+import type { Client } from '../client.ts';
+import { systemClock } from '../clock.ts';
+import { addSession } from '../connection/life-cycle.ts';
+import { wireOf } from '../connection/wire.ts';
+import { bundleAdvice, InvalidError, invalid } from '../errors.ts';
+import { warnOnce } from '../option-warnings.ts';
+import type { KeepAliveEvents } from './keep-alive.ts';
+import type { Lifetime } from './lifetime.ts';
+import {
+  type HeldLease,
+  type HoldOrder,
+  isEntryOfJob,
+  type KeyRead,
+  type Report,
+  StandIn,
+  type StandInLine,
+} from './stand-in.ts';
+
+/** Keeps a lease alive for the task of a job. */
+export interface LeaseHold {
+  /** Lets the stand-in delete the job's entry after this time. */
+  limit(ms: number): void;
+  release(): void;
+}
+
+interface HoldsOptions extends HeldLease {
+  readonly lifetime: Lifetime;
+  /** `loop` never uses the thread, and `worker` always. By default, only tasks of jobs do. */
+  readonly keepAlive: 'loop' | 'worker' | undefined;
+}
+
+type LineState =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'opening'; readonly opened: Promise<void> }
+  | { readonly kind: 'open'; readonly line: StandInLine; readonly leave: () => void };
+
+const beatsPerTtl = 5;
+/** A job of each minute keeps its thread, and a nightly job has none by day. */
+const idleMsMax = 90_000;
+
+const simulatedThreads = new WeakMap<Client, () => Client>();
+
+/** Lets a simulation run the stand-ins of a client on another one, whose clock it does not stop. */
+export function simulateThread(client: Client, clientOfThread: () => Client): void {
+  simulatedThreads.set(client, clientOfThread);
+}
+
+/** A session's side of its {@link StandIn}, which exists from the first hold until it is idle. */
+export class LeaseHolds {
+  readonly #client: Client;
+  readonly #options: HoldsOptions;
+  readonly #holds = new Map<number, Pick<HoldOrder, 'key' | 'until'>>();
+  readonly #followed = new Map<string, Set<(kv: KeyRead) => void>>();
+  #state: LineState = { kind: 'none' };
+  /** Undefined before the session has begun, and after it has ended. */
+  #session: KeepAliveEvents | undefined;
+  #ofSession: LeaseHold | undefined;
+  #cancelBeat: () => void = () => {};
+  #lastId = 0;
+  #releasedAt = 0;
+
+  constructor(client: Client, options: HoldsOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  /** Holds the lease until the session ends. @throws InvalidError if the thread does not start. */
+  async holdForSession(): Promise<void> {
+    if (platform.startStandIn === undefined)
+      throw invalid("keepAlive: 'worker' requires Node; use 'loop' in this runtime");
+    this.#ofSession = await this.hold(undefined);
+  }
+
+  /** @param key see {@link HoldOrder.key}. */
+  async hold(key: string | undefined): Promise<LeaseHold> {
+    const id = ++this.#lastId;
+    if (this.#state.kind === 'none') this.#state = { kind: 'opening', opened: this.#open(key) };
+    if (this.#state.kind === 'opening') await this.#state.opened;
+    this.#sayAlive();
+    this.#set(id, { key, until: Infinity });
+    const limit = (ms: number): void => {
+      // With `worker`, a program that hangs keeps everything.
+      if (this.#options.keepAlive === 'worker' || !this.#holds.has(id)) return;
+      this.#set(id, { key, until: this.#client.clock.now() + ms });
+    };
+    return { limit, release: () => this.#release(id) };
+  }
+
+  begin(session: KeepAliveEvents): void {
+    this.#session = session;
+  }
+
+  /** Running tasks keep the lease of a lost session, but not that of a closed one. */
+  end(how: 'lost' | 'closed'): void {
+    this.#session = undefined;
+    this.#ofSession?.release();
+    if (how === 'closed' || this.#holds.size === 0) this.#close();
+  }
+
+  poll(): void {
+    this.#line?.poll();
+  }
+
+  /**
+   * Calls `onRead` with what the stand-in learns of a key while no watch can tell it.
+   * @returns the end of that; undefined if no stand-in looks after the key.
+   */
+  follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
+    const isRead = this.#options.keepAlive === 'worker';
+    if (!isRead && !isEntryOfJob(key)) return undefined;
+    const all = this.#followed.get(key) ?? new Set();
+    this.#followed.set(key, all.add(onRead));
+    if (isRead) this.#line?.send({ kind: 'follow', key });
+    return () => {
+      if (!all.delete(onRead) || all.size > 0) return;
+      this.#followed.delete(key);
+      if (isRead) this.#line?.send({ kind: 'unfollow', key });
+    };
+  }
+
+  get #line(): StandInLine | undefined {
+    return this.#state.kind === 'open' ? this.#state.line : undefined;
+  }
+
+  #sayAlive(): void {
+    if (this.#session !== undefined) this.#line?.send({ kind: 'alive' });
+  }
+
+  #set(id: number, hold: Pick<HoldOrder, 'key' | 'until'>): void {
+    this.#holds.set(id, hold);
+    this.#line?.send({ kind: 'hold', id, ...hold, renewed: this.#options.lifetime.sent });
+  }
+
+  #release(id: number): void {
+    if (!this.#holds.delete(id)) return;
+    this.#releasedAt = this.#client.clock.now();
+    this.#line?.send({ kind: 'release', id });
+    if (this.#session === undefined && this.#holds.size === 0) this.#close();
+  }
+
+  /** @throws InvalidError if the thread does not start for the hold of a whole session. */
+  async #open(key: string | undefined): Promise<void> {
+    const line = await this.#lineToThread().catch((cause: unknown) => {
+      if (key !== undefined) return warnOfNoThread(cause);
+      throw new InvalidError(
+        'invalid_params',
+        `keepAlive: 'worker' cannot start its thread (${messageOf(cause)}); ` +
+          `${bundleAdvice}, or use keepAlive: 'loop'`,
+        { cause },
+      );
+    });
+    this.#use(line ?? this.#lineInThisThread());
+  }
+
+  /** Resolves with undefined if no thread is expected. */
+  async #lineToThread(): Promise<StandInLine | undefined> {
+    const { leaseId, ttlMs, handoverDelayMs, keepAlive } = this.#options;
+    const wire = wireOf(this.#client);
+    // A test cluster has a clock of its own, and no sockets.
+    if (keepAlive === 'loop' || wire.clock !== systemClock) return undefined;
+    if (platform.startStandIn === undefined) return undefined;
+    if (keepAlive === undefined && wire.options.dial !== undefined)
+      throw new Error('a thread cannot use the option dial');
+    return platform.startStandIn(
+      wire,
+      { leaseId, ttlMs, handoverDelayMs },
+      {
+        report: (report) => this.#receive(report),
+        broken: (reason) => {
+          warnOfNoThread(reason);
+          if (this.#state.kind === 'open') this.#use(this.#lineInThisThread());
+        },
+      },
+    );
+  }
+
+  #lineInThisThread(): StandInLine {
+    const client = simulatedThreads.get(this.#client)?.() ?? this.#client;
+    const standIn = new StandIn(client, this.#options, (report) => this.#receive(report));
+    return { send: (order) => standIn.obey(order), poll: () => {}, close: () => standIn.stop() };
+  }
+
+  #use(line: StandInLine): void {
+    const holds = [...this.#holds];
+    this.#close();
+    // The client no longer knows a session that is lost.
+    const leave = addSession(wireOf(this.#client).life, async () => this.#close());
+    this.#state = { kind: 'open', line, leave };
+    for (const [id, hold] of holds) this.#set(id, hold);
+    this.#beatLater();
+  }
+
+  #beatLater(): void {
+    const { clock } = this.#client;
+    this.#cancelBeat = clock.after(Math.min(this.#options.ttlMs / beatsPerTtl, idleMsMax), () => {
+      if (this.#holds.size === 0 && clock.now() - this.#releasedAt >= idleMsMax)
+        return this.#close();
+      this.#sayAlive();
+      this.#beatLater();
+    });
+  }
+
+  #close(): void {
+    if (this.#state.kind !== 'open') return;
+    const { line, leave } = this.#state;
+    this.#state = { kind: 'none' };
+    this.#holds.clear();
+    this.#cancelBeat();
+    leave();
+    line.close();
+  }
+
+  #receive(report: Report): void {
+    if (report.kind === 'renewed') this.#session?.renewed(report.sent);
+    else if (report.kind === 'gone') this.#session?.gone();
+    else for (const onRead of [...(this.#followed.get(report.key) ?? [])]) onRead(report.kv);
+  }
+}
+
+function warnOfNoThread(reason: unknown): undefined {
+  warnOnce(
+    'stand-in',
+    `no thread renews the leases (${messageOf(reason)}), so a task that blocks the event loop can ` +
+      `lose its job; ${bundleAdvice}, or set keepAlive: 'loop'`,
+  );
+}

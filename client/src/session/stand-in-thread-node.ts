@@ -1,0 +1,146 @@
+/** Starts the one thread in which the stand-ins of all sessions run, and ends it after the last. */
+import { once } from 'node:events';
+import {
+  MessageChannel,
+  type MessagePort,
+  receiveMessageOnPort,
+  Worker,
+} from 'node:worker_threads';
+import { systemClock } from '../clock.ts';
+import { isPermitted } from '../connection/deno-node.ts';
+import type { ClientAuth } from '../connection/login.ts';
+import { shared } from '../connection/shared-node.ts';
+import type { ClientTls } from '../connection/transport.ts';
+import type { Wire } from '../connection/wire.ts';
+import type { HeldLease, Order, Report, StandInEvents, StandInLine } from './stand-in.ts';
+
+/** How the client of a session connects. */
+export interface Access {
+  readonly endpoints: readonly string[];
+  readonly learnEndpoints: boolean | undefined;
+  readonly tls: ClientTls | undefined;
+  readonly auth: ClientAuth | undefined;
+}
+
+/** The message that creates a stand-in. It ends when its port is closed. */
+export interface Assignment {
+  readonly lease: HeldLease;
+  readonly access: Access;
+  readonly port: MessagePort;
+  /** How far `hrtimeMs` is ahead of the monotonic clock of the session. */
+  readonly clockOffsetMs: number;
+}
+
+export type ToThread = Order | { readonly kind: 'access'; readonly access: Access };
+/** The answer to `failing` is the current {@link Access}. */
+export type FromThread = Report | { readonly kind: 'failing' };
+
+interface Thread {
+  readonly started: Promise<Worker>;
+  /** Called if the thread ends by itself. */
+  readonly users: Set<(reason: unknown) => void>;
+}
+
+/** The number is that of the messages: increase it with an incompatible change. */
+const ofProcess = shared<{ thread?: Thread | undefined }>('stand-in thread 1', () => ({}));
+
+/** A blocked event loop cannot answer `failing`, so the thread also gets new values in advance. */
+const accessMsMax = 60_000;
+/** A thread that starts later still gets its messages. */
+const startMsMax = 5_000;
+
+/** Returns the time of a monotonic clock that all threads share. */
+export function hrtimeMs(): number {
+  return Number(process.hrtime.bigint()) / 1e6;
+}
+
+/** @throws an error if the thread does not start, for example because a bundle lacks its file. */
+export async function startStandIn(
+  wire: Wire,
+  lease: HeldLease,
+  events: StandInEvents,
+): Promise<StandInLine> {
+  const access = await accessOf(wire);
+  ofProcess.thread ??= startThread();
+  const { thread } = ofProcess;
+  const { port1: port, port2 } = new MessageChannel();
+  let isOpen = false;
+  const onEnd = (reason: unknown): void => {
+    if (isOpen) events.broken(reason);
+  };
+  thread.users.add(onEnd);
+  const worker = await thread.started;
+  isOpen = true;
+  const clockOffsetMs = hrtimeMs() - systemClock.now();
+  worker.postMessage({ lease, access, port: port2, clockOffsetMs } satisfies Assignment, [port2]);
+  let accessAt = systemClock.now();
+  const sendAccess = (): void => {
+    accessAt = systemClock.now();
+    accessOf(wire)
+      .then((next) => port.postMessage({ kind: 'access', access: next } satisfies ToThread))
+      .catch(() => {}); // The thread keeps the earlier values.
+  };
+  const receive = (message: FromThread): void =>
+    message.kind === 'failing' ? sendAccess() : events.report(message);
+  port.on('message', receive).unref();
+  return {
+    send(order) {
+      port.postMessage(order);
+      if (systemClock.now() - accessAt >= accessMsMax) sendAccess();
+    },
+    poll() {
+      for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port))
+        receive(next.message);
+    },
+    close() {
+      port.close();
+      thread.users.delete(onEnd);
+      if (thread.users.size > 0) return;
+      forget(thread);
+      // The thread only has sockets open, so errors can be ignored.
+      worker.terminate().catch(() => {});
+    },
+  };
+}
+
+async function accessOf(wire: Wire): Promise<Access> {
+  const [tls, auth] = await Promise.all([wire.tls(), wire.auth()]);
+  return { endpoints: wire.endpoints, learnEndpoints: wire.options.learnEndpoints, tls, auth };
+}
+
+function forget(thread: Thread): void {
+  if (ofProcess.thread === thread) ofProcess.thread = undefined;
+}
+
+function startThread(): Thread {
+  const worker = newWorker();
+  const started = new Promise<Worker>((resolve, reject) => {
+    const cancel = systemClock.after(startMsMax, () => resolve(worker));
+    once(worker, 'message')
+      .then(() => resolve(worker), reject)
+      .finally(() => {
+        cancel();
+        worker.unref();
+      });
+  });
+  const thread: Thread = { started, users: new Set() };
+  const onEnd = (reason: unknown): void => {
+    forget(thread);
+    for (const user of [...thread.users]) user(reason);
+  };
+  worker.on('error', onEnd).on('exit', () => onEnd(new Error('the thread has exited')));
+  return thread;
+}
+
+function newWorker(): Worker {
+  // Undefined in a CommonJS bundle.
+  const url: string | undefined = import.meta.url;
+  if (url === undefined) throw new Error('the bundle does not know its file');
+  // With TypeScript sources, Node must support type stripping: not all versions apply loaders to worker threads.
+  const extension = url.endsWith('.ts') ? 'ts' : 'js';
+  // Flags of this process, such as --input-type, may not fit the thread's file. TypeScript needs its loader.
+  const flags = extension === 'js' ? { execArgv: [] } : {};
+  const file = new URL(`./keep-alive-thread.${extension}`, url);
+  if (!isPermitted({ name: 'read', path: file })) throw new Error('Deno needs --allow-read');
+  return new Worker(file, flags);
+}

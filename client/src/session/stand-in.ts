@@ -1,0 +1,201 @@
+import { kindInQueueKey, type LeaseId } from '@lockstep/client/protocol';
+import type { Client } from '../client.ts';
+import { wireOf } from '../connection/wire.ts';
+import type { KeyValue } from '../key-value.ts';
+import { op } from '../txn.ts';
+import { KeepAliveLoop, renewalsPerTtl } from './keep-alive.ts';
+import { Lifetime, type Moment } from './lifetime.ts';
+
+export interface HeldLease {
+  readonly leaseId: LeaseId;
+  readonly ttlMs: number;
+  readonly handoverDelayMs: number;
+}
+
+/** A reason to renew the lease. */
+export interface HoldOrder {
+  readonly kind: 'hold';
+  readonly id: number;
+  /** The entry of the job whose task runs. Undefined if all keys of the lease must stay. */
+  readonly key: string | undefined;
+  /** When the entry is deleted, by the monotonic clock. */
+  readonly until: number;
+  /** When the last renewal of the session was sent. */
+  readonly renewed: Moment;
+}
+
+/** What a session tells its stand-in. `alive`: its event loop runs, and it is not lost. */
+export type Order =
+  | HoldOrder
+  | { readonly kind: 'release'; readonly id: number }
+  | { readonly kind: 'follow' | 'unfollow'; readonly key: string }
+  | { readonly kind: 'alive' };
+
+/** Undefined if the key does not exist. */
+export type KeyRead = Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined;
+
+export type Report =
+  | { readonly kind: 'renewed'; readonly sent: Moment }
+  | { readonly kind: 'gone' }
+  | { readonly kind: 'read'; readonly key: string; readonly kv: KeyRead };
+
+/** The end of a session's line to its stand-in. */
+export interface StandInLine {
+  send(order: Order): void;
+  /** Delivers the reports that have arrived, also while the event loop is blocked. */
+  poll(): void;
+  close(): void;
+}
+
+export interface StandInEvents {
+  report(report: Report): void;
+  /** The thread of the stand-in has ended. */
+  broken(reason: unknown): void;
+}
+
+interface Hold {
+  readonly key: string | undefined;
+  readonly cancelLimit: () => void;
+}
+
+/**
+ * Renews a lease while it has holds, whatever becomes of the session: its event loop may be
+ * blocked, or it may be lost in an outage that the lease survives. Usually runs in a thread.
+ *
+ * Jobs share a lease, and those without a running task must not wait for a silent session. So when
+ * the lease would have expired, the stand-in deletes their entries.
+ */
+export class StandIn {
+  readonly #client: Client;
+  readonly #lease: HeldLease;
+  readonly #report: (report: Report) => void;
+  readonly #onFailure: (() => void) | undefined;
+  readonly #holds = new Map<number, Hold>();
+  readonly #followed = new Set<string>();
+  #renewals: KeepAliveLoop | undefined;
+  #heardAt: number;
+  #isLooking = false;
+
+  /** @param client has the clock of the session. */
+  constructor(
+    client: Client,
+    lease: HeldLease,
+    report: (report: Report) => void,
+    onFailure?: () => void,
+  ) {
+    this.#client = client;
+    this.#lease = lease;
+    this.#report = report;
+    this.#onFailure = onFailure;
+    this.#heardAt = client.clock.now();
+  }
+
+  obey(order: Order): void {
+    if (order.kind === 'alive') this.#heardAt = this.#client.clock.now();
+    else if (order.kind === 'hold') this.#hold(order);
+    else if (order.kind === 'release') this.#release(order.id);
+    else if (order.kind === 'follow') this.#followed.add(order.key);
+    else this.#followed.delete(order.key);
+  }
+
+  stop(): void {
+    for (const id of [...this.#holds.keys()]) this.#release(id);
+  }
+
+  #hold({ id, key, until, renewed }: HoldOrder): void {
+    const { clock } = this.#client;
+    const giveUp = (): void => {
+      this.#release(id);
+      // After a failure, the entry goes with the lease or with the idle entries.
+      if (key !== undefined) this.#deleteEntries((entry) => entry === idOf(key)).catch(() => {});
+    };
+    this.#holds.get(id)?.cancelLimit();
+    const cancelLimit = until < Infinity ? clock.after(until - clock.now(), giveUp) : () => {};
+    this.#holds.set(id, { key, cancelLimit });
+    this.#renewals ??= this.#renewFrom(renewed);
+  }
+
+  #release(id: number): void {
+    this.#holds.get(id)?.cancelLimit();
+    this.#holds.delete(id);
+    if (this.#holds.size > 0) return;
+    this.#renewals?.stop();
+    this.#renewals = undefined;
+  }
+
+  #renewFrom(renewed: Moment): KeepAliveLoop {
+    const { leaseId, ttlMs } = this.#lease;
+    const lifetime = new Lifetime(this.#client.clock, ttlMs, renewed);
+    const renewals = new KeepAliveLoop(wireOf(this.#client), { leaseId, ttlMs, lifetime });
+    renewals.start({
+      renewed: (sent) => {
+        lifetime.renewed(sent);
+        this.#report({ kind: 'renewed', sent });
+        void this.#lookAfterKeys();
+      },
+      gone: () => this.#report({ kind: 'gone' }),
+      failed: this.#onFailure,
+    });
+    return renewals;
+  }
+
+  get #silentMs(): number {
+    return this.#client.clock.now() - this.#heardAt;
+  }
+
+  get #heldKeys(): readonly (string | undefined)[] {
+    return [...this.#holds.values()].map(({ key }) => key);
+  }
+
+  /** Does what the watches and the expiry of the lease would do without a stand-in. */
+  async #lookAfterKeys(): Promise<void> {
+    if (this.#isLooking || this.#silentMs < this.#lease.ttlMs / renewalsPerTtl) return;
+    this.#isLooking = true;
+    try {
+      for (const key of new Set([...this.#followed, ...this.#heldKeys])) {
+        if (key !== undefined) await this.#read(key);
+      }
+      if (this.#isAbandoned) await this.#deleteEntries((entry) => this.#isIdle(entry));
+    } catch {
+      // The next renewal repeats it.
+    } finally {
+      this.#isLooking = false;
+    }
+  }
+
+  async #read(key: string): Promise<void> {
+    const found = await this.#client.get(key);
+    const kv = found && { createRevision: found.createRevision, wireValue: found.wireValue };
+    this.#report({ kind: 'read', key, kv });
+  }
+
+  get #isAbandoned(): boolean {
+    const { ttlMs, handoverDelayMs } = this.#lease;
+    return this.#silentMs >= ttlMs + handoverDelayMs && !this.#heldKeys.includes(undefined);
+  }
+
+  #isIdle(entry: string): boolean {
+    return this.#isAbandoned && !this.#heldKeys.some((key) => key && idOf(key) === entry);
+  }
+
+  /** Deletes entries of jobs, each with the keys beside it. The session is told first. */
+  async #deleteEntries(isChosen: (id: string) => boolean): Promise<void> {
+    const lease = await this.#client.leases.timeToLive(this.#lease.leaseId, { keys: true });
+    const entries = new Map<string, string[]>();
+    for (const key of lease?.keys ?? []) {
+      if (typeof key !== 'string' || !isEntryOfJob(key) || !isChosen(idOf(key))) continue;
+      entries.set(idOf(key), [...(entries.get(idOf(key)) ?? []), key]);
+      this.#report({ kind: 'read', key, kv: undefined });
+    }
+    const deletions = [...entries.values()].map((keys) => keys.map((key) => op.delete(key)));
+    await Promise.all(deletions.map((success) => this.#client.txn({ success })));
+  }
+}
+
+export function isEntryOfJob(key: string): boolean {
+  return kindInQueueKey(idOf(key)) === 'job';
+}
+
+function idOf(key: string): string {
+  return key.slice(key.lastIndexOf('/') + 1);
+}
