@@ -28,7 +28,7 @@ const ends: Readonly<Record<string, (pid: number) => void>> = {
 
 const service = (body: string) =>
   nodeHolder(`const client = new Client({ endpoints }); closeOnSignals(client); ${body}`);
-const mutex = 'new Mutex(await Session.open(client, lease), name)';
+const mutex = 'new Mutex(client, name, lease)';
 const running = service(`await ${mutex}.run(work);`);
 
 /** A background child ignores Ctrl-C, and `timeout` leaves the process group. */

@@ -56,13 +56,13 @@ test('a session with a worker survives an event loop that is blocked for longer 
 
 const freedProgram = `
 (async () => {
-const { Client, Session } = await import('@lockstep/client');
+const { Client } = await import('@lockstep/client');
 const { Mutex } = await import('@lockstep/locks');
 const client = new Client({ endpoints: process.argv[1] });
-const session = await Session.open(client, { ttl: 3, keepAlive: 'worker' });
-const other = await new Mutex(session, 'other').acquire();
+const options = { ttl: 3, keepAlive: 'worker' };
+const other = await new Mutex(client, 'other', options).acquire();
 const { spawn } = await import('node:child_process');
-const error = await new Mutex(session, 'a').run((lock) => {
+const error = await new Mutex(client, 'a', options).run((lock) => {
   const free = \`(async () => {
     const { Client } = await import('@lockstep/client');
     const { freeLock, inspectMutex } = await import('@lockstep/locks');

@@ -26,7 +26,7 @@ export class AllOf extends Lockable {
     const session = Lockable.sessionOf(first);
     if (locks.some((lock) => Lockable.sessionOf(lock) !== session)) {
       throw invalid(
-        'the locks belong to different sessions; use one session, or one client and one ttl, for all',
+        'the locks belong to different sessions; use one session, or one client and one ttl, releaseOnDeath and keepAlive, for all',
       );
     }
     super(session);

@@ -5,7 +5,7 @@ import {
   processName,
   optionRule as rule,
 } from '@lockstep/client/internal';
-import type { TtlOption } from './session-source.ts';
+import type { LockLeaseOptions } from './session-source.ts';
 
 /** Stored in the queue entries of a client, for `inspect`. */
 export interface HolderOptions {
@@ -26,9 +26,14 @@ export const holderRules: OptionRules<HolderOptions> = {
   replaceOwn: rule.flag,
 };
 
-export interface LockOptions extends HolderOptions, TtlOption {}
+export interface LockOptions extends HolderOptions, LockLeaseOptions {}
 
-export const lockRules: OptionRules<LockOptions> = { ...holderRules, ttl: true };
+export const lockRules: OptionRules<LockOptions> = {
+  ...holderRules,
+  ttl: true,
+  releaseOnDeath: true,
+  keepAlive: true,
+};
 
 /** The client that holds a lock or waits for it. */
 export interface LockHolder {

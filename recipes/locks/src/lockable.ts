@@ -16,7 +16,7 @@ import { measuredWait } from './measured-wait.ts';
 import { abandon, leave, QueueEntry } from './queue-entry.ts';
 import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
-import { type SessionSource, sessionSource, type TtlOption } from './session-source.ts';
+import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';
 import { removeStaleEntries } from './stale-entry.ts';
 import { noDeadline, WaitDeadline } from './wait-deadline.ts';
 
@@ -65,7 +65,7 @@ export abstract class Lockable<
   #what: string | undefined;
 
   /** @param session with a client, its locks share a session that it opens and closes. */
-  constructor(session: SessionSource | Client, options?: TtlOption) {
+  constructor(session: SessionSource | Client, options?: LockLeaseOptions) {
     this.session = sessionSource(session, options);
   }
 

@@ -1,7 +1,8 @@
-import type { Client, Session } from '@lockstep/client';
+import type { Client, LeaseOptions, Session } from '@lockstep/client';
 import {
   checkedValues,
   invalid,
+  leaseOptionRules,
   type OptionRules,
   optionRule as rule,
   SharedSession,
@@ -16,28 +17,40 @@ export interface SessionSource extends Pick<Session, 'client' | 'remainingMs' | 
   readonly latest?: Session | undefined;
 }
 
-export interface TtlOption {
-  /**
-   * After a crash of its holder, the lock is free within this many seconds. The locks of a client
-   * with the same TTL share a lease. A lock that is given a session has its TTL. Default 10.
-   */
+/** The locks of a client with the same values share a lease. A lock that is given a session has its values. */
+export interface LockLeaseOptions extends Pick<LeaseOptions, 'releaseOnDeath' | 'keepAlive'> {
+  /** After a crash of its holder, the lock is free within this many seconds. Default 10. */
   readonly ttl?: number | undefined;
 }
 
-const ttlRules: OptionRules<TtlOption> = { ttl: rule.orText(rule.ttl) };
+const leaseRules: OptionRules<LockLeaseOptions> = {
+  ttl: rule.orText(rule.ttl),
+  releaseOnDeath: leaseOptionRules.releaseOnDeath,
+  keepAlive: leaseOptionRules.keepAlive,
+};
 
 /** Returns the source of the sessions for a lock. @throws InvalidError if the argument is neither a session nor a client. */
 export function sessionSource(
   given: SessionSource | Client,
-  options: TtlOption = {},
+  options: LockLeaseOptions = {},
 ): SessionSource {
   if (typeof given !== 'object' || given === null) {
     throw invalid('the first argument of a lock must be a Client or a Session');
   }
-  const { ttl } = checkedValues('a lock', options, ttlRules);
-  if (!('client' in given)) return SharedSession.of(given, 'locks', { ttl });
-  if (ttl !== undefined) {
-    warnOnce('ttl of a lock', 'a lock with a session ignores ttl; pass ttl to Session.open()');
+  const { ttl, releaseOnDeath, keepAlive } = checkedValues('a lock', options, leaseRules);
+  // A default shares the lease of a lock that omits the option.
+  const lease = {
+    ttl,
+    releaseOnDeath: releaseOnDeath || undefined,
+    keepAlive: keepAlive === 'loop' ? undefined : keepAlive,
+  };
+  if (!('client' in given)) return SharedSession.of(given, 'locks', lease);
+  for (const [name, value] of Object.entries(lease)) {
+    if (value === undefined) continue;
+    warnOnce(
+      `${name} of a lock`,
+      `a lock with a session ignores ${name}; pass ${name} to Session.open()`,
+    );
   }
   return given;
 }

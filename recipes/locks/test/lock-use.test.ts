@@ -266,3 +266,27 @@ test('of a burst of waits, 100 are in the queue, and all get the lock in their o
     [...waits.keys()].filter((at) => at % 3 !== 0),
   );
 });
+
+test('locks take releaseOnDeath and keepAlive, and share a lease if they have the same values', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  const options = { releaseOnDeath: true, keepAlive: 'worker' } as const;
+  const locks = await Promise.all([
+    new Mutex(client, 'a', options).acquire(),
+    new RwLock(client, 'b', options).read.acquire(),
+    new Semaphore(client, 'c', { ...options, limit: 1 }).acquire(),
+    new Mutex(client, 'd').acquire(),
+    new Mutex(client, 'e', { releaseOnDeath: false, keepAlive: 'loop' }).acquire(),
+  ]);
+  const sessions = locks.map(({ session }) => session);
+  assert.deepEqual(
+    sessions.map((session) => sessions.indexOf(session)),
+    [0, 0, 0, 3, 3],
+  );
+  await cluster.advance(60_000);
+  assert.deepEqual(await Promise.all(locks.map((lock) => lock.release())), Array(5).fill(true));
+  assert.throws(
+    () => new Mutex(client, 'f', { keepAlive: 'thread' as 'loop' }),
+    /keepAlive is "thread"/,
+  );
+});
