@@ -34,10 +34,10 @@ server.listen(Number(PORT), '127.0.0.1', () => log(`http://127.0.0.1:${server.ad
 const report = new PeriodicJob(client, 'report', {
   identity: REPLICA,
   everyMs: Number(EVERY_MS),
-  task: async (_, { number }) => {
-    log(`begins report ${number}`);
+  task: async ({ scheduledAt }) => {
+    log(`begins report ${scheduledAt.toISOString()}`);
     await work(3_000);
-    log(`has finished report ${number}`);
+    log(`has finished report ${scheduledAt.toISOString()}`);
   },
 });
 

@@ -95,14 +95,15 @@ test('a service finishes its job and its requests after a signal, and only then 
   const order = async (name: string): Promise<number> =>
     (await http(await both.address(name), '/orders/7')).status;
   await Promise.all([both.find(/^one: http/), both.find(/^two: http/)]);
-  const [, name, number] = await both.find(/^(\w+): begins report (\d+)$/, both.lines().length);
+  const [, name, time = ''] = await both.find(/^(\w+): begins report (.+)$/, both.lines().length);
   const [old, next] = name === 'one' ? (['one', 'two'] as const) : (['two', 'one'] as const);
   const first = order(old);
   await both.find(new RegExp(`^${old}: changes`));
   const second = order(next);
   await stop(replicas[old], 'SIGTERM');
   assert.deepEqual(await Promise.all([first, second]), [200, 200]);
-  await both.find(new RegExp(`^${next}: begins report`));
+  const [, nextTime = ''] = await both.find(new RegExp(`^${next}: begins report (.+)$`));
+  assert.ok(nextTime > time, `${nextTime} after ${time}`);
   const leader = JSON.parse((await http(endpoints[0] ?? '', '/v1/election/report')).body);
   assert.equal(leader.identity, next);
   await stop(replicas[next], 'SIGUSR2');
@@ -114,10 +115,10 @@ test('a service finishes its job and its requests after a signal, and only then 
     `${next}: has changed /orders/7`,
   ]);
   assert.deepEqual(about('report').slice(-4), [
-    `${old}: begins report ${number}`,
-    `${old}: has finished report ${number}`,
-    `${next}: begins report ${Number(number) + 1}`,
-    `${next}: has finished report ${Number(number) + 1}`,
+    `${old}: begins report ${time}`,
+    `${old}: has finished report ${time}`,
+    `${next}: begins report ${nextTime}`,
+    `${next}: has finished report ${nextTime}`,
   ]);
   assert.equal(both.errors(), '');
 });

@@ -16,6 +16,7 @@ export type { JobResult, MissReason, RunResult, UnstartedRuns } from './jobs/job
 export type {
   CronRun,
   CronTask,
+  JobContext,
   JobRun,
   JobTask,
   ScheduledRun,

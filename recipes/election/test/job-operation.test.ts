@@ -111,9 +111,9 @@ test('a run that ignores maxMs loses its term before the next one starts, and ot
   };
   const job = service.start({ maxMs: 5_000, task }, client);
   const others = new Service(t, cluster);
-  const otherTerms = new Set<Term>();
+  const otherTerms = new Set<number>();
   for (const name of ['a', 'b'])
-    others.start({ task: (term) => otherTerms.add(term) }, client, name);
+    others.start({ task: ({ token }) => otherTerms.add(token) }, client, name);
   await cluster.advance(2.5 * minuteMs);
   assert.deepEqual([service.runs, held], [[1, 2], [false]]);
   assert.ok(service.errors.length === 1 && service.errors[0] instanceof DeadlineError);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { InvalidError, pause } from '@lockstep/client';
+import { InvalidError, op, pause } from '@lockstep/client';
 import { type JobTask, MissedRunError, PeriodicJob } from '@lockstep/election';
+import { Lock } from '@lockstep/locks';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
 import { gate } from './support/elections.ts';
 import { gaps, join, type Start } from './support/periodic-jobs.ts';
@@ -58,9 +59,9 @@ test('the job forgets the listeners that finished runs have left on their signal
   const cluster = await startCluster(t, 1);
   const end = new AbortController();
   let [runs, told] = [0, 0];
-  const task: JobTask = (_, { stop }) => {
+  const task: JobTask = ({ signal, lost }, { stop }) => {
     runs++;
-    stop.addEventListener('abort', () => told++);
+    for (const one of [signal, lost, stop]) one.addEventListener('abort', () => told++);
   };
   const jobs = [
     new PeriodicJob(cluster.client(), 'a', { everyMs: 60_000, task }),
@@ -71,6 +72,30 @@ test('the job forgets the listeners that finished runs have left on their signal
   end.abort();
   await cluster.advanceUntil(Promise.all(running));
   assert.deepEqual([told, warnings], [0, []]);
+});
+
+test('a task gets one object with the facts of its run, which also works as the term', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  const seen: unknown[] = [];
+  const job = new PeriodicJob(client, 'nightly', {
+    cron: '1 0 * * *',
+    retries: 1,
+    async task(context) {
+      const { signal, lost, token, txn, scheduledAt, attempt } = context;
+      if (attempt === 1) throw new Error('once more');
+      await txn()
+        .do(op.put('token', `${token}`))
+        .commit();
+      seen.push(scheduledAt.toISOString(), attempt, context instanceof Lock, lost.aborted);
+      seen.push(await context.resign(), context.endedBy, lost.aborted, signal.aborted);
+    },
+  });
+  const running = job.run({ onError: () => {} });
+  await cluster.advance(70_000);
+  assert.deepEqual(seen, ['2030-01-01T00:01:00.000Z', 2, true, false, true, 'resign', true, true]);
+  assert.ok(Number((await client.get('token'))?.value) > 0);
+  await cluster.advanceUntil(Promise.all([job.stop(), running]));
 });
 
 test('the next leader reports an interrupted run, and does not repeat it', async (t) => {

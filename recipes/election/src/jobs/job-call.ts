@@ -3,7 +3,7 @@ import { keepOpen, LinkedController } from '@lockstep/client/internal';
 import { Run, runsOf, withLimit } from '@lockstep/locks/internal';
 import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
-import type { ScheduledRun, ScheduledTask } from './job-run.ts';
+import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
 
 /**
  * `interrupted`: the task has thrown the reason for which the job or the term has ended.
@@ -15,7 +15,7 @@ export type CallEnd =
 
 interface Callee {
   readonly name: string;
-  readonly task: ScheduledTask;
+  readonly task: ContextTask;
   readonly maxMs: number | undefined;
 }
 
@@ -29,6 +29,9 @@ export async function callTask(
   const stop = new AbortController();
   const linked = new LinkedController(stop.signal, jobStop);
   const { signal } = linked;
+  const lost = new LinkedController(term.lost);
+  const { scheduledAt, attempt } = run;
+  const context = contextOf(term, { signal, lost: lost.signal, scheduledAt, attempt });
   const { client } = term.session;
   const what = `run ${run.number} of ${JSON.stringify(name)}`;
   const around = runsOf(client);
@@ -36,13 +39,13 @@ export async function callTask(
   const finish = keepOpen(client, isCaller, undefined, () => what);
   const call = async (): Promise<CallEnd> => {
     try {
-      term.beginTask(signal);
-      await Run.awaitPart(() => task(term, { ...run, stop: signal }));
+      await Run.awaitPart(() => task(context, { ...run, stop: signal }));
       return { state: 'succeeded', wasStopped: signal.aborted };
     } catch (error) {
       return { state: isStopReason(error, jobStop) ? 'interrupted' : 'failed', error };
     } finally {
       linked.unlink();
+      lost.unlink();
       finish();
     }
   };
@@ -61,10 +64,26 @@ export async function callTask(
   } catch {
     finish();
     const error = new DeadlineError(
-      `${tooLong}, and ignores its signal stop: it loses the leadership, and may overlap with the next run`,
+      `${tooLong}, and ignores its signal: it loses the leadership, and may overlap with the next run`,
       undefined,
       'task',
     );
     return { state: 'failed', error };
   }
+}
+
+type OwnFields = Pick<JobContext, 'signal' | 'lost' | 'scheduledAt' | 'attempt'>;
+
+/** Returns the term with fields of one call. A term has private fields, so no heir of it works. */
+function contextOf(term: Term, own: OwnFields): JobContext {
+  const view = new Proxy(term, {
+    get(_, name): unknown {
+      if (Object.hasOwn(own, name)) return Reflect.get(own, name);
+      const value: unknown = Reflect.get(term, name);
+      return typeof value === 'function' && name !== 'constructor' ? value.bind(term) : value;
+    },
+    set: (_, name, value) => Reflect.set(term, name, value),
+    has: (_, name) => name in own || name in term,
+  });
+  return view as JobContext;
 }

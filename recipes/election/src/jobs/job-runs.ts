@@ -14,7 +14,7 @@ import { type Attempt, type End, interrupted, type JobRecord } from './job-recor
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 import { causeTextOf, type JobReports, textOf } from './job-reports.ts';
 import { isRun, missedMax, missTexts } from './job-results.ts';
-import type { ScheduledTask } from './job-run.ts';
+import type { ContextTask } from './job-run.ts';
 import {
   type Call,
   type Change,
@@ -29,7 +29,7 @@ import { answerTo } from './run-requests.ts';
 export interface Job {
   readonly client: Client;
   readonly name: string;
-  readonly task: ScheduledTask;
+  readonly task: ContextTask;
   readonly maxMs: number | undefined;
   readonly rules: JobRules;
 }

@@ -20,7 +20,7 @@ import { CronSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import type { MissedRuns } from './job-plan.ts';
 import { JobReports } from './job-reports.ts';
-import type { ScheduledTask } from './job-run.ts';
+import type { ContextTask } from './job-run.ts';
 import { type Job, type JobMemory, JobRuns } from './job-runs.ts';
 import { type JobStatus, periodicStatusOf } from './job-status.ts';
 import { PeriodPlan } from './period-plan.ts';
@@ -28,9 +28,9 @@ import { type RunNowOptions, runJobNow } from './run-now.ts';
 import type { StartedRun } from './run-requests.ts';
 
 interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
-  readonly task: ScheduledTask;
+  readonly task: ContextTask;
   /**
-   * The maximum duration of a run in milliseconds. `stop` then aborts with a DeadlineError, and the run has failed. If the task
+   * The maximum duration of a run in milliseconds. `signal` then aborts with a DeadlineError, and the run has failed. If the task
    * does not end within another TTL, it loses the leadership, and the job continues without it. Default: no limit.
    *
    * A task that returns too late has failed too. It is retried only if `maxMs` had aborted its
@@ -270,7 +270,7 @@ export class PeriodicJob {
   }
 
   /**
-   * Ends {@link run}. Its `stop` signal aborts, and a running task may finish. Resolves when this process has given up the
+   * Ends {@link run}. The `signal` of a running task aborts, and the task may finish. Resolves when this process has given up the
    * leadership; at once if the task itself calls it, or if `run` is not active. Does not end the job on other members.
    */
   async stop(): Promise<void> {
