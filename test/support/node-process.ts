@@ -1,4 +1,5 @@
 import type { Client, Clock, Dial, Transport, TransportHandler } from '@lockstep/client';
+import { simulateThread } from '@lockstep/client/internal';
 import type { TestCluster } from '@lockstep/server/testing';
 import { clientOf, present, type Version } from './versions.ts';
 
@@ -14,8 +15,11 @@ export interface NodeProcessOptions {
   readonly aheadMs?: number;
 }
 
-/** How a process is suspended: SIGSTOP stops the process only, a closed laptop also its monotonic clock. */
-export type Suspension = 'process' | 'computer';
+/**
+ * How a process is suspended: synchronous work stops only its event loop, SIGSTOP also its thread,
+ * and a closed laptop also its monotonic clock.
+ */
+export type Suspension = 'loop' | 'process' | 'computer';
 
 /** A connection that is silent for this long is closed by the member. */
 const silenceMsMax = 30_000;
@@ -32,6 +36,7 @@ export class NodeProcess implements Clock {
   readonly #connections = new Map<Transport, TransportHandler>();
   #state: 'running' | 'suspended' | 'killed' = 'running';
   #late: Arrival[] = [];
+  #thread: NodeProcess | undefined;
   /** The number of its requests for keys, watches and the keys of leases. */
   calls = 0;
   /** By the wall clock of the cluster. */
@@ -50,6 +55,16 @@ export class NodeProcess implements Clock {
       clock: this,
       dial: (...call) => this.#dial(dial, call),
     });
+    simulateThread(this.client, () => {
+      this.#thread ??= this.#newThread(cluster);
+      return this.#thread.client;
+    });
+  }
+
+  #newThread(cluster: TestCluster): NodeProcess {
+    const thread = new NodeProcess(cluster, { aheadMs: this.aheadMs });
+    thread.#sleptMs = this.#sleptMs;
+    return thread;
   }
 
   get isRunning(): boolean {
@@ -95,6 +110,7 @@ export class NodeProcess implements Clock {
   }
 
   suspend(what: Suspension): void {
+    if (what !== 'loop') this.#thread?.suspend(what);
     if (!this.isRunning) return;
     this.#state = 'suspended';
     this.#suspended = { at: this.#clock.now(), what };
@@ -102,6 +118,7 @@ export class NodeProcess implements Clock {
 
   /** Lets everything arrive that has been due in the meantime, first the timers or first the messages. */
   resume(): void {
+    this.#thread?.resume();
     if (this.#state !== 'suspended' || this.#suspended === undefined) return;
     const { at, what } = this.#suspended;
     const ms = this.#clock.now() - at;
@@ -117,6 +134,7 @@ export class NodeProcess implements Clock {
 
   /** Ends the process at once, like SIGKILL. Its connections are closed. */
   kill(): void {
+    this.#thread?.kill();
     this.#state = 'killed';
     this.killedAt ??= this.#clock.wall();
     this.#late = [];

@@ -177,7 +177,9 @@ export class LeaseHolds {
   }
 
   #lineInThisThread(): StandInLine {
-    const client = simulatedThreads.get(this.#client)?.() ?? this.#client;
+    const simulated =
+      this.#options.keepAlive === 'loop' ? undefined : simulatedThreads.get(this.#client);
+    const client = simulated?.() ?? this.#client;
     const standIn = new StandIn(client, this.#options, (report) => this.#receive(report));
     return { send: (order) => standIn.obey(order), poll: () => {}, close: () => standIn.stop() };
   }

@@ -318,7 +318,7 @@ test('a job that a fast clock has blocked before its first run needs attention',
   assert.deepEqual(await problemsIn(cluster), ['clock']);
 });
 
-test('a task that blocks its process beyond the TTL ends the retries, and the reason is reported', async (t) => {
+test('a task whose process is suspended beyond the TTL ends the retries, and the history shows the overlap', async (t) => {
   const cluster = await startCluster(t, 1);
   const errors: unknown[] = [];
   const calls: string[] = [];
@@ -334,8 +334,9 @@ test('a task that blocks its process beyond the TTL ends the retries, and the re
     start(replica.client, { ...daily, identity, task }, errors);
     await cluster.advance(1_000);
   }
-  await cluster.advance(17_000);
-  assert.match(errors.join(), /run 1 of "job" .* event loop was blocked .* 18 s.*keepAlive/);
+  await cluster.advance(19_000);
+  assert.match(errors.join(), /run 1 of "job" has lost the leadership: a task still worked when/);
+  assert.deepEqual(await problemsIn(cluster), ['overlapped']);
   await cluster.advance(60_000);
   assert.deepEqual(calls, ['a', 'b']);
   assert.match((await historyIn(cluster)).join(), /^1.1 succeeded on a[^,]*$/);

@@ -116,8 +116,9 @@ test('a run that ignores maxMs loses its term before the next one starts, and ot
     others.start({ task: ({ token }) => otherTerms.add(token) }, client, name);
   await cluster.advance(2.5 * minuteMs);
   assert.deepEqual([service.runs, held], [[1, 2], [false]]);
-  assert.ok(service.errors.length === 1 && service.errors[0] instanceof DeadlineError);
+  assert.ok(service.errors.length === 2 && service.errors[0] instanceof DeadlineError);
   assert.match(service.errors[0].message, /may overlap with the next run/);
+  assert.match(String(service.errors[1]), /run 1 of "job" .* still worked when the next/);
   await cluster.advanceUntil(job.stop());
   await cluster.advance(minuteMs);
   assert.deepEqual([others.runs.length, otherTerms.size, others.errors], [6, 2, []]);

@@ -19,12 +19,19 @@ interface Callee {
   readonly maxMs: number | undefined;
 }
 
+interface CallSignals {
+  /** Asks the task to end. */
+  readonly jobStop: AbortSignal;
+  /** Is aborted with the time at which the task ends, which may be long after its limit. */
+  readonly over: AbortController;
+}
+
 /** Calls the task of a job once, with its time limit. Never rejects. */
 export async function callTask(
   { name, task, maxMs }: Callee,
   term: Term,
   run: Omit<ScheduledRun, 'stop'>,
-  jobStop: AbortSignal,
+  { jobStop, over }: CallSignals,
 ): Promise<CallEnd> {
   const stop = new AbortController();
   const linked = new LinkedController(stop.signal, jobStop);
@@ -46,6 +53,7 @@ export async function callTask(
     } finally {
       linked.unlink();
       lost.unlink();
+      over.abort(client.clock.wall());
       finish();
     }
   };

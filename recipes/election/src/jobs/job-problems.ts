@@ -1,10 +1,18 @@
 import { CronSchedule } from './cron-schedule.ts';
-import { isRun, type JobResult, remarkOn } from './job-results.ts';
+import { isRun, type JobResult, overlapText, remarkOn } from './job-results.ts';
 import type { JobRunStatus, JobSchedule } from './job-status.ts';
 
 /** A reason why a job needs attention. */
 export interface JobProblem {
-  readonly kind: 'overdue' | 'failed' | 'interrupted' | 'missed' | 'late' | 'no-process' | 'clock';
+  readonly kind:
+    | 'overdue'
+    | 'failed'
+    | 'interrupted'
+    | 'missed'
+    | 'overlapped'
+    | 'late'
+    | 'no-process'
+    | 'clock';
   /** For people, after the name of the job: `has failed`. */
   readonly summary: string;
   /** For people: `run 7: smtp is down`. */
@@ -21,6 +29,7 @@ interface JobFacts {
   readonly pause?: object | undefined;
   readonly schedule?: JobSchedule | undefined;
   readonly setback?: JobResult | undefined;
+  readonly history?: readonly JobResult[] | undefined;
 }
 
 interface RunFacts {
@@ -43,7 +52,9 @@ export function jobProblems(job: JobFacts, nowMs: number = Date.now()): readonly
   const setback = job.setback && setbackOf(job.setback);
   // A delay explains the missed runs.
   const first = setback?.kind === 'missed' ? [delay ?? setback] : [setback, delay];
-  return [...first, absenceOf(job), clockOf(job, nowMs)].filter((one) => one !== undefined);
+  return [...first, overlapOf(job), absenceOf(job), clockOf(job, nowMs)].filter(
+    (one) => one !== undefined,
+  );
 }
 
 function setbackOf(result: JobResult): JobProblem {
@@ -56,6 +67,17 @@ function setbackOf(result: JobResult): JobProblem {
   return result.state === 'failed'
     ? { kind: 'failed', summary: 'has failed', detail, since: result.endedAt }
     : { kind: 'interrupted', summary: 'was interrupted', detail, since: result.startedAt };
+}
+
+/** An overlap needs attention until two later runs have a result: the first may be its other half. */
+function overlapOf({ history = [] }: JobFacts): JobProblem | undefined {
+  const run = history
+    .filter(isRun)
+    .slice(0, 2)
+    .find(({ hasOverlapped }) => hasOverlapped);
+  if (run === undefined) return undefined;
+  const detail = `run ${run.number}: ${overlapText}`;
+  return { kind: 'overlapped', summary: 'has run twice at once', detail, since: run.startedAt };
 }
 
 function delayOf(

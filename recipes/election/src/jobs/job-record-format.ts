@@ -102,7 +102,12 @@ function endFields(end: End, length: number): Fields {
 function rowOf(result: Result): readonly unknown[] {
   if (!isRun(result))
     return [result.count, result.scheduledAt, result.lastScheduledAt, result.reason];
-  const fields = { ...attemptFields(result), ...endFields(result, lengthMax.ofResult) };
+  const { hasOverlapped } = result;
+  const fields = {
+    ...attemptFields(result),
+    ...endFields(result, lengthMax.ofResult),
+    hasOverlapped,
+  };
   return [result.number, result.scheduledAt, result.startedAt, fields];
 }
 
@@ -220,7 +225,8 @@ function resultIn(value: unknown): Result | undefined {
   if (typeof details === 'string')
     return unstarted(isMissReason(details) ? details : 'late', scheduledAt, time, number);
   const fields = fieldsIn(details);
-  return { number, scheduledAt, startedAt: time, ...attemptFactsIn(fields), ...endIn(fields) };
+  const run = { number, scheduledAt, startedAt: time, ...attemptFactsIn(fields), ...endIn(fields) };
+  return fields.hasOverlapped === true ? { ...run, hasOverlapped: true } : run;
 }
 
 function isMissReason(text: string): text is MissReason {

@@ -123,6 +123,29 @@ export function withEnd(record: JobRecord, run: Attempt, end: End): JobRecord {
   };
 }
 
+/**
+ * Marks the result of a run if a later attempt or run has started before this attempt ended.
+ * Returns undefined otherwise.
+ */
+export function withOverlap(
+  record: JobRecord,
+  run: Attempt,
+  endedAt: number,
+): JobRecord | undefined {
+  const runs = record.results.filter(isRun);
+  const isBeside = [...runs, lastAttemptOf(record) ?? run].some(
+    ({ number, attempt, startedAt }) =>
+      (number - run.number || attempt - run.attempt) > 0 && startedAt < endedAt,
+  );
+  // After very long work, the history has only later runs.
+  const marked = runs.find(({ number }) => number >= run.number);
+  if (!isBeside || marked === undefined) return undefined;
+  const results = record.results.map((one) =>
+    one === marked ? { ...marked, hasOverlapped: true as const } : one,
+  );
+  return { ...record, results };
+}
+
 /** Ends an attempt. Until the run ends, its result is its last failure, if it has one. */
 export function withRetry(record: JobRecord, run: Attempt, end: End, retryAt: number): JobRecord {
   const { results } = record;

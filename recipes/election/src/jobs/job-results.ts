@@ -12,6 +12,8 @@ export type RunResult<Time = Date> = {
   /** The identity of the leader, or its host and process id. Undefined before version 1.2. */
   readonly host: string | undefined;
   readonly isRequested: boolean;
+  /** Present if an attempt of this run still worked when a later attempt or run started. */
+  readonly hasOverlapped?: true;
 } & (
   | {
       readonly state: 'succeeded';
@@ -73,7 +75,8 @@ export function unstarted(
 export function withResult(results: readonly Result[], result: Result): readonly Result[] {
   if (isRun(result)) {
     const others = results.filter((one) => !isRun(one) || one.number !== result.number);
-    return [...others, result].slice(-resultsMax);
+    const hasOverlapped = results.some((one) => !others.includes(one) && 'hasOverlapped' in one);
+    return [...others, hasOverlapped ? { ...result, hasOverlapped } : result].slice(-resultsMax);
   }
   const last = results.at(-1);
   if (last === undefined || isRun(last) || last.reason !== result.reason)
@@ -93,6 +96,13 @@ export function withDates(result: Result): JobResult {
 
 /** Returns what people should know of a result beside its state; empty for a plain success. */
 export function remarkOn(result: JobResult): string {
+  const overlap = isRun(result) && result.hasOverlapped && overlapText;
+  return [remarkOnState(result), overlap].filter(Boolean).join('; ');
+}
+
+export const overlapText = 'a task still worked when the next attempt or run started';
+
+function remarkOnState(result: JobResult): string {
   switch (result.state) {
     case 'succeeded':
       return result.wasStopped ? 'the task returned after it was told to stop' : '';

@@ -1,19 +1,19 @@
 import { type Client, compare, op, pause } from '@lockstep/client';
-import { LinkedController, stoppingOf } from '@lockstep/client/internal';
-import { Refusals } from '@lockstep/locks/internal';
+import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
+import { detectLoss, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
-import { watchForBlock } from './blocked-loop.ts';
 import { type CallEnd, callTask } from './job-call.ts';
 import { JobFeed, type JobKeys } from './job-feed.ts';
+import { watchForOverlap } from './job-overlap.ts';
 import { pauseSuffix } from './job-pause.ts';
 import type { Now } from './job-plan.ts';
 import { toleranceMs } from './job-problems.ts';
 import { type Attempt, type End, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 import { causeTextOf, type JobReports, textOf } from './job-reports.ts';
-import { isRun, missedMax, missTexts } from './job-results.ts';
+import { isRun, missedMax, missTexts, overlapText } from './job-results.ts';
 import type { ContextTask } from './job-run.ts';
 import {
   type Call,
@@ -144,9 +144,9 @@ export class JobRuns {
         return this.#feed.wait(keys, step.ms, this.#halt.signal);
       case 'start':
       case 'start on request':
-        return this.#start(step, step.run, keys);
+        return this.#holding((hold) => this.#start(step, step.run, keys, hold));
       case 'call':
-        return this.#call(step.run, keys);
+        return this.#holding((hold) => this.#call(step.run, keys, hold));
       case 'report':
         this.#reportMissed(keys.record);
         return this.#write(step, keys);
@@ -180,7 +180,19 @@ export class JobRuns {
     }
   }
 
-  async #start(step: Change, run: Attempt, keys: JobKeys): Promise<void> {
+  /** Keeps the job for this process during the work, also if the term is lost or the loop blocked. */
+  async #holding(work: (hold: LeaseHold) => Promise<void>): Promise<void> {
+    const hold = await this.#term.session.hold(this.#term.key);
+    try {
+      await work(hold);
+    } finally {
+      hold.release();
+    }
+  }
+
+  async #start(step: Change, run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<void> {
+    // The first hold waits for its thread.
+    if (this.#halt.signal.aborted) return;
     this.#memory.call = { kind: 'none' };
     const { progress } = step.record;
     if (progress.kind === 'period' && progress.startedAt === run.startedAt)
@@ -190,10 +202,10 @@ export class JobRuns {
     // After a stop during the write, the next leader starts the run. A request has its answer.
     if (this.#halt.signal.aborted && step.kind === 'start')
       await this.#write({ kind: 'adopt', record: keys.record }, written);
-    else await this.#call(run, written);
+    else await this.#call(run, written, hold);
   }
 
-  async #call(run: Attempt, keys: JobKeys): Promise<void> {
+  async #call(run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<void> {
     this.#term.assertHeld();
     const { number, attempt, scheduledAt, startedAt, lastStartedAt } = run;
     const shown = {
@@ -204,11 +216,16 @@ export class JobRuns {
       scheduledAt: new Date(scheduledAt),
     };
     this.#memory.call = { kind: 'running' };
-    const endWatch = watchForBlock(this.#term, (ms) =>
-      this.#reports.error(blockError(this.#job.name, number, ms)),
-    );
-    const call = callTask(this.#job, this.#term, shown, this.#stop).finally(endWatch);
+    const { maxMs } = this.#job;
+    const { ttlMs, handoverDelayMs } = this.#term.session;
+    // The timers of `callTask` do the same, unless the task blocks them.
+    if (maxMs !== undefined) hold.limit(maxMs + ttlMs + handoverDelayMs);
+    const over = new AbortController();
+    const forget = whenAborted(this.#term.lost, () => void this.#watchStraggler(run, over.signal));
+    const call = callTask(this.#job, this.#term, shown, { jobStop: this.#stop, over });
     const called = await this.#supervise(call, run, keys);
+    detectLoss(this.#term);
+    forget();
     const at = this.#job.client.clock.wall();
     const isDone = called.state === 'succeeded' || called.state === 'done late';
     this.#memory.call = { kind: 'ended', run, end: endOf(called, at), at, isDone };
@@ -216,6 +233,14 @@ export class JobRuns {
       this.#reports.failure(called.error);
     // A term that an outage has ended does not wait for the store.
     if (called.state !== 'interrupted' || this.#term.remainingMs() > 0) await this.#recordEnd(keys);
+  }
+
+  async #watchStraggler(run: Attempt, over: AbortSignal): Promise<void> {
+    const { client, name } = this.#job;
+    const around = { client, name, feed: this.#feed, ended: this.#ended };
+    if (!(await watchForOverlap(around, { run, over }))) return;
+    const what = `run ${run.number} of ${JSON.stringify(name)} has lost the leadership`;
+    this.#reports.error(new Error(`${what}: ${overlapText}`));
   }
 
   /** Has no signal, because the end of a run is also recorded after the job was stopped. */
@@ -334,12 +359,5 @@ function clockError(name: string, aheadMs: number): Error {
   return new Error(
     `the last run of ${JSON.stringify(name)} was scheduled for ${seconds} s after the time of this host, so the clock of one ` +
       `host is wrong; runs until then are skipped; to continue now, delete the key ${JSON.stringify(name + recordSuffix)}`,
-  );
-}
-
-function blockError(name: string, number: number, ms: number): Error {
-  return new Error(
-    `run ${number} of ${JSON.stringify(name)} has lost the leadership, because the event loop was blocked or the process ` +
-      `was suspended for ${Math.round(ms / 1_000)} s; for synchronous work, give the job keepAlive: 'worker' or a longer ttl`,
   );
 }

@@ -10,6 +10,7 @@ import {
   type Running,
   wasBusyAt,
   withEnd,
+  withOverlap,
   withRetry,
 } from './job-record.ts';
 import { type MissReason, unstarted, withResult } from './job-results.ts';
@@ -100,7 +101,8 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
   if (phase.run.number !== run.number || phase.run.scheduledAt !== run.scheduledAt)
     return undefined;
   // Finished work ends the run, even if the next leader has planned or started a retry.
-  if (isDone) return { kind: 'end', run, record: withEnd(record, run, end) };
+  if (isDone)
+    return { kind: 'end', run, record: withEnd(withOverlap(record, run, at) ?? record, run, end) };
   if (phase.kind === 'retrying' || !isSameAttempt(phase.run, run)) return undefined;
   if (run.attempt <= rules.retries)
     return { kind: 'end', run, record: withRetry(record, run, end, at + rules.retryDelayMs) };

@@ -34,7 +34,8 @@ interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
    * does not end within another TTL, it loses the leadership, and the job continues without it. Default: no limit.
    *
    * A task that returns too late has failed too. It is retried only if `maxMs` had aborted its
-   * signal. Synchronous work delays that abort, and cannot be stopped.
+   * signal. Synchronous work delays that abort, and cannot be stopped, but loses the job at the
+   * same time.
    */
   readonly maxMs?: number | undefined;
   /**
@@ -143,6 +144,10 @@ const activeJobs = new WeakMap<Client, Set<PeriodicJob>>();
  * The start is recorded in the store before the task runs, so that a new leader continues the
  * schedule. For each run that does not start, or is interrupted without a retry left, `onError` is
  * called with a MissedRunError.
+ *
+ * While a task runs, a thread renews the lease too, so that the task keeps the job although it blocks
+ * the event loop, or ignores its signal in an outage that the lease survives. The other jobs of a
+ * blocked process go to other processes after the TTL. `keepAlive: 'loop'` starts no thread.
  *
  * With `cron`, each run is identified by its scheduled time. Of several runs that are due, only the
  * latest starts, see the option `missed`.

@@ -150,7 +150,11 @@ class JobContest {
       isLong &&
       (/ is still in progress after /.test(message) ||
         (run.hangs && / did not end within /.test(message)));
-    if (isOwn || isOfLongRun || !this.replicas.isQuiet) return;
+    const isOverlap =
+      run !== undefined &&
+      (run.hangs === true || run.wasLeading !== true) &&
+      / has lost the leadership: /.test(message);
+    if (isOwn || isOfLongRun || isOverlap || !this.replicas.isQuiet) return;
     this.replicas.violations.push(`${monitor.rules.name} without a fault: ${String(error)}`);
   }
 

@@ -1,0 +1,63 @@
+/** Notes in the history that a task has worked beside a later one, which no lease could prevent. */
+import { type Client, compare, op, pause } from '@lockstep/client';
+import { LinkedController } from '@lockstep/client/internal';
+import type { JobFeed } from './job-feed.ts';
+import { type Attempt, withOverlap } from './job-record.ts';
+import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
+
+/** A call of the task that has lost its term. */
+interface Straggler {
+  readonly run: Attempt;
+  /** Aborts when the task has returned or thrown. Its reason is that time, by the wall clock. */
+  readonly over: AbortSignal;
+}
+
+interface Surroundings {
+  readonly client: Client;
+  readonly name: string;
+  readonly feed: JobFeed;
+  /** Aborts when this process no longer takes part in the job. */
+  readonly ended: AbortSignal;
+}
+
+const retryMs = 1_000;
+
+/**
+ * Follows the record until the task has ended, because its process may die before.
+ * @returns whether a later attempt has started meanwhile. Never rejects.
+ */
+export async function watchForOverlap(
+  { client, name, feed, ended }: Surroundings,
+  { run, over }: Straggler,
+): Promise<boolean> {
+  const key = name + recordSuffix;
+  const left = new LinkedController(ended, client.closing);
+  const either = new LinkedController(left.signal, over);
+  try {
+    for (;;) {
+      const isLastLook = either.signal.aborted;
+      try {
+        const keys = await feed.read({});
+        const record = withOverlap(keys.record, run, over.aborted ? over.reason : Infinity);
+        if (record === undefined) {
+          if (isLastLook) return false;
+          await feed.wait(keys, Infinity, either.signal);
+          continue;
+        }
+        const { succeeded } = await client
+          .txn()
+          .if(compare.modRevision(key, '=', keys.recordRevision))
+          .do(op.put(key, encodeJobRecord(record)))
+          .commit();
+        if (succeeded) return true;
+      } catch {
+        // The campaign reports the outage.
+        if (left.signal.aborted) return false;
+        await pause(client.clock, retryMs, left.signal);
+      }
+    }
+  } finally {
+    left.unlink();
+    either.unlink();
+  }
+}
