@@ -126,8 +126,9 @@ function nextOf({ nextAt, pause, lastRun, schedule }: JobStatus): string {
   return `${isLate ? 'late since ' : ''}${nextAt.toISOString()}`;
 }
 
-function resultOf({ state, error, attempt }: JobRunStatus): string {
-  const how = `${state === 'unknown' ? 'end unknown' : state}${attempt === undefined ? '' : ` in attempt ${attempt}`}`;
+function resultOf({ state, error, attempt, wasStopped }: JobRunStatus): string {
+  const withoutEnd = wasStopped ? 'interrupted' : 'end unknown';
+  const how = `${state === 'unknown' ? withoutEnd : state}${attempt === undefined ? '' : ` in attempt ${attempt}`}`;
   return error === undefined || state === 'unknown' ? how : `${how}: ${printableText(error)}`;
 }
 

@@ -102,7 +102,7 @@ function lastRun(console: Console, job: JobStatus): TemplateResult {
     endedAt && `took ${lengthText(endedAt.getTime() - start)}`,
   ];
   return html`
-    ${stateTag(state)} ${agoText(console.now - start)}
+    ${stateTag(run.wasStopped ? 'interrupted' : state)} ${agoText(console.now - start)}
     ${faultView}
     <span class="sub">${facts.filter(Boolean).join(' · ')}</span>`;
 }

@@ -17,7 +17,7 @@ export class MissedRunError extends Error {
   override readonly name = 'MissedRunError';
   /** The times at which the runs were scheduled. */
   readonly scheduledAt: readonly Date[];
-  /** True if the run was started, and its leader failed before the end was recorded. */
+  /** True if the run was started, and its leader was stopped or has failed before the work was done. */
   readonly wasStarted: boolean;
 
   /** @internal @param isCut true if there were more runs than `scheduledAt` has. */
@@ -69,6 +69,7 @@ function missedMessage(
   const { length } = scheduledAt;
   const [first, last] = [scheduledAt.at(0)?.toISOString(), scheduledAt.at(-1)?.toISOString()];
   const run = `the run of ${name} scheduled for ${first} was`;
+  if (wasStarted && why !== undefined) return `${run} interrupted, and is not tried again: ${why}`;
   if (wasStarted) {
     return `${run} started, but its end was not recorded: it may have been interrupted, or may still run without the leadership`;
   }

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { announceStop } from '@lockstep/client/internal';
-import { Election, PeriodicJob } from '@lockstep/election';
+import { Election, inspectJob, type JobContext, PeriodicJob } from '@lockstep/election';
+import { remarkOn } from '@lockstep/election/internal';
 import { startCluster } from '../../../test/support/contenders.ts';
 
 test('after the first step of a stop, another replica starts the run that is due', async (t) => {
@@ -63,4 +64,59 @@ test('a candidate of election.run is not elected after the first step of a stop'
   await cluster.advance(1_000);
   assert.deepEqual(await election.candidates(), []);
   await cluster.advanceUntil(Promise.all([client.close(), running]));
+});
+
+for (const how of ['its signal', 'a child that got the signal first'] as const) {
+  test(`a rolling deploy uses up no retry of a task that ends by ${how}`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    let child = new AbortController();
+    const task = async ({ signal }: JobContext): Promise<void> => {
+      child = new AbortController();
+      const end = how === 'its signal' ? signal : child.signal;
+      await pause(cluster.clock, 25_000, end);
+      end.throwIfAborted();
+    };
+    const clients = [1, 2, 3, 4].map(() => cluster.client());
+    for (const client of clients) {
+      void new PeriodicJob(client, 'job', { everyMs: 3_600_000, retries: 1, task }).run({
+        onError: () => {},
+      });
+      await cluster.advance(100);
+    }
+    for (const client of clients.slice(0, 3)) {
+      await cluster.advance(10_000);
+      child.abort();
+      await cluster.advance(5);
+      await cluster.advanceUntil(client.close({ drainMs: 25_000 }));
+    }
+    await cluster.advance(40_000);
+    const { lastRun } = await inspectJob(cluster.client(), 'job');
+    assert.deepEqual([lastRun?.state, lastRun?.attempt], ['succeeded', 4]);
+  });
+}
+
+test('without retries, the next leader reports a stopped run as such, and does not repeat it', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const log: string[] = [];
+  const task = async ({ signal }: JobContext): Promise<void> => {
+    log.push('began');
+    await pause(cluster.clock, 25_000, signal);
+    signal.throwIfAborted();
+  };
+  for (const name of ['a', 'b']) {
+    const client = cluster.client();
+    const job = new PeriodicJob(client, 'job', { everyMs: 3_600_000, task });
+    void job.run({ onError: (error) => log.push(`${name}: ${error}`) });
+    await cluster.advance(10_000);
+    await cluster.advanceUntil(client.close({ drainMs: 25_000 }));
+    const { lastRun, history = [] } = await inspectJob(cluster.client(), 'job');
+    assert.deepEqual(
+      [lastRun?.wasStopped, history.map(remarkOn)],
+      [true, ['its process was stopped']],
+    );
+  }
+  assert.match(
+    log.join(),
+    /^began,b: MissedRunError: [^,]* was interrupted, and is not tried again: its process was stopped$/,
+  );
 });

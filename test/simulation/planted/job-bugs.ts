@@ -75,11 +75,59 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${jobs}/job-step.ts`,
-        find: 'if (run.attempt > rules.retries) return giveUp',
+        find: 'if (!hasRetry(run, rules)) return giveUp',
         replace: 'if (run.attempt > 0) return giveUp',
       },
     ],
     effect: 'A crash drops a run although it has retries left.',
+    world: 'jobs',
+    seeds: 40,
+  },
+  {
+    name: 'job-lease-not-held',
+    edits: [
+      {
+        file: 'client/src/session/stand-in.ts',
+        find: 'this.#renewals ??= this.#renewFrom(renewed);',
+        replace: '',
+      },
+    ],
+    effect: 'A retry starts beside a task that blocks its event loop, or works through an outage.',
+    world: 'jobs',
+    seeds: 40,
+  },
+  {
+    name: 'job-overlap-hidden',
+    edits: [
+      {
+        file: `${jobs}/job-record.ts`,
+        find: 'if (!isBeside || marked === undefined) return undefined;',
+        replace: 'if (run.number > 0) return undefined;',
+      },
+    ],
+    effect: 'The history shows a plain success for a run that has worked twice at once.',
+    world: 'jobs',
+    seeds: 100,
+  },
+  {
+    name: 'job-retries-used-by-a-deploy',
+    edits: [
+      { file: `${jobs}/job-step.ts`, find: 'const stopsMax = 10;', replace: 'const stopsMax = 0;' },
+    ],
+    effect: 'A rolling deploy uses up the retries of a run.',
+    world: 'jobs',
+    seeds: 100,
+  },
+  {
+    name: 'job-started-by-a-stopping-replica',
+    edits: [
+      {
+        file: `${jobs}/job-runs.ts`,
+        find: 'new LinkedController(stop, stoppingOf(job.client))',
+        replace: 'new LinkedController(stop)',
+      },
+    ],
+    effect: 'A replica starts a run after its signal, only to abort it.',
     world: 'jobs',
     seeds: 40,
   },

@@ -8,6 +8,7 @@ import {
   type JobRecord,
   lastAttemptOf,
   nextRunOf,
+  stoppedCleanly,
   withEnd,
 } from './job-record.ts';
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
@@ -82,7 +83,7 @@ export class CommandRuns {
     return this.#change(call, (record, endedAt) => {
       const { phase } = record;
       if (phase.kind !== 'running' || phase.token !== token) return undefined;
-      if (wasStopped && error !== undefined) return withEnd(record, phase.run, interrupted);
+      if (wasStopped && error !== undefined) return withEnd(record, phase.run, stoppedCleanly);
       const end: End =
         error === undefined
           ? { state: 'succeeded', endedAt, wasStopped }

@@ -44,6 +44,10 @@ export class CronPlan implements JobPlan {
     return { kind: 'changed', progress: { kind: 'cron', schedule: schedule.text, until } };
   }
 
+  after(scheduledAt: number): number {
+    return this.#options.schedule.next(scheduledAt) ?? Infinity;
+  }
+
   passOver(record: JobRecord, untilMs: number): Missed | undefined {
     const pending = this.#pending(record);
     return pending && pending.next <= untilMs ? missedUntil(pending, untilMs) : undefined;

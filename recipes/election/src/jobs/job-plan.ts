@@ -41,6 +41,8 @@ export interface Changed {
 /** The schedule of a job, as pure functions. Each `progress` is that after the step. */
 export interface JobPlan {
   next(record: JobRecord, now: Now): Wait | Due | Missed | Changed;
+  /** Returns the scheduled time that follows that of a run. */
+  after(scheduledAt: number): number;
   /** Returns the times until `untilMs` that a pause or a restore costs, if there are any. */
   passOver(record: JobRecord, untilMs: number, why: 'paused' | 'restored'): Missed | undefined;
   /** Returns the time of a run that was requested. The later runs remain as scheduled. */

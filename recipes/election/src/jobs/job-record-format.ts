@@ -14,6 +14,7 @@ import {
   type Phase,
   type Progress,
   resultOf,
+  stoppedCleanly,
 } from './job-record.ts';
 import {
   isRun,
@@ -70,8 +71,11 @@ function pauseFields(pause: PauseProgress): Fields {
 
 function phaseFields(phase: Phase): Fields {
   if (phase.kind === 'new' || phase.kind === 'untracked') return {};
-  const { scheduledAt, startedAt } = phase.run;
-  const run = { scheduledAt, startedAt, ...attemptFields(phase.run) };
+  const { scheduledAt, startedAt, stops } = phase.run;
+  const run = { scheduledAt, startedAt, ...attemptFields(phase.run), stops: stops || undefined };
+  // Earlier versions take it for a run whose leader has died, and report that.
+  if (phase.kind === 'stopped')
+    return { runningUnder: phase.token, lastRun: { ...run, wasStopped: true } };
   if (phase.kind === 'running') {
     // With `retryAt`, a leader of version 1.1 also retries the run after a crash.
     const retryAt = phase.hasRetry ? startedAt : undefined;
@@ -92,7 +96,7 @@ function attemptFields({ attempt, isRequested, host }: AttemptFacts): Fields {
 }
 
 function endFields(end: End, length: number): Fields {
-  if (end.state === 'interrupted') return {};
+  if (end.state === 'interrupted') return { wasStopped: end.wasStopped };
   const { endedAt } = end;
   if (end.state === 'succeeded') return { endedAt, wasStopped: end.wasStopped || undefined };
   return { endedAt, error: end.error.slice(0, length), cause: end.cause?.slice(0, length) };
@@ -195,9 +199,11 @@ function phaseIn(fields: Fields): Phase {
       numberIn(last.scheduledAt) ?? Math.min(numberIn(fields.scheduledAt) ?? start, start),
     startedAt: startedAt ?? start,
     lastStartedAt: numberIn(fields.lastStartedAt),
+    stops: numberIn(last.stops) ?? 0,
     ...attemptFactsIn(last),
   };
   const [token, retryAt] = [numberIn(fields.runningUnder), numberIn(last.retryAt)];
+  if (token !== undefined && last.wasStopped === true) return { kind: 'stopped', run, token };
   if (token !== undefined) return { kind: 'running', run, token, hasRetry: retryAt !== undefined };
   if (startedAt === undefined) return { kind: 'untracked', run };
   const end = endIn(last);
@@ -212,7 +218,7 @@ function attemptFactsIn({ attempt, isRequested, host }: Fields): AttemptFacts {
 
 function endIn(fields: Fields): End {
   const [endedAt, error] = [numberIn(fields.endedAt), textIn(fields.error)];
-  if (endedAt === undefined) return interrupted;
+  if (endedAt === undefined) return fields.wasStopped === true ? stoppedCleanly : interrupted;
   if (error !== undefined) return { state: 'failed', endedAt, error, cause: textIn(fields.cause) };
   return { state: 'succeeded', endedAt, wasStopped: fields.wasStopped === true };
 }

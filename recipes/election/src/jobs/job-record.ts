@@ -47,6 +47,7 @@ export type Phase =
   | { readonly kind: 'new' }
   | Running
   | Retrying
+  | Stopped
   | { readonly kind: 'ended'; readonly run: Attempt; readonly end: End }
   | { readonly kind: 'untracked'; readonly run: Attempt };
 
@@ -65,11 +66,20 @@ export interface Retrying {
   readonly retryAt: number;
 }
 
+/** A clean stop has ended the run. Its process may exit at once, so the next leader reports it. */
+export interface Stopped {
+  readonly kind: 'stopped';
+  readonly run: Attempt;
+  readonly token: number;
+}
+
 /** One call of the task. */
 export interface Attempt {
   /** Counts the runs from 1. The attempts of a run have the same number. */
   readonly number: number;
   readonly attempt: number;
+  /** How many attempts of the run have used up no retry, because a clean stop has ended them. */
+  readonly stops: number;
   /** With a period, and for a requested run: the start of the first attempt. */
   readonly scheduledAt: number;
   readonly startedAt: number;
@@ -87,9 +97,10 @@ export type End =
       readonly error: string;
       readonly cause: string | undefined;
     }
-  | { readonly state: 'interrupted' };
+  | { readonly state: 'interrupted'; readonly wasStopped?: true };
 
 export const interrupted: End = { state: 'interrupted' };
+export const stoppedCleanly: End = { state: 'interrupted', wasStopped: true };
 
 export function lastAttemptOf({ phase }: JobRecord): Attempt | undefined {
   return phase.kind === 'new' ? undefined : phase.run;
@@ -106,10 +117,11 @@ export function nextRunOf(
   start: Pick<Attempt, 'scheduledAt' | 'startedAt' | 'isRequested' | 'host'>,
 ): Attempt {
   const last = lastAttemptOf(record);
-  return { ...start, number: (last?.number ?? 0) + 1, attempt: 1, lastStartedAt: last?.startedAt };
+  const number = (last?.number ?? 0) + 1;
+  return { ...start, number, attempt: 1, stops: 0, lastStartedAt: last?.startedAt };
 }
 
-export function resultOf({ lastStartedAt: _, ...run }: Attempt, end: End): Result {
+export function resultOf({ lastStartedAt: _, stops: __, ...run }: Attempt, end: End): Result {
   return { ...run, ...end };
 }
 

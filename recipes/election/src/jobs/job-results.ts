@@ -28,7 +28,11 @@ export type RunResult<Time = Date> = {
       /** The messages of the errors that have caused the error. */
       readonly cause: string | undefined;
     }
-  | { readonly state: 'interrupted' }
+  | {
+      readonly state: 'interrupted';
+      /** Present if the task has ended because its process was stopped. */
+      readonly wasStopped?: true;
+    }
 );
 
 /** Scheduled times in a row that had no run, for the same reason. */
@@ -109,7 +113,9 @@ function remarkOnState(result: JobResult): string {
     case 'failed':
       return result.cause === undefined ? result.error : `${result.error} (${result.cause})`;
     case 'interrupted':
-      return 'its process was stopped, died, or lost its lease';
+      return result.wasStopped
+        ? 'its process was stopped'
+        : 'its process was stopped, died, or lost its lease';
     case 'missed':
     case 'paused':
       return missTexts[result.reason];

@@ -1,4 +1,4 @@
-import { type Client, compare, op, pause } from '@lockstep/client';
+import { type Client, compare, DeadlineError, op, pause } from '@lockstep/client';
 import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
 import { detectLoss, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
@@ -52,6 +52,8 @@ export interface Replica {
 
 /** The delay before a failed request is retried. */
 const retryMs = 1_000;
+/** pm2 and Ctrl-C also signal the child processes, whose end a task may learn of first. */
+const signalDelayMs = 50;
 /** While a run is overdue or the job is paused, the time between two reports doubles. */
 const reportMsMin = 10_000;
 const reportMsMax = 3_600_000;
@@ -150,9 +152,12 @@ export class JobRuns {
       case 'report':
         this.#reportMissed(keys.record);
         return this.#write(step, keys);
-      case 'give up':
-        this.#reportOnce(new MissedRunError(name, [new Date(step.run.scheduledAt)], true));
+      case 'give up': {
+        const times = [new Date(step.run.scheduledAt)];
+        const why = keys.record.phase.kind === 'stopped' ? 'its process was stopped' : undefined;
+        this.#reportOnce(new MissedRunError(name, times, true, false, why));
         return this.#write(step, keys);
+      }
       case 'drop retry': {
         const why = 'the retry is more than startWithinMs late, or the store was restored';
         const what = `run ${step.run.number} of ${JSON.stringify(name)} is not tried again`;
@@ -228,11 +233,22 @@ export class JobRuns {
     forget();
     const at = this.#job.client.clock.wall();
     const isDone = called.state === 'succeeded' || called.state === 'done late';
-    this.#memory.call = { kind: 'ended', run, end: endOf(called, at), at, isDone };
     if (called.state === 'failed' || called.state === 'done late')
       this.#reports.failure(called.error);
+    const isCleanStop = !isDone && (await this.#isCleanStop(called));
+    this.#memory.call = { kind: 'ended', run, end: endOf(called, at), at, isDone, isCleanStop };
     // A term that an outage has ended does not wait for the store.
     if (called.state !== 'interrupted' || this.#term.remainingMs() > 0) await this.#recordEnd(keys);
+  }
+
+  /** Any error counts, because a task may wrap the reason of its signal, or lose a child process. */
+  async #isCleanStop(called: CallEnd): Promise<boolean> {
+    const error = 'error' in called ? called.error : undefined;
+    if (error instanceof DeadlineError && error.waitedFor === 'task') return false;
+    const { client, rules } = this.#job;
+    const halt = this.#halt.signal;
+    if (rules.retries > 0) await pause(client.clock, signalDelayMs, halt);
+    return halt.aborted && this.#term.remainingMs() > 0;
   }
 
   async #watchStraggler(run: Attempt, over: AbortSignal): Promise<void> {

@@ -65,6 +65,8 @@ export interface JobRunStatus {
   readonly state: 'running' | 'succeeded' | 'failed' | 'unknown';
   /** The message of the error with which the task failed. */
   readonly error: string | undefined;
+  /** Present with `unknown` if the task has ended because its process was stopped. */
+  readonly wasStopped?: true;
   /** Present from the first retry on: 2, 3, and so on. */
   readonly attempt?: number;
   /** Present while the run waits for a retry. */
@@ -210,6 +212,8 @@ function runStatusOf(phase: Phase, token: number | undefined): JobRunStatus | un
   if (phase.kind === 'new') return undefined;
   const { number, scheduledAt, startedAt, isRequested, attempt, host } = phase.run;
   const end = 'end' in phase && phase.end.state !== 'interrupted' ? phase.end : undefined;
+  const wasStopped =
+    phase.kind === 'stopped' || ('end' in phase && end === undefined && 'wasStopped' in phase.end);
   const isRunning = phase.kind === 'running' && phase.token === token;
   return {
     number,
@@ -219,6 +223,7 @@ function runStatusOf(phase: Phase, token: number | undefined): JobRunStatus | un
     endedAt: dateOf(end?.endedAt),
     state: isRunning ? 'running' : (end?.state ?? 'unknown'),
     error: end?.state === 'failed' ? end.error : undefined,
+    ...(wasStopped && { wasStopped }),
     ...(attempt > 1 && { attempt }),
     ...(phase.kind === 'retrying' && { retryAt: new Date(phase.retryAt) }),
     ...(host !== undefined && { host }),

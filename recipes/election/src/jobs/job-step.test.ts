@@ -15,6 +15,7 @@ const rules: JobRules = { plan, retries: 1, retryDelayMs: 5_000, startWithinMs, 
 const run: Attempt = {
   number: 1,
   attempt: 1,
+  stops: 0,
   scheduledAt: 60_000,
   startedAt: 60_000,
   lastStartedAt: undefined,
@@ -49,12 +50,23 @@ const stored =
   (part: Partial<JobRecord>): Fact =>
   (view) => ({ ...view, record: { ...view.record, ...part } });
 const ended = (end: End, isDone = end === succeeded): Fact =>
-  seen({ call: { kind: 'ended', run, end, at: 70_000, isDone } });
+  seen({ call: { kind: 'ended', run, end, at: 70_000, isDone, isCleanStop: false } });
 const running = stored({ phase: { kind: 'running', run, token: 1, hasRetry: true } });
 const retrying = stored({ phase: { kind: 'retrying', run, end: interrupted, retryAt: 75_000 } });
 const slow = stored({ phase: { kind: 'ended', run, end: { ...failed, endedAt: 130_000 } } });
 const second: Attempt = { ...run, attempt: 2, startedAt: 75_000 };
 const retried = stored({ phase: { kind: 'running', run: second, token: 1, hasRetry: false } });
+/** A clean stop of the last attempt, after so many earlier stops. */
+const stopped =
+  (stops: number, at = 80_000, end = interrupted): Fact =>
+  (view) => {
+    const last = { ...second, attempt: 1 + view.rules.retries + stops, stops };
+    const call = { kind: 'ended', run: last, end, at, isDone: false, isCleanStop: true } as const;
+    return stored({ phase: { kind: 'running', run: last, token: 2, hasRetry: false } })({
+      ...view,
+      call,
+    });
+  };
 const noRetries = seen({ rules: { ...rules, retries: 0 } });
 const busy = seen({ token: 1, call: { kind: 'running' } });
 const paused = [seen({ pausedAt: 65_000 }), stored({ pause: { kind: 'open', since: 65_000 } })];
@@ -85,6 +97,29 @@ const table: readonly (readonly [string, readonly Fact[], seconds: number, step:
   ['the last failure', [running, ended(failed), noRetries], 70, 'end 1.1: failed'],
   ['work that was done late', [running, ended(failed, true)], 70, 'end 1.1: failed'],
   ['a deploy', [running, ended(interrupted)], 70, 'end 1.1: retry at 75'],
+  ['a stop of the last attempt', [stopped(0)], 80, 'end 1.2: retry at 85'],
+  ['a failure in a stop', [stopped(0, 80_000, failed)], 80, 'end 1.2: retry at 85'],
+  ['the tenth stop', [stopped(9)], 80, 'end 1.11: retry at 85'],
+  ['the eleventh stop', [stopped(10)], 80, 'end 1.12: interrupted'],
+  ['a stop at the next time', [stopped(0, 120_000)], 120, 'end 1.2: interrupted'],
+  ['a stop in the next period', [...period, stopped(0, 120_000)], 120, 'end 1.2: interrupted'],
+  ['a stop without retries', [noRetries, stopped(0)], 80, 'end 1.1: interrupted'],
+  [
+    'a stop that nobody knows of',
+    [stored({ phase: { kind: 'stopped', run, token: 1 } })],
+    80,
+    'give up 1.1: interrupted',
+  ],
+  [
+    'a crash after a stop',
+    [
+      stored({
+        phase: { kind: 'running', run: { ...second, stops: 1 }, token: 1, hasRetry: true },
+      }),
+    ],
+    80,
+    'plan retry 1.2: retry at 85',
+  ],
   ['a crash', [running], 80, 'plan retry 1.1: retry at 85'],
   ['a crash without retries', [running, noRetries], 80, 'give up 1.1: interrupted'],
   ['a success during an outage', [retrying, ended(succeeded)], 74, 'end 1.1: succeeded'],

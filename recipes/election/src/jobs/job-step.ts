@@ -8,6 +8,7 @@ import {
   nextRunOf,
   type Retrying,
   type Running,
+  stoppedCleanly,
   wasBusyAt,
   withEnd,
   withOverlap,
@@ -35,6 +36,8 @@ export type Call =
       readonly at: number;
       /** Whether the task has finished its work, so that no retry follows. */
       readonly isDone: boolean;
+      /** Whether the task has ended while its process was being stopped, and still led. */
+      readonly isCleanStop: boolean;
     };
 
 /** Everything that a step depends on, beside the time. */
@@ -65,6 +68,9 @@ export type Change = { readonly record: JobRecord } & (
 
 export type Step = Wait | Change | { readonly kind: 'call'; readonly run: Attempt };
 
+/** A task that stops its own process must not run for ever. */
+const stopsMax = 10;
+
 /** Returns one step. Each makes at most one write, so the next leader can continue after any. */
 export function nextStep(view: JobView, now: Now): Step {
   const { record, clusterId, restoredAt } = view;
@@ -77,6 +83,7 @@ export function nextStep(view: JobView, now: Now): Step {
       record: { ...record, unreported: [], lastMissedAt: unreported.at(-1) },
     };
   if (view.call.kind === 'running') return pauseStep(view, now) ?? busyStep(view, now);
+  if (phase.kind === 'stopped') return giveUp(record, phase.run, stoppedCleanly);
   if (restoredAt !== undefined || (record.clusterId ?? clusterId) !== clusterId)
     return restoreStep(view, restoredAt ?? now.wallMs);
   if (phase.kind === 'running') return runningStep(view, phase, now);
@@ -97,18 +104,33 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
   const { phase } = record;
   if (call.kind !== 'ended' || (phase.kind !== 'running' && phase.kind !== 'retrying'))
     return undefined;
-  const { run, end, at, isDone } = call;
+  const { run, at, isDone, isCleanStop } = call;
+  const end = isCleanStop && call.end.state === 'interrupted' ? stoppedCleanly : call.end;
   if (phase.run.number !== run.number || phase.run.scheduledAt !== run.scheduledAt)
     return undefined;
   // Finished work ends the run, even if the next leader has planned or started a retry.
   if (isDone)
     return { kind: 'end', run, record: withEnd(withOverlap(record, run, at) ?? record, run, end) };
   if (phase.kind === 'retrying' || !isSameAttempt(phase.run, run)) return undefined;
-  if (run.attempt <= rules.retries)
-    return { kind: 'end', run, record: withRetry(record, run, end, at + rules.retryDelayMs) };
-  // This process may be about to exit, so the next leader reports the interruption.
-  if (end.state === 'interrupted') return undefined;
-  return { kind: 'end', run, record: withEnd(record, run, end) };
+  const isFree =
+    isCleanStop &&
+    rules.retries > 0 &&
+    run.stops < stopsMax &&
+    at < rules.plan.after(run.scheduledAt);
+  if (isFree || hasRetry(run, rules)) {
+    const counted = isFree ? { ...run, stops: run.stops + 1 } : run;
+    return { kind: 'end', run, record: withRetry(record, counted, end, at + rules.retryDelayMs) };
+  }
+  const ended = withEnd(record, run, end);
+  if (end.state !== 'interrupted') return { kind: 'end', run, record: ended };
+  // The next leader reports the interruption.
+  if (!isCleanStop) return undefined;
+  const stopped = { kind: 'stopped', run, token: phase.token } as const;
+  return { kind: 'end', run, record: { ...ended, phase: stopped } };
+}
+
+function hasRetry({ attempt, stops }: Attempt, { retries }: JobRules): boolean {
+  return attempt - stops <= retries;
 }
 
 function isSameAttempt(one: Attempt, other: Attempt): boolean {
@@ -127,7 +149,8 @@ function busyStep({ record, rules }: JobView, now: Now): Step {
 /** Starts nothing that was due before a restore, because it may have run after the backup. */
 function restoreStep({ record, rules, clusterId }: JobView, restoredAt: number): Step {
   const { phase } = record;
-  if (phase.kind === 'running' && phase.run.startedAt <= restoredAt) return giveUp(record, phase);
+  if (phase.kind === 'running' && phase.run.startedAt <= restoredAt)
+    return giveUp(record, phase.run, interrupted);
   if (phase.kind === 'retrying' && phase.retryAt <= restoredAt) return dropRetry(record, phase);
   const missed = rules.plan.passOver(record, restoredAt, 'restored');
   const passed = missed === undefined ? record : withMissed(record, missed, 'restored');
@@ -137,13 +160,13 @@ function restoreStep({ record, rules, clusterId }: JobView, restoredAt: number):
 function runningStep({ record, rules, token, call }: JobView, phase: Running, now: Now): Step {
   const { run } = phase;
   if (phase.token === token && call.kind === 'none') return { kind: 'call', run };
-  if (run.attempt > rules.retries) return giveUp(record, phase);
+  if (!hasRetry(run, rules)) return giveUp(record, run, interrupted);
   const retryAt = now.wallMs + rules.retryDelayMs;
   return { kind: 'plan retry', run, record: withRetry(record, run, interrupted, retryAt) };
 }
 
-function giveUp(record: JobRecord, { run }: Running): Change {
-  return { kind: 'give up', run, record: withEnd(record, run, interrupted) };
+function giveUp(record: JobRecord, run: Attempt, end: End): Change {
+  return { kind: 'give up', run, record: withEnd(record, run, end) };
 }
 
 function dropRetry(record: JobRecord, { run, end }: Retrying): Change {
@@ -247,8 +270,8 @@ function nextAttempt(view: JobView, { run }: Retrying, now: Now): Started {
 }
 
 function started({ record, rules, token }: JobView, run: Attempt): Started {
-  const hasRetry = run.attempt <= rules.retries;
-  return { run, record: { ...record, phase: { kind: 'running', run, token, hasRetry } } };
+  const phase: Running = { kind: 'running', run, token, hasRetry: hasRetry(run, rules) };
+  return { run, record: { ...record, phase } };
 }
 
 function withMissed(record: JobRecord, missed: Missed, reason: MissReason): JobRecord {

@@ -31,6 +31,10 @@ export class PeriodPlan implements JobPlan {
     return count > 1 || wasBusyAt(record, nextOfPeriod(progress)) ? skip(progress, count) : due;
   }
 
+  after(scheduledAt: number): number {
+    return scheduledAt + this.#options.everyMs;
+  }
+
   passOver(
     { progress }: JobRecord,
     untilMs: number,

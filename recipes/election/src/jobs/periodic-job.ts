@@ -42,6 +42,8 @@ interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
    * How often a run that has failed or was interrupted is tried again. After a crash, work that was
    * done may thus repeat. No other run starts meanwhile. Default 0: no run starts twice.
    *
+   * - An attempt that a clean stop ends, as in a deploy, uses up no retry. That holds ten times in a
+   *   run, and until the next scheduled time. `attempt` counts such attempts too.
    * - If the leader changes, the new leader runs the remaining retries.
    * - An attempt that succeeds after it has lost the leadership still ends the retries. A retry
    *   that has already started continues, but its result does not count.

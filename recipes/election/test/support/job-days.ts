@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Client, pause } from '@lockstep/client';
+import { announceStop } from '@lockstep/client/internal';
 import {
   inspectJob,
   type JobStatus,
@@ -12,19 +13,28 @@ import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { NodeProcess } from '../../../../test/support/node-process.ts';
 import { Random } from '../../../../test/support/random.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
-import { intervalMs, JobLedger, type TaskCall } from './job-ledger.ts';
+import { type Host, intervalMs, JobLedger, type TaskCall } from './job-ledger.ts';
 
 const name = 'report';
 const ttl = 5;
 /** The largest error of a wrong clock. */
 const wrongMs = 40_000;
-const events = ['deploy', 'deploy', 'crash', 'outage', 'suspension', 'pause', 'restore'] as const;
+const events = [
+  'deploy',
+  'rolling deploy',
+  'crash',
+  'outage',
+  'restart of the store',
+  'suspension',
+  'pause',
+  'restore',
+] as const;
 type Event = (typeof events)[number];
-type Mood = 'mixed' | 'succeeds' | 'fails slowly' | 'hangs';
+type Mood = 'mixed' | 'takes long' | 'succeeds' | 'fails slowly' | 'hangs';
 
 /**
  * Runs a job on two replicas through deploys, crashes, outages, pauses, restores and wrong clocks.
- * Compares its history and its problems with what the tasks have done, see {@link JobLedger}.
+ * Some tasks block the event loop. Compares its history and its problems with what the tasks have done, see {@link JobLedger}.
  * @param second the version of the second replica.
  */
 export async function jobDays(
@@ -47,12 +57,16 @@ class Service {
   #started = 0;
   /** The replica that has called the task last. */
   #worker = 0;
+  readonly #hosts: Host[] = [];
+  /** The number of tasks that block an event loop. */
+  #blocked = 0;
 
   constructor(cluster: TestCluster, random: Random, second: Version) {
     this.#cluster = cluster;
     this.#random = random;
     this.#second = second;
-    this.#ledger = new JobLedger(random.pick([0, 1, 3]), second !== present);
+    const wallAtStart = cluster.clock.wall() - cluster.now;
+    this.#ledger = new JobLedger(random.pick([0, 1, 3]), second !== present, wallAtStart);
     this.#missed = random.pick(['latest', 'each', 'skip']);
   }
 
@@ -95,6 +109,7 @@ class Service {
     const [cluster, random, at] = [this.#cluster, this.#random, this.#worker];
     this.#count(event);
     if (event === 'deploy') return this.#deploy(at);
+    if (event === 'rolling deploy') return this.#deployInTurn();
     if (event === 'pause') {
       await this.#asOperator((client) => pauseJob(client, name));
       if (random.oneIn(2)) await this.#deploy(at);
@@ -102,25 +117,53 @@ class Service {
       await this.#asOperator((client) => resumeJob(client, name));
       return;
     }
+    if (event === 'suspension' || event === 'restore') await this.#untilUnblocked();
     const fault = { from: cluster.now, to: Infinity };
     this.#ledger.faults.push(fault);
+    if (event !== 'crash' && event !== 'restart of the store') this.#ledger.separations.push(fault);
     if (event === 'restore') await this.#restore();
     else if (event === 'crash') this.#start(at);
-    else {
+    else if (event === 'restart of the store') {
+      cluster.kill('a');
+      await cluster.advance(random.below(20_000));
+      cluster.restart('a');
+      await cluster.advance(3_000);
+    } else {
       if (event === 'outage') cluster.cutClients('all', random.pick(['silent', 'refused']));
       else this.#replicas[at]?.suspend('process');
       await cluster.advance(random.below(2 * intervalMs));
       cluster.restoreClients('all');
-      this.#replicas[at]?.resume();
+      if (event === 'suspension') this.#replicas[at]?.resume();
     }
     fault.to = cluster.now + 3 * ttl * 1_000;
   }
 
-  async #deploy(at: number): Promise<void> {
-    await this.#cluster.advanceUntil(
-      Promise.resolve(this.#replicas[at]?.client.close({ drainMs: 25_000 })),
-    );
+  /** Stops a replica as `closeOnSignals` does, and starts its successor. */
+  async #deploy(at: number, beforeMs = this.#random.pick([0, 8_000])): Promise<void> {
+    const [cluster, client, host] = [this.#cluster, this.#replicas[at]?.client, this.#hosts[at]];
+    assert.ok(client !== undefined && host !== undefined);
+    await this.#untilUnblocked();
+    host.stoppedAt = cluster.now;
+    if (host.isPresent) announceStop(client, 25_000);
+    await cluster.advance(beforeMs);
+    await this.#untilUnblocked();
+    await cluster.advanceUntil(client.close({ drainMs: 25_000 }), 2 * intervalMs);
     this.#start(at);
+  }
+
+  /** Replaces three replicas in a row, each while it works. */
+  async #deployInTurn(): Promise<void> {
+    this.#mood = 'takes long';
+    for (let turn = 0; turn < 3; turn++) {
+      await this.#untilCall();
+      await this.#deploy(this.#worker, 500);
+    }
+    this.#mood = 'mixed';
+  }
+
+  /** A blocked process handles no signal. */
+  async #untilUnblocked(): Promise<void> {
+    await this.#cluster.advanceUntil(() => this.#blocked === 0, 4 * intervalMs);
   }
 
   /** Sets the disk back. A restore takes longer than two clocks differ. */
@@ -150,15 +193,19 @@ class Service {
   /** Kills a replica, and starts its successor. */
   #start(at: number): void {
     const [random, ledger] = [this.#random, this.#ledger];
-    const isRough = this.#mood === 'mixed';
+    const isRough = this.#mood === 'mixed' || this.#mood === 'takes long';
     const isWrong = isRough && random.oneIn(4);
     if (isWrong) this.#count('wrong clock');
     const aheadMs = isWrong ? random.below(2 * wrongMs) - wrongMs : 0;
     const version = at === 1 && isRough ? this.#second : present;
     this.#replicas[at]?.kill();
+    const last = this.#hosts[at];
+    if (last !== undefined) last.killedAt = this.#cluster.now;
     const process = new NodeProcess(this.#cluster, { version, aheadMs });
     this.#replicas[at] = process;
     const identity = `host-${++this.#started}`;
+    const host: Host = { identity, aheadMs, isPresent: version === present };
+    this.#hosts[at] = host;
     const job = new version.election.PeriodicJob(process.client, name, {
       cron: `*/${intervalMs / 1_000} * * * * *`,
       missed: this.#missed,
@@ -167,7 +214,7 @@ class Service {
       identity,
       task: (_, run) => {
         this.#worker = at;
-        return this.#work(process, run, ledger.called(identity, run, this.#cluster.now));
+        return this.#work(process, run, ledger.called(host, run, this.#cluster.now));
       },
     });
     job.run({ onError: (error) => ledger.errors.push(error) }).catch(() => {});
@@ -176,16 +223,33 @@ class Service {
   async #work(process: NodeProcess, { stop }: ScheduledRun, call: TaskCall): Promise<void> {
     const [random, mood] = [this.#random, this.#mood];
     if (mood === 'hangs') return new Promise(() => {});
-    const ms = { mixed: random.below(12_000), succeeds: 100, 'fails slowly': intervalMs + 1_000 }[
-      mood
-    ];
-    const isObedient = !random.oneIn(3);
-    await pause(process, ms, isObedient ? stop : undefined);
-    if (isObedient) stop.throwIfAborted();
+    const ms = {
+      mixed: random.below(random.oneIn(4) ? 24_000 : 12_000),
+      'takes long': 12_000,
+      succeeds: 100,
+      'fails slowly': intervalMs + 1_000,
+    }[mood];
+    const isObedient = mood === 'takes long' || !random.oneIn(3);
+    // Earlier versions would lose the job.
+    const blocks = mood === 'mixed' && process.version === present && random.oneIn(5);
+    if (blocks) await this.#block(process, ms);
+    else await pause(process, ms, isObedient ? stop : undefined);
+    call.overAt = this.#cluster.now;
+    if (isObedient && !blocks) stop.throwIfAborted();
     const fails = mood === 'fails slowly' || (mood === 'mixed' && random.oneIn(6));
     const error = fails ? new Error(`attempt ${call.attempt} has failed`) : undefined;
     call.end = { at: this.#cluster.now, wasStopped: stop.aborted, error };
     if (error !== undefined) throw error;
+  }
+
+  async #block(process: NodeProcess, ms: number): Promise<void> {
+    this.#count('blocked loop');
+    this.#blocked++;
+    process.suspend('loop');
+    await pause(this.#cluster.clock, ms);
+    this.#blocked--;
+    if (process.isKilled) return new Promise(() => {});
+    process.resume();
   }
 
   #untilCall(): Promise<void> {

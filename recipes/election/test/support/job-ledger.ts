@@ -9,13 +9,28 @@ import type {
 import { type Period, touches } from '../../../../test/support/periods.ts';
 
 export const intervalMs = 30_000;
+/** The product and this checker may see two events so close together in either order. */
+const closeMs = 100;
+
+/** A process of the service. Times are those of the cluster. */
+export interface Host {
+  readonly identity: string;
+  readonly isPresent: boolean;
+  /** The error of its wall clock. */
+  readonly aheadMs: number;
+  /** When it got the signal to stop. */
+  stoppedAt?: number;
+  killedAt?: number;
+}
 
 /** A call of the task, as the task itself has noted it. */
 export interface TaskCall {
-  readonly host: string;
+  readonly host: Host;
   readonly scheduledAt: number;
   readonly attempt: number;
   readonly beganAt: number;
+  /** When the task has returned or thrown. */
+  overAt?: number;
   /** Missing if the task was cut off, or has given up because of its signal. */
   end?: { readonly at: number; readonly wasStopped: boolean; readonly error: Error | undefined };
 }
@@ -25,24 +40,32 @@ export interface TaskCall {
  *
  * - Each scheduled time has one result, which is true and does not change.
  * - No attempt starts twice. Only a fault repeats work that was done.
- * - A run fails or stays interrupted only after all its retries, and then `onError` is told.
+ * - A run fails or stays interrupted only after all its retries, and then `onError` is told. A clean
+ *   stop before the next scheduled time uses up no retry.
+ * - No task starts beside another whose process can reach the store. The history shows other overlaps.
+ * - A process starts no task after its signal.
  */
 export class JobLedger {
   readonly retries: number;
   readonly calls: TaskCall[] = [];
   readonly errors: unknown[] = [];
   readonly faults: Period[] = [];
+  /** The faults in which a living process could not reach a store that worked. */
+  readonly separations: Period[] = [];
+  /** The wall clock of the cluster at its time 0. */
+  readonly #wallAtStart: number;
   readonly #hasOldReplica: boolean;
   readonly #results = new Map<number, JobResult>();
   /** A restore may have lost what happened to the times until this one. */
   #restoredAt = 0;
 
-  constructor(retries: number, hasOldReplica: boolean) {
+  constructor(retries: number, hasOldReplica: boolean, wallAtStart: number) {
+    this.#wallAtStart = wallAtStart;
     this.retries = retries;
     this.#hasOldReplica = hasOldReplica;
   }
 
-  called(host: string, { scheduledAt, attempt }: ScheduledRun, beganAt: number): TaskCall {
+  called(host: Host, { scheduledAt, attempt }: ScheduledRun, beganAt: number): TaskCall {
     const call = { host, scheduledAt: scheduledAt.getTime(), attempt, beganAt };
     this.calls.push(call);
     return call;
@@ -76,6 +99,8 @@ export class JobLedger {
       missed: 0,
       paused: 0,
       'handed on': 0,
+      'free stops': this.calls.filter((call) => this.#isFreeStop(call) === 'certainly').length,
+      overlaps: this.#checkOverlaps(),
     };
     for (let time = this.calls[0]?.scheduledAt ?? 0; time <= until; time += intervalMs) {
       const result = this.#results.get(time);
@@ -94,8 +119,11 @@ export class JobLedger {
   }
 
   #checkCalls(calls: readonly TaskCall[], what: string): void {
-    for (const [at, { attempt, beganAt, end }] of calls.entries()) {
-      assert.ok(attempt <= 1 + this.retries, `too many attempts for ${what}`);
+    for (const [at, { attempt, beganAt, end, host }] of calls.entries()) {
+      const free = calls.slice(0, at).filter((call) => this.#isFreeStop(call) !== 'no').length;
+      assert.ok(attempt - free <= 1 + this.retries, `too many attempts for ${what}`);
+      const isLate = host.isPresent && beganAt > (host.stoppedAt ?? Infinity);
+      assert.ok(!isLate, `a stopping process has started ${what}`);
       const next = calls[at + 1];
       if (next === undefined) continue;
       assert.ok(next.attempt > attempt, `an attempt started twice for ${what}`);
@@ -114,13 +142,20 @@ export class JobLedger {
     if (result.state === 'succeeded') {
       assert.ok(end !== undefined && end.error === undefined, `no work was done for ${what}`);
       if (this.#hasOldReplica) return;
-      assert.deepEqual([result.host, result.wasStopped], [host, end.wasStopped], what);
+      assert.deepEqual([result.host, result.wasStopped], [host?.identity, end.wasStopped], what);
       return;
     }
     // Version 1.1 does not retry a run of its own that was interrupted.
     const mayBeDropped =
       time <= this.#restoredAt || (this.#hasOldReplica && result.state === 'interrupted');
-    assert.ok(result.attempt > this.retries || mayBeDropped, `a retry is left for ${what}`);
+    // Earlier versions count every attempt, and forget the stops.
+    const free = this.#hasOldReplica
+      ? []
+      : calls.filter((call) => this.#isFreeStop(call) === 'certainly');
+    assert.ok(
+      result.attempt - free.length > this.retries || mayBeDropped,
+      `a retry is left for ${what}`,
+    );
     if (result.state === 'failed') {
       assert.equal(result.error, end?.error?.message, what);
       assert.ok(this.errors.includes(end?.error), `nobody was told of ${what}`);
@@ -132,6 +167,52 @@ export class JobLedger {
     );
     const isNamed = this.errors.some((error) => String(error).includes(`run ${result.number} `));
     assert.ok(this.#wasReported(time) || (mayBeDropped && isNamed), `nobody was told of ${what}`);
+  }
+
+  /** Returns whether a clean stop has ended a call in time, so that it must use up no retry. */
+  #isFreeStop({
+    host,
+    scheduledAt,
+    beganAt,
+    overAt,
+    end,
+  }: TaskCall): 'certainly' | 'perhaps' | 'no' {
+    const { isPresent, stoppedAt = Infinity, aheadMs } = host;
+    const isDone = end !== undefined && end.error === undefined;
+    if (this.retries === 0 || !isPresent || isDone || overAt === undefined) return 'no';
+    const leftMs = scheduledAt + intervalMs - (this.#wallAtStart + overAt + aheadMs);
+    if (overAt < stoppedAt - closeMs || leftMs < -closeMs) return 'no';
+    const isClear = overAt >= stoppedAt && leftMs > closeMs;
+    return isClear && !touches(this.faults, beganAt, overAt + 1_000) ? 'certainly' : 'perhaps';
+  }
+
+  /** Returns the number of tasks that still worked when another one started. */
+  #checkOverlaps(): number {
+    let count = 0;
+    for (const [at, call] of this.calls.entries()) {
+      const { host, beganAt, overAt = host.killedAt ?? Infinity } = call;
+      const next = this.calls[at + 1];
+      if (next === undefined || next.beganAt >= overAt || !host.isPresent) continue;
+      count++;
+      const what = JSON.stringify({ call, next });
+      assert.ok(
+        touches(this.separations, beganAt, next.beganAt),
+        `two tasks work at once: ${what}`,
+      );
+      // The old process writes the mark, and compares two clocks. Earlier versions drop the mark.
+      const end = Math.max(
+        overAt,
+        ...this.faults.filter(({ from }) => from <= overAt).map(({ to }) => to),
+      );
+      const canMark =
+        (host.stoppedAt ?? host.killedAt ?? Infinity) > end + 1_000 &&
+        !this.faults.some(({ from }) => from > overAt && from < end + 1_000) &&
+        next.beganAt + next.host.aheadMs < overAt + host.aheadMs;
+      if (!canMark || this.#hasOldReplica || call.scheduledAt <= this.#restoredAt) continue;
+      const result = this.#results.get(call.scheduledAt) ?? {};
+      assert.ok('hasOverlapped' in result, `the history hides an overlap: ${what}`);
+    }
+    return count;
   }
 
   #wasReported(time: number): boolean {
