@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
@@ -142,7 +142,13 @@ describe('lock and inspect lock', () => {
     const codes = (await Promise.all([start(), start(), start()])).map(({ exitCode }) => exitCode);
     assert.deepEqual(codes.sort(), [0, 0, 3]);
     const said = /^lockstep: the command was not run: host-1\\n started it within the last 1m\n$/;
-    assertEnds(await start(), 0, said);
+    assertEnds(await start(), 0, /^$/);
+    const atTerminal = { env: member.env, errorIsTerminal: true };
+    assertEnds(
+      await lockstep(['lock', name, '--once-within', '1m', '--', 'true'], atTerminal),
+      0,
+      said,
+    );
     assert.equal(readFileSync(runs, 'utf8'), 'run\n');
     const kv = await member.client.get(`${name}.once/start`);
     const lease = await member.client.leases.timeToLive(kv?.lease ?? '');
@@ -162,7 +168,7 @@ describe('lock and inspect lock', () => {
       await member.client.put(`${name}.once/start`, `host-1 at ${time}`, { lease });
       const start = () => at('lock', name, '--once-within', '1m', '--', 'sh', '-c', 'exit 3');
       assert.equal((await start()).exitCode, exitCode);
-      assertEnds(await start(), 0, /was not run/);
+      assertEnds(await start(), 0, /^$/);
     }
   });
 
@@ -171,14 +177,70 @@ describe('lock and inspect lock', () => {
     await addEntry(name, 'a', 'host-1');
     const waiting = startLockstep(['lock', name, '--once-within', '1m', '--', 'false'], {
       env: member.env,
+      errorIsTerminal: true,
     });
     await untilEntryCount(name, 2);
     await member.client.put(`${name}.once/start`, 'host-1');
     assertEnds(await waiting.done, 0, /host-1 started it/);
     assert.equal(await entryCount(name), 1);
     // Also if the lock is held, and would not be waited for.
-    assertEnds(await at('lock', name, '--try', '--once-within', '1m', '--', 'false'), 0, /host-1/);
+    assertEnds(await at('lock', name, '--try', '--once-within', '1m', '--', 'false'), 0, /^$/);
     assertEnds(await at('lock', name, '--once-within', '1m'), 1, /requires a command after "--"/);
+  });
+
+  test('lock --once-within fails on every host if the command cannot be started', async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'lockstep-once-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    writeFileSync(join(directory, 'plain'), '#!/bin/sh\n');
+    writeFileSync(join(directory, 'dos'), '#!/bin/sh\r\n', { mode: 0o755 });
+    for (const [program, exitCode, said] of [
+      ['cd', 127, /"cd" is a command of the shell/],
+      ['source', 127, /"source" was not found/],
+      [join(directory, 'dos'), 127, /needs "\/bin\/sh\\r", which was not found/],
+      [join(directory, 'plain'), 126, /is not executable/],
+      [directory, 126, /is not executable/],
+    ] as const) {
+      const name = newName();
+      const start = (...command: string[]) =>
+        at('lock', name, '--once-within', '1m', '--', ...command);
+      for (const _ of [1, 2]) assertEnds(await start(program), exitCode, said);
+      assert.match((await at('jobs', '--check', name)).stdout.toString(), /has failed: run 1: /);
+      assertEnds(await start('sh', '-c', 'exit 3'), 3, /^$/);
+      assertEnds(await start(program), exitCode, said);
+    }
+  });
+
+  test('lock --once-within holds a lease that outlasts a restart, unless --ttl is given', async () => {
+    for (const [options, ttl] of [
+      [[], 10],
+      [['--once-within', '5s'], 30],
+      [['--once-within', '2m'], 120],
+      [['--once-within', '10m'], 300],
+      [['--once-within', '10m', '--ttl', '10'], 10],
+    ] as const) {
+      const name = newName();
+      await addEntry(name, 'a');
+      const waiting = startLockstep(['lock', name, ...options, '--', 'true'], { env: member.env });
+      await untilEntryCount(name, 2);
+      const { kvs } = await member.client.range({ prefix: `${name}/` });
+      const { lease = '' } = kvs.find((kv) => kv.lease !== '8') ?? {};
+      assert.equal((await member.client.leases.timeToLive(lease))?.grantedTtl, ttl);
+      waiting.stop('SIGTERM');
+      await waiting.done;
+    }
+  });
+
+  test('the record of lock --once-within expires until the command runs a second time', async () => {
+    const name = newName();
+    const days: unknown[] = [];
+    for (const _ of [1, 2]) {
+      await at('lock', name, '--once-within', '1m', '--', 'false');
+      await member.client.delete(`${name}.once/start`);
+      const { lease = '' } = (await member.client.get(`${name}.once/runs`)) ?? {};
+      const found = await member.client.leases.timeToLive(lease);
+      days.push(found && Math.round(found.grantedTtl / 86_400));
+    }
+    assert.deepEqual(days, [40, undefined]);
   });
 
   test('lock --once-within records a waiting run of a later time as missed', async () => {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startLockstep } from '../support/command.ts';
+import { type Running, startLockstep } from '../support/command.ts';
 import { CommandedMember } from '../support/commanded-member.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
@@ -36,5 +36,48 @@ describe('a command under cron', () => {
       (await member.at('jobs', name)).stdout.toString(),
       /succeeded +run 1.*told to stop/,
     );
+  });
+
+  /** Starts a command that exits with 3, while the store does not answer. */
+  async function inOutage(t: TestContext, words: readonly string[]): Promise<[Running, TcpProxy]> {
+    const proxy = await TcpProxy.start(member.env.LOCKSTEP_ENDPOINTS ?? '');
+    t.after(() => proxy.close());
+    proxy.silence();
+    const options = ['--endpoints', proxy.address, '--timeout', '1s'];
+    const line = [...words, ...options, '--', 'sh', '-c', 'exit 3'];
+    return [startLockstep(line, { errorIsTerminal: true }), proxy];
+  }
+
+  for (const words of [
+    ['lock', 'a', '--once-within', '10m'],
+    ['lock', 'b', '--wait', '5m'],
+    ['semaphore', 'acquire', 'c', '--limit', '1', '--wait', '5m'],
+    ['elect', 'd', 'value', '--wait', '5m'],
+  ]) {
+    test(`${words.join(' ')} waits for a store that is down at the start`, async (t) => {
+      const [running, proxy] = await inOutage(t, words);
+      await running.said('no member answers; still waiting');
+      proxy.restore();
+      assert.equal((await running.done).exitCode, 3);
+    });
+  }
+
+  test('lock does not wait for the store beyond --once-within', async (t) => {
+    const [running] = await inOutage(t, ['lock', 'e', '--once-within', '2s', '--wait', '1h']);
+    const { exitCode, stderr } = await running.done;
+    assert.equal(exitCode, 125);
+    assert.match(stderr, /no member answers.*the command was not run/s);
+  });
+
+  test('a host that has waited for the store skips a command whose start has expired meanwhile', async (t) => {
+    const words = ['lock', 'f', '--once-within', '10m'];
+    const [running, proxy] = await inOutage(t, words);
+    await running.said('no member answers; still waiting');
+    await member.at(...words, '--', 'true');
+    await member.client.delete('f.once/start');
+    proxy.restore();
+    const { exitCode, stderr } = await running.done;
+    assert.equal(exitCode, 0);
+    assert.match(stderr, /another host started it/);
   });
 });

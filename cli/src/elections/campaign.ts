@@ -3,6 +3,7 @@ import { Election, type Leader, type Term } from '@lockstep/election';
 import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold.ts';
 import type { LockTimes } from '../locks/lock-times.ts';
 import { stayInQueue } from '../locks/stay-in-queue.ts';
+import { StoreWait } from '../locks/store-wait.ts';
 import {
   type Answer,
   type Context,
@@ -40,7 +41,7 @@ export function campaign(
 
 /** If the lease expires during the wait, campaigns again. */
 async function elected(
-  { io }: Context,
+  context: Context,
   client: Client,
   request: Candidate,
   waiting: AbortController,
@@ -51,10 +52,15 @@ async function elected(
   const election = new Election(client, name, { value, identity, priority, ...lease });
   const late = (): void =>
     waiting.abort(new NotFree(`not elected as leader of "${name}" within ${wait}`));
-  const timer = waitMs === undefined ? undefined : setTimeout(late, waitMs);
   const { signal } = waiting;
+  let timer: NodeJS.Timeout | undefined;
+  if (waitMs !== undefined) {
+    const store = new StoreWait(context, client, { waitMs, patienceMs: waitMs, signal });
+    await store.untilAnswered((call) => election.candidates(call));
+    timer = setTimeout(late, Math.max(1, waitMs - store.passedMs));
+  }
   try {
-    const term = await stayInQueue(io, client, signal, () => election.campaign({ signal }));
+    const term = await stayInQueue(context.io, client, signal, () => election.campaign({ signal }));
     signal.throwIfAborted();
     return term;
   } finally {

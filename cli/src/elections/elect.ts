@@ -17,7 +17,7 @@ export const elect = verb({
       help: 'time after which another candidate can lead if this host has failed',
       default: '10',
     },
-    '--wait <duration>': 'maximum time to wait (no limit)',
+    '--wait <duration>': 'maximum time to wait, also for a member that answers (no limit)',
     '--priority <number>': 'the waiting candidate with the highest priority is elected next (0)',
     '--grace <duration>':
       'time from SIGTERM to SIGKILL when leadership is lost (a quarter of the TTL, at most 5s)',

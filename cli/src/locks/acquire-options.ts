@@ -9,14 +9,16 @@ import {
 } from '../shell/index.ts';
 import { type LockTimes, lockTimes } from './lock-times.ts';
 
+export const ttlDefault = 10;
+
 /** @param subject for example `the lock`. */
 export function acquireOptions(subject: string, inspector: string) {
   return {
     '--ttl <seconds>': {
       help: `time after which ${subject} is released if its host has failed`,
-      default: '10',
+      default: `${ttlDefault}`,
     },
-    '--wait <duration>': 'maximum time to wait (no limit)',
+    '--wait <duration>': 'maximum time to wait, also for a member that answers (no limit)',
     '--try': `fail immediately if ${subject} is not free`,
     '--grace <duration>': `time from SIGTERM to SIGKILL when ${subject} is lost (a quarter of the TTL, at most 5s)`,
     '--identity <text>': `name shown by "inspect ${inspector}" (user@host pid)`,

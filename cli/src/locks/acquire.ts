@@ -1,12 +1,14 @@
-import { type Client, InvalidError, Session } from '@lockstep/client';
+import { type CallOptions, type Client, InvalidError, Session } from '@lockstep/client';
 import type { Lock, Lockable } from '@lockstep/locks';
 import { queueOfEntry } from '@lockstep/locks/internal';
-import { type Context, warn } from '../shell/index.ts';
+import { type Context, exitCodes, warn } from '../shell/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 import { FirstStart, type StartLimit } from './first-start.ts';
 import type { HeldKind } from './held-command.ts';
 import { hold, NotFree, reasonOf, type Wrapper, waitAndHold } from './hold.ts';
+import { obstacleTo } from './startable.ts';
 import { stayInQueue } from './stay-in-queue.ts';
+import { StoreWait } from './store-wait.ts';
 
 export interface LockTarget {
   readonly kind: HeldKind;
@@ -39,9 +41,6 @@ export function acquireAndHold(
   );
 }
 
-/** A shorter --wait would report a slow connection as a lock that is not free. */
-const connectMsMin = 1_000;
-
 interface Attempt {
   readonly request: AcquireRequest;
   readonly target: LockTarget;
@@ -57,23 +56,26 @@ async function holdFor(
   const { request, target, waiting } = attempt;
   const { name, command } = request;
   const { ttl, marginMs, graceMs } = request.times;
-  const { waitMs = Number.POSITIVE_INFINITY } = request.waitTime;
-  const timeoutMs = Math.min(context.timeoutMs, Math.max(waitMs, connectMsMin));
-  const open = (): Promise<Session> =>
-    Session.open(client, {
-      ttl,
-      marginMs,
-      releaseOnDeath: true,
-      timeoutMs,
-      signal: waiting.signal,
-    });
   const { startLimit } = target;
   const firstStart =
     startLimit === undefined
       ? undefined
       : new FirstStart(client, request, startLimit, (line) => warn(context.io, line));
-  const endWatch = await firstStart?.watch(waiting);
-  const { session, lock } = await acquireWithRetries(context, open, attempt)
+  // A host that skips exits with 0, and its shell would run what follows `cd /opt &&`.
+  const obstacle = firstStart && (await obstacleTo(command?.[0] ?? '', context.childEnv()));
+  if (obstacle !== undefined) {
+    warn(context.io, `the command could not be run: ${obstacle.text}`);
+    await firstStart?.failedToStart(obstacle.text);
+    return exitCodes[obstacle.kind];
+  }
+  const { waitMs } = request.waitTime;
+  const patienceMs = patienceOf(request, startLimit);
+  const store = new StoreWait(context, client, { waitMs, patienceMs, signal: waiting.signal });
+  const open = (call: CallOptions): Promise<Session> =>
+    Session.open(client, { ttl, marginMs, releaseOnDeath: true, ...call });
+  const endWatch = await (firstStart &&
+    store.untilAnswered((call) => firstStart.watch(waiting, call)));
+  const { session, lock } = await acquireWithRetries(context, { store, open }, attempt)
     .finally(endWatch)
     .catch(async (error: unknown) => {
       if (error instanceof NotFree) await firstStart?.missed();
@@ -93,23 +95,38 @@ async function holdFor(
   }
 }
 
+/**
+ * Returns how long to wait for a store that does not answer at first. Without a limit that the user
+ * has given, a command fails at once, because its endpoints may be wrong.
+ */
+function patienceOf({ tries, waitTime }: AcquireRequest, limit: StartLimit | undefined): number {
+  if (tries) return 0;
+  if (limit === undefined) return waitTime.waitMs ?? 0;
+  // Later, the start on another host would be forgotten.
+  return Math.min(waitTime.waitMs ?? Number.POSITIVE_INFINITY, limit.ttl * 1_000);
+}
+
+interface Sessions {
+  readonly store: StoreWait;
+  open(call: CallOptions): Promise<Session>;
+}
+
 /** If the lease expires during the wait, opens a new session and enters the queue again. */
 async function acquireWithRetries(
   context: Context,
-  open: () => Promise<Session>,
+  { store, open }: Sessions,
   attempt: Attempt,
 ): Promise<Acquired> {
   const { request, target, waiting } = attempt;
   const { wait, waitMs } = request.waitTime;
-  const began = performance.now();
-  let session = await open();
+  let session = await store.untilAnswered(open);
   const enter = async (): Promise<Acquired> => {
-    if (session.remainingMs() <= 0) session = await open();
+    if (session.remainingMs() <= 0) session = await open({ signal: waiting.signal });
     return { session, lock: await acquire(context, session, attempt) };
   };
   const late = (): void =>
     waiting.abort(new NotFree(`${target.title} was not free within ${wait}`));
-  const leftMs = (waitMs ?? 0) - (performance.now() - began);
+  const leftMs = (waitMs ?? 0) - store.passedMs;
   const timer = waitMs === undefined ? undefined : setTimeout(late, Math.max(1, leftMs));
   try {
     if (request.tries) return await enter();

@@ -1,4 +1,11 @@
-import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  compare,
+  DeniedError,
+  type KeyValue,
+  op,
+} from '@lockstep/client';
 import { LinkedController, messageOf, processName } from '@lockstep/client/internal';
 import type { CommandRuns } from '@lockstep/election/internal';
 import type { Lock } from '@lockstep/locks';
@@ -21,7 +28,7 @@ const timeInRecord = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
 
 /** The history must not delay the command for long. */
 const historyMsMax = 5_000;
-/** A result is worth a longer wait, because a run without one raises an alert. */
+/** A result is worth a longer wait, because a run without one raises an alert. Unless the command was stopped, the wait lasts as long as the lock. */
 const resultMsMax = 20_000;
 
 /**
@@ -35,6 +42,8 @@ export class FirstStart {
   readonly #identity: string;
   readonly #limit: StartLimit;
   readonly #warn: (line: string) => void;
+  readonly #beganAt = Date.now();
+  #isFirstLook = true;
 
   constructor(
     client: Client,
@@ -56,12 +65,16 @@ export class FirstStart {
    * @returns a function that ends the watch.
    * @throws AlreadyStarted; any error of a read.
    */
-  async watch(waiting: AbortController): Promise<() => void> {
-    const { kvs, header } = await this.#client.range(this.#key, { signal: waiting.signal });
+  async watch(waiting: AbortController, call: CallOptions): Promise<() => void> {
+    const isRetry = !this.#isFirstLook;
+    this.#isFirstLook = false;
+    const { kvs, header } = await this.#client.range(this.#key, call);
     if (!this.#isOver(kvs[0])) {
       await this.missed();
       throw this.#startedBy(kvs[0]);
     }
+    const isLate = isRetry || Date.now() - this.#beganAt >= this.#halfMs;
+    if (isLate && (await this.#wasStartedMeanwhile(call))) throw this.#startedBy(undefined);
     const end = new AbortController();
     const watch = this.#client.watch({
       key: this.#key,
@@ -79,16 +92,32 @@ export class FirstStart {
     return () => end.abort();
   }
 
+  get #halfMs(): number {
+    return (this.#limit.ttl * 1_000) / 2;
+  }
+
+  /** The key of a host whose clock is ahead may have expired while this host waited for the store. */
+  async #wasStartedMeanwhile(call: CallOptions): Promise<boolean> {
+    const runs = await this.#runs();
+    return runs.hasStartedSince(this.#beganAt - this.#halfMs, call).catch((error: unknown) => {
+      // A role may permit only the key of the start.
+      if (error instanceof DeniedError) return false;
+      throw error;
+    });
+  }
+
   /** Records the start of the command under the lock. @throws AlreadyStarted; LockLostError; any error of a write. */
   async record(lock: Lock): Promise<void> {
-    const earlier = await this.#client.get(this.#key);
+    // An outage may last for as long as the lock does.
+    const patient = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
+    const earlier = await this.#client.get(this.#key, patient());
     if (!this.#isOver(earlier)) throw this.#startedBy(earlier);
     const host = this.#identity || processName();
     // Gives up before an outage could cost the lock.
     const ms = Math.ceil(Math.min(historyMsMax, 0.8 * lock.remainingMs()));
     // The history needs the waiters, which leave when the key is written.
     await this.#note('start', ms, (runs, call) => runs.start(lock.token, host, call));
-    const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl });
+    const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl }, patient());
     let isRecorded = false;
     try {
       const reply = await lock
@@ -96,7 +125,7 @@ export class FirstStart {
         .if(compare.modRevision(this.#key, '<', (earlier?.modRevision ?? 0) + 1))
         .do(op.put(this.#key, `${this.#identity} at ${new Date().toISOString()}`, { lease }))
         .else(op.get(this.#key))
-        .commit();
+        .commit(patient());
       isRecorded = reply.succeeded;
       if (!reply.succeeded) throw this.#startedBy(reply.results[0].kv);
     } finally {
@@ -107,9 +136,20 @@ export class FirstStart {
   /** Records the result, while the lock is still held. Without a result, the run was interrupted. */
   ended(lock: Lock, { exitCode, failure, wasStopped }: CommandEnd): Promise<void> {
     const error = failure ?? (exitCode === 0 ? undefined : `exit code ${exitCode}`);
-    return this.#note('result', resultMsMax, (runs, call) =>
+    const ms = wasStopped ? resultMsMax : Math.max(resultMsMax, lock.remainingMs());
+    return this.#note('result', ms, (runs, call) =>
       runs.end(lock.token, { error, wasStopped }, call),
     );
+  }
+
+  failedToStart(error: string): Promise<void> {
+    const host = this.#identity || processName();
+    return this.#note('failure', historyMsMax, (runs, call) => runs.refuse(host, error, call));
+  }
+
+  async #runs(): Promise<CommandRuns> {
+    const { CommandRuns } = await import('@lockstep/election/internal');
+    return new CommandRuns(this.#client, this.#name, this.#limit.ttl * 1_000);
   }
 
   /** Records that the command is not run, if the run of an earlier time is the reason. */
@@ -123,8 +163,7 @@ export class FirstStart {
     ms: number,
     write: (runs: CommandRuns, call: CallOptions) => Promise<void>,
   ): Promise<void> {
-    const { CommandRuns } = await import('@lockstep/election/internal');
-    const runs = new CommandRuns(this.#client, this.#name, this.#limit.ttl * 1_000);
+    const runs = await this.#runs();
     await new LinkedController()
       .abortAfter(this.#client.clock, ms)
       .during((signal) => write(runs, { signal, timeoutMs: ms }))

@@ -87,7 +87,8 @@ export async function waitAndHold(
   } catch (error) {
     if (error instanceof Interrupted) return signalCode(error.signal);
     if (error instanceof AlreadyStarted) {
-      warn(io, error.message);
+      // Cron mails any output.
+      if (io.stderr.isTTY === true) warn(io, error.message);
       return exitCodes.ok;
     }
     if (error instanceof NotFree) {

@@ -4,6 +4,7 @@ import {
   acquireOptions,
   acquireRequest,
   checkedOperands,
+  ttlDefault,
 } from './acquire-options.ts';
 import type { StartLimit } from './first-start.ts';
 import { holderName } from './holder-name.ts';
@@ -22,6 +23,8 @@ const lock = verb({
     'Ctrl-C.',
   options: {
     ...acquireOptions('the lock', 'lock'),
+    '--ttl <seconds>':
+      'time after which the lock is released if its host has failed (10; with --once-within that duration, but 30 to 300)',
     '--once-within <duration>':
       'do not run the command if a host has started it within this time, and exit with 0',
   },
@@ -37,7 +40,9 @@ exits. Exit codes: the code of the command, 121 not acquired in time, 122 lost, 
 
 With --once-within, the store records each start in the key <name>.once/start for that time, also if
 the command fails. Choose a time longer than the difference between the clocks of the hosts, and
-shorter than half of the interval of the cron job. "lockstep jobs" shows the results.
+shorter than half of the interval of the cron job. "lockstep jobs" shows the results. A host that
+skips the command says so only on a terminal. If no member answers at first, lockstep waits for one
+for that time, or for a shorter --wait.
 
 The lock is lost when no member answers for most of the TTL, or when its key is deleted. The command
 and its child processes then get SIGTERM, and SIGKILL after --grace. Another client can acquire the
@@ -70,7 +75,8 @@ lockstep lock nightly`,
     return { options, words };
   },
   async run(context, { options, words }) {
-    const request = acquireRequest(words, options);
+    const limit = startLimit(options.onceWithin, words);
+    const request = acquireRequest(words, { ...options, ttl: options.ttl ?? `${ttlFor(limit)}` });
     const { name, identity } = request;
     const { Mutex } = await import('@lockstep/locks');
     const { holderOfMutex } = await import('@lockstep/locks/internal');
@@ -79,7 +85,7 @@ lockstep lock nightly`,
       kind: 'LOCK',
       title: `the lock "${name}"`,
       deadlock: 'would wait for itself',
-      startLimit: startLimit(options.onceWithin, request),
+      startLimit: limit,
       lockable: (session) => new Mutex(session, name, { identity }),
       async describeHolders(client) {
         const holder = await holderOfMutex(client, name);
@@ -91,6 +97,11 @@ lockstep lock nightly`,
 });
 
 export const lockVerbs = [lock, unlock, semaphore, inspect];
+
+/** A job under cron must outlast a restart of the store, and no process waits for its lock soon. */
+function ttlFor(limit: StartLimit | undefined): number {
+  return limit === undefined ? ttlDefault : Math.min(Math.max(limit.ttl, 30), 300);
+}
 
 /** Parses `--once-within`. @throws UsageError if it is invalid or there is no command. */
 function startLimit(

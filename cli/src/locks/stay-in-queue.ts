@@ -6,7 +6,7 @@ const retryMs = 500;
 
 /**
  * Repeats a wait whose lease has expired, also while no member answers. A first attempt without an
- * answer fails, because its endpoints may be wrong.
+ * answer fails, see `StoreWait`.
  */
 export async function stayInQueue<Result>(
   io: Io,

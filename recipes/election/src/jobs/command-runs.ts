@@ -1,5 +1,5 @@
 /** The runs of `lockstep lock --once-within`, in a record like that of any job. */
-import { type CallOptions, type Client, compare, op } from '@lockstep/client';
+import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
 import type { LockHolder } from '@lockstep/locks';
 import { holderOf, isQueueEntry, readQueues } from '@lockstep/locks/internal';
 import {
@@ -16,6 +16,9 @@ import { unstarted, withResult } from './job-results.ts';
 
 /** The record lies below `<name>.once/`, which the role of such a command permits. */
 export const commandSuffix = '.once/runs';
+
+/** How long the record of a single run is kept. The second run of a monthly job comes sooner. */
+const singleRunMs = 40 * 86_400_000;
 
 export interface CommandState {
   readonly record: JobRecord;
@@ -92,6 +95,31 @@ export class CommandRuns {
     });
   }
 
+  /**
+   * Records a failed run for a command that this host cannot start, unless another host has a
+   * result for this time. Takes no lock, so that a host which can start the command does so.
+   */
+  refuse(host: string, error: string, call: CallOptions): Promise<void> {
+    return this.#change(call, (record, now) => {
+      const last = lastAttemptOf(record);
+      const isTaken = last !== undefined && now - last.startedAt < this.#withinMs;
+      if (isTaken || record.phase.kind === 'running') return undefined;
+      const run = nextRunOf(record, { scheduledAt: now, startedAt: now, isRequested: false, host });
+      return withEnd(record, run, { state: 'failed', endedAt: now, error, cause: undefined });
+    });
+  }
+
+  async hasStartedSince(wallMs: number, call: CallOptions): Promise<boolean> {
+    const { phase } = jobRecordIn(await this.#client.get(this.#key, call));
+    if (phase.kind === 'new' || phase.run.startedAt < wallMs) return false;
+    // A run from `refuse` has taken no time.
+    return !(
+      'end' in phase &&
+      phase.end.state === 'failed' &&
+      phase.end.endedAt === phase.run.startedAt
+    );
+  }
+
   /** Records that the run of an earlier time still holds the lock, or has only just started. */
   async miss(call: CallOptions): Promise<void> {
     const { holder } = await readCommand(this.#client, this.#name, call);
@@ -121,12 +149,25 @@ export class CommandRuns {
       const kv = await this.#client.get(this.#key, call);
       const record = change(jobRecordIn(kv), this.#client.clock.wall());
       if (record === undefined) return;
+      const lease = await this.#leaseFor(record, kv, call);
       const { succeeded } = await this.#client
         .txn()
         .if(compare.modRevision(this.#key, '=', kv?.modRevision ?? 0))
-        .do(op.put(this.#key, encodeJobRecord(record)))
+        .do(op.put(this.#key, encodeJobRecord(record), { lease }))
         .commit(call);
       if (succeeded) return;
     }
+  }
+
+  /** A name that is used once, such as one with a date or a version, is no job for ever. */
+  async #leaseFor(
+    record: JobRecord,
+    stored: KeyValue | undefined,
+    call: CallOptions,
+  ): Promise<string | undefined> {
+    if (lastAttemptOf(record)?.number !== 1) return undefined;
+    if (stored !== undefined) return stored.lease;
+    const ttl = Math.ceil((singleRunMs + 2 * this.#withinMs) / 1_000);
+    return (await this.#client.leases.grant({ ttl }, call)).id;
   }
 }

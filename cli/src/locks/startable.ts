@@ -1,0 +1,60 @@
+/** Finds out without starting a command whether this host could start it. */
+import { access, constants, open, stat } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
+import type { Io } from '../shell/io.ts';
+
+/** Where Node looks without the variable. */
+const pathDefault = '/usr/bin:/bin';
+/** Linux reads no more of the first line of a script. */
+const firstLineBytesMax = 256;
+
+export interface Obstacle {
+  /** As a shell tells them apart. */
+  readonly kind: 'notFound' | 'notRunnable';
+  readonly text: string;
+}
+
+/** Returns why a program cannot be started, or undefined if nothing shows that. */
+export async function obstacleTo(program: string, env: Io['env']): Promise<Obstacle | undefined> {
+  // Some systems have a program of this name, which changes nothing.
+  if (program === 'cd') {
+    const text = `"cd" is a command of the shell; put the whole line inside sh -c '...'`;
+    return { kind: 'notFound', text };
+  }
+  const folders = (env.PATH ?? pathDefault).split(delimiter);
+  const files = program.includes('/') ? [program] : folders.map((folder) => join(folder, program));
+  let obstacle: Obstacle = { kind: 'notFound', text: `"${program}" was not found` };
+  for (const file of program === '' ? [] : files) {
+    const state = await stateOf(file);
+    if (state === 'missing') continue;
+    if (state === 'refused') {
+      obstacle = { kind: 'notRunnable', text: `"${program}" is not executable` };
+      continue;
+    }
+    const interpreter = await interpreterOf(file);
+    if (interpreter === undefined || (await stateOf(interpreter)) !== 'missing') return undefined;
+    const text = `"${program}" needs ${JSON.stringify(interpreter)}, which was not found`;
+    obstacle = { kind: 'notFound', text };
+  }
+  return obstacle;
+}
+
+async function stateOf(file: string): Promise<'executable' | 'refused' | 'missing'> {
+  try {
+    await access(file, constants.X_OK);
+    return (await stat(file)).isFile() ? 'executable' : 'refused';
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES' ? 'refused' : 'missing';
+  }
+}
+
+/** Returns the program after `#!`. A file may be executable without being readable. */
+async function interpreterOf(file: string): Promise<string | undefined> {
+  const handle = await open(file).catch(() => undefined);
+  try {
+    const read = await handle?.read({ buffer: Buffer.alloc(firstLineBytesMax) });
+    return /^#![ \t]*([^ \t\n\0]+)/.exec(read?.buffer.toString() ?? '')?.[1];
+  } finally {
+    await handle?.close();
+  }
+}
