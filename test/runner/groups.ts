@@ -137,7 +137,7 @@ export const groups: readonly Group[] = [
     folders: ['test/system'],
     ownProcesses: true,
     long: ['manual', 'help-examples', 'scenes'],
-    timed: ['cli-lock', 'leases', 'locks', 'session-thread'],
+    timed: ['cli-lock', 'leases', 'locks', 'session-thread', 'job-thread'],
     onRequest: true,
   },
   // Long tests with other programs and packages, and tests that examine other tests. `npm run release:check` runs them.
