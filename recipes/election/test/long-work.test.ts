@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import {
+  type CronJobOptions,
   inspectJob,
   type JobContext,
   PeriodicJob,
@@ -31,7 +32,11 @@ class Replicas {
     for (const process of this.processes) t.after(() => process.kill());
   }
 
-  async start(name: string, options: Omit<PeriodicJobOptions, 'task'>, work: Work): Promise<void> {
+  async start(
+    name: string,
+    options: Omit<PeriodicJobOptions, 'task'> | Omit<CronJobOptions, 'task'>,
+    work: Work,
+  ): Promise<void> {
     for (const [at, process] of this.processes.entries()) {
       const task = (context: JobContext): unknown => {
         this.starts.push(`${name} on ${'ab'[at]} at ${Math.round(this.#cluster.now / 1_000)}`);
@@ -139,6 +144,36 @@ test('a task that ignores its signal keeps its job through a restart of the only
     'succeeded: the task returned after it was told to stop',
   ]);
 });
+
+for (const end of ['returns', 'throws'] as const) {
+  test(`a task whose lease has expired keeps its job once it reaches the store again, until it ${end}`, async (t) => {
+    const [cluster, replicas] = await replicasOf(t);
+    const options = {
+      cron: '0 0 0 * * *',
+      retries: 1,
+      retryDelayMs: 10_000,
+      startWithinMs: 20_000,
+    };
+    cluster.jumpWallClock(86_399_000);
+    await replicas.start('job', options, async (process, { signal }) => {
+      await process.pause(40_000);
+      await replicas.block(process, 20_000);
+      if (end === 'throws') signal.throwIfAborted();
+    });
+    await cluster.advance(2_000);
+    cluster.cutClients('all', 'refused');
+    await cluster.advance(15_000);
+    cluster.restoreClients('all');
+    await cluster.advance(90_000);
+    const retries = end === 'throws' ? [71] : [];
+    assert.deepEqual(
+      replicas.starts.map((start) => Number(start.split(' at ')[1])),
+      [1, ...retries],
+    );
+    assert.match((await replicas.history('job')).join(), /^succeeded: [^;]*$/);
+    assert.deepEqual((await cluster.client().range({ prefix: 'job.candidates/claims/' })).kvs, []);
+  });
+}
 
 test('the history shows an overlap after a partition, although the old task never ends', async (t) => {
   const [cluster, replicas] = await replicasOf(t);

@@ -49,7 +49,7 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${jobs}/job-runs.ts`,
-        find: "if (called.state !== 'interrupted' || this.#term.remainingMs() > 0)",
+        find: "if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || claim.isWritten)",
         replace: 'if (!this.#stop.aborted)',
       },
     ],

@@ -9,6 +9,7 @@ import {
   WatchCompactedError,
 } from '@lockstep/client';
 import { LinkedController, messageOf } from '@lockstep/client/internal';
+import { claimsPrefixOf } from './job-claim.ts';
 import { pauseSuffix, startOfPause } from './job-pause.ts';
 import type { JobRecord } from './job-record.ts';
 import { recordSuffix, wholeJobRecord } from './job-record-format.ts';
@@ -24,6 +25,7 @@ export interface JobKeys {
   readonly pause: { readonly since: number } | 'none' | 'denied';
   /** The first request for a run that has no answer. */
   readonly request: KeyValue | undefined;
+  readonly isClaimed: boolean;
   readonly clusterId: string;
   readonly revision: number;
   /** The keys that the user may read. */
@@ -41,19 +43,29 @@ const pollMs = 5_000;
 /** A result takes two revisions of the record, and more with retries. */
 const takeOverDepth = 4 * resultsMax;
 
-/** Reads the record, the pause and the requests of a job, and waits for their next change. */
+/** Reads the record, the pause, the requests and the claims of a job, and waits for their next change. */
 export class JobFeed {
   readonly #client: Client;
   readonly #name: string;
   readonly #reports: JobReports;
-  readonly #ranges: readonly [record: Selector, pause: Selector, requests: Selector];
+  readonly #ranges: readonly [
+    record: Selector,
+    pause: Selector,
+    requests: Selector,
+    claims: Selector,
+  ];
   readonly #reported = new Set<string>();
 
   constructor(client: Client, name: string, reports: JobReports) {
     this.#client = client;
     this.#name = name;
     this.#reports = reports;
-    this.#ranges = [name + recordSuffix, name + pauseSuffix, { prefix: requestsPrefixOf(name) }];
+    this.#ranges = [
+      name + recordSuffix,
+      name + pauseSuffix,
+      { prefix: requestsPrefixOf(name) },
+      { prefix: claimsPrefixOf(name) },
+    ];
   }
 
   /** @throws any error of a read. */
@@ -61,7 +73,7 @@ export class JobFeed {
     const success = this.#ranges.map((range) => op.range(range));
     const all = await this.#client.txn({ success }, call).catch(denial);
     const { header, results } = all instanceof DeniedError ? await this.#readPermitted(call) : all;
-    const [records, pauses, requests] = results.map((result) => result?.kvs);
+    const [records, pauses, requests, claims = []] = results.map((result) => result?.kvs);
     const kv = records?.[0];
     return {
       record: await wholeJobRecord(this.#client, kv, takeOverDepth, call),
@@ -69,6 +81,7 @@ export class JobFeed {
       pause:
         pauses === undefined ? 'denied' : pauses[0] ? { since: startOfPause(pauses[0]) } : 'none',
       request: requests?.find((request) => answerIn(request) === undefined),
+      isClaimed: claims.length > 0,
       clusterId: header.clusterId,
       revision: header.revision,
       ranges: this.#ranges.filter((_, at) => results[at] !== undefined),
@@ -77,13 +90,14 @@ export class JobFeed {
 
   /** A role that was made for an earlier version may permit only the keys of that version. */
   async #readPermitted(call: CallOptions): Promise<Reading> {
-    const [recordKey, pauseKey, requestKeys] = this.#ranges;
+    const [recordKey, pauseKey, requestKeys, claimKeys] = this.#ranges;
     const read = (range: Selector, lack: string): Promise<Reading['results'][number]> =>
       this.#client.range(range, call).catch((error) => void this.#reportOnce(lack, denial(error)));
     const record = await this.#client.range(recordKey, call);
     const others = [
       read(pauseKey, 'cannot be paused'),
       read(requestKeys, 'cannot be started by runNow'),
+      this.#client.range(claimKeys, call),
     ];
     return { header: record.header, results: [record, ...(await Promise.all(others))] };
   }

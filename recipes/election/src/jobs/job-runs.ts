@@ -1,10 +1,18 @@
-import { type Client, compare, DeadlineError, op, pause } from '@lockstep/client';
+import {
+  type Client,
+  compare,
+  DeadlineError,
+  type LeaseOptions,
+  op,
+  pause,
+} from '@lockstep/client';
 import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
 import { detectLoss, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
 import { type CallEnd, callTask } from './job-call.ts';
+import { claimsPrefixOf, JobClaim } from './job-claim.ts';
 import { JobFeed, type JobKeys } from './job-feed.ts';
 import { watchForOverlap } from './job-overlap.ts';
 import { pauseSuffix } from './job-pause.ts';
@@ -32,6 +40,7 @@ export interface Job {
   readonly task: ContextTask;
   readonly maxMs: number | undefined;
   readonly rules: JobRules;
+  readonly lease: LeaseOptions;
 }
 
 /** What a process remembers of a job from one term to the next. */
@@ -110,7 +119,7 @@ export class JobRuns {
     return nextStep(this.#viewOf(keys), this.#now(keys.record));
   }
 
-  #viewOf({ record, pause, request, clusterId }: JobKeys): JobView {
+  #viewOf({ record, pause, request, isClaimed, clusterId }: JobKeys): JobView {
     const { client, rules } = this.#job;
     const { call, restoredAt } = this.#memory;
     return {
@@ -118,6 +127,7 @@ export class JobRuns {
       record,
       pausedAt: typeof pause === 'object' ? pause.since : undefined,
       isRequested: request !== undefined,
+      isClaimed,
       clusterId,
       token: this.#term.token,
       call,
@@ -212,6 +222,28 @@ export class JobRuns {
 
   async #call(run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<void> {
     this.#term.assertHeld();
+    const { session } = this.#term;
+    const { maxMs = Infinity } = this.#job;
+    // The timers of `callTask` keep the same limit, unless the task blocks them.
+    const limitMs = maxMs + session.ttlMs + session.handoverDelayMs;
+    hold.limit(limitMs);
+    const claim = new JobClaim(this.#job, limitMs);
+    const forget = whenAborted(session.lost, () => {
+      if (session.endedBy === 'loss') void claim.maintain();
+    });
+    try {
+      const called = await this.#perform(run, keys);
+      // A term that an outage has ended does not wait for the store.
+      if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || claim.isWritten)
+        await this.#recordEnd(keys);
+    } finally {
+      forget();
+      claim.withdraw();
+    }
+  }
+
+  /** Calls the task, and remembers and reports how it has ended. */
+  async #perform(run: Attempt, keys: JobKeys): Promise<CallEnd> {
     const { number, attempt, scheduledAt, startedAt, lastStartedAt } = run;
     const shown = {
       number,
@@ -221,10 +253,6 @@ export class JobRuns {
       scheduledAt: new Date(scheduledAt),
     };
     this.#memory.call = { kind: 'running' };
-    const { maxMs } = this.#job;
-    const { ttlMs, handoverDelayMs } = this.#term.session;
-    // The timers of `callTask` do the same, unless the task blocks them.
-    if (maxMs !== undefined) hold.limit(maxMs + ttlMs + handoverDelayMs);
     const over = new AbortController();
     const forget = whenAborted(this.#term.lost, () => void this.#watchStraggler(run, over.signal));
     const call = callTask(this.#job, this.#term, shown, { jobStop: this.#stop, over });
@@ -237,8 +265,7 @@ export class JobRuns {
       this.#reports.failure(called.error);
     const isCleanStop = !isDone && (await this.#isCleanStop(called));
     this.#memory.call = { kind: 'ended', run, end: endOf(called, at), at, isDone, isCleanStop };
-    // A term that an outage has ended does not wait for the store.
-    if (called.state !== 'interrupted' || this.#term.remainingMs() > 0) await this.#recordEnd(keys);
+    return called;
   }
 
   /** Any error counts, because a task may wrap the reason of its signal, or lose a child process. */
@@ -349,6 +376,8 @@ export class JobRuns {
     const conditions = [compare.modRevision(key, '=', keys.recordRevision)];
     if (step.kind === 'start' && keys.pause !== 'denied')
       conditions.push(compare.missing(name + pauseSuffix));
+    if (step.kind === 'start' || step.kind === 'start on request')
+      conditions.push(compare.missing({ prefix: claimsPrefixOf(name) }));
     const answer =
       step.kind === 'start on request' && keys.request
         ? answerTo(keys.request, step.run)

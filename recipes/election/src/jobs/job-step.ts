@@ -48,6 +48,8 @@ export interface JobView {
   readonly pausedAt: number | undefined;
   /** Whether somebody waits for an extra run. */
   readonly isRequested: boolean;
+  /** Whether a task that has lost its lease still works. */
+  readonly isClaimed: boolean;
   readonly clusterId: string;
   /** The fencing token of this leader. */
   readonly token: number;
@@ -82,7 +84,8 @@ export function nextStep(view: JobView, now: Now): Step {
       kind: 'report',
       record: { ...record, unreported: [], lastMissedAt: unreported.at(-1) },
     };
-  if (view.call.kind === 'running') return pauseStep(view, now) ?? busyStep(view, now);
+  if (view.call.kind === 'running' || view.isClaimed)
+    return pauseStep(view, now) ?? busyStep(view, now);
   if (phase.kind === 'stopped') return giveUp(record, phase.run, stoppedCleanly);
   if (restoredAt !== undefined || (record.clusterId ?? clusterId) !== clusterId)
     return restoreStep(view, restoredAt ?? now.wallMs);
@@ -111,7 +114,12 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
   // Finished work ends the run, even if the next leader has planned or started a retry.
   if (isDone)
     return { kind: 'end', run, record: withEnd(withOverlap(record, run, at) ?? record, run, end) };
-  if (phase.kind === 'retrying' || !isSameAttempt(phase.run, run)) return undefined;
+  if (!isSameAttempt(phase.run, run)) return undefined;
+  if (phase.kind === 'retrying') {
+    // The next leader has planned the retry while the task still worked. It must not count as late.
+    if (at <= phase.retryAt) return undefined;
+    return { kind: 'end', run, record: withRetry(record, phase.run, end, at + rules.retryDelayMs) };
+  }
   const isFree =
     isCleanStop &&
     rules.retries > 0 &&

@@ -14,6 +14,7 @@ import { Run } from '@lockstep/locks/internal';
 import { candidateRules, Election, type ElectionOptions, runRules } from '../election.ts';
 import { ElectionKeys } from '../keys.ts';
 import type { RunOptions } from '../running.ts';
+import { leaseOptionsIn } from '../session-use.ts';
 import type { Term } from '../term.ts';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
@@ -148,8 +149,8 @@ const activeJobs = new WeakMap<Client, Set<PeriodicJob>>();
  * called with a MissedRunError.
  *
  * While a task runs, a thread renews the lease too, so that the task keeps the job although it blocks
- * the event loop, or ignores its signal in an outage that the lease survives. The other jobs of a
- * blocked process go to other processes after the TTL. `keepAlive: 'loop'` starts no thread.
+ * the event loop, or ignores its signal in an outage. The other jobs of a blocked process go to other
+ * processes after the TTL. `keepAlive: 'loop'` starts no thread.
  *
  * With `cron`, each run is identified by its scheduled time. Of several runs that are due, only the
  * latest starts, see the option `missed`.
@@ -187,7 +188,7 @@ export class PeriodicJob {
     this.#election = new Election(client, name, Object.fromEntries(candidate), 'job');
     const host = options.identity || processName();
     const rules = { ...timesOf(name, options), retries, retryDelayMs, host };
-    this.#job = { client, name, task, maxMs, rules };
+    this.#job = { client, name, task, maxMs, rules, lease: leaseOptionsIn(options) };
   }
 
   /** The election among the members, for `leader()`, `observe()` and `candidates()`. */

@@ -207,7 +207,9 @@ export class JobLedger {
       const canMark =
         (host.stoppedAt ?? host.killedAt ?? Infinity) > end + 1_000 &&
         !this.faults.some(({ from }) => from > overAt && from < end + 1_000) &&
-        next.beganAt + next.host.aheadMs < overAt + host.aheadMs;
+        this.calls
+          .filter((one) => one.beganAt > beganAt && one.beganAt < overAt)
+          .every((one) => one.beganAt + one.host.aheadMs < overAt + host.aheadMs);
       if (!canMark || this.#hasOldReplica || call.scheduledAt <= this.#restoredAt) continue;
       const result = this.#results.get(call.scheduledAt) ?? {};
       assert.ok('hasOverlapped' in result, `the history hides an overlap: ${what}`);
