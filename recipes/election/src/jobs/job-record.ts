@@ -97,7 +97,7 @@ export type End =
       readonly error: string;
       readonly cause: string | undefined;
     }
-  | { readonly state: 'interrupted'; readonly wasStopped?: true };
+  | { readonly state: 'interrupted'; readonly wasStopped?: true | undefined };
 
 export const interrupted: End = { state: 'interrupted' };
 export const stoppedCleanly: End = { state: 'interrupted', wasStopped: true };

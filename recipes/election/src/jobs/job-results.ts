@@ -13,7 +13,7 @@ export type RunResult<Time = Date> = {
   readonly host: string | undefined;
   readonly isRequested: boolean;
   /** Present if an attempt of this run still worked when a later attempt or run started. */
-  readonly hasOverlapped?: true;
+  readonly hasOverlapped?: true | undefined;
 } & (
   | {
       readonly state: 'succeeded';
@@ -31,7 +31,7 @@ export type RunResult<Time = Date> = {
   | {
       readonly state: 'interrupted';
       /** Present if the task has ended because its process was stopped. */
-      readonly wasStopped?: true;
+      readonly wasStopped?: true | undefined;
     }
 );
 
