@@ -9,6 +9,7 @@ import {
   processName,
   optionRule as rule,
   warn,
+  whyMisleading,
 } from '@lockstep/client/internal';
 import { Run } from '@lockstep/locks/internal';
 import { candidateRules, Election, type ElectionOptions, runRules } from '../election.ts';
@@ -305,8 +306,8 @@ function timesOf(
     startWithinMs = missed === 'each' ? Infinity : startWithinMsDefault,
   } = options;
   const schedule = new CronSchedule(cron, timeZone);
-  const warning = schedule.crontabWarning();
-  if (warning !== undefined) warn(`job ${JSON.stringify(name)}: ${warning}`);
+  for (const warning of [schedule.crontabWarning(), whyMisleading(timeZone)])
+    if (warning !== undefined) warn(`job ${JSON.stringify(name)}: ${warning}`);
   return { plan: new CronPlan({ schedule, startWithinMs, missed }), startWithinMs };
 }
 
