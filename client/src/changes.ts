@@ -1,9 +1,10 @@
 /** Conditional writes of a single key, each in one transaction. */
 import type { CallOptions } from './calls/call.ts';
-import { ConflictError, KeyExistsError, quoted } from './errors.ts';
-import { type Bytes, KeyValue, toWireBytes } from './key-value.ts';
-import type { PutOptions } from './options.ts';
-import { compare, op } from './txn.ts';
+import { ConflictError, invalid, KeyExistsError, quoted } from './errors.ts';
+import { type Bytes, KeyValue, type Selector, toWireBytes } from './key-value.ts';
+import type { HeaderReply, PutOptions } from './options.ts';
+import { refuseCondition } from './params.ts';
+import { compare, type Operation, op } from './txn.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
 /** Return value for the callback of {@link modify} that deletes the key. */
@@ -28,43 +29,60 @@ export function create(
   client: TxnClient,
   key: Bytes,
   value: Bytes,
-  options: PutOptions,
+  { ifRevision = 0, ...options }: Partial<UpdateOptions>,
 ): Promise<WrittenReply> {
-  return writeIf(client, key, value, { ...options, ifRevision: 0 }, (modRevision, name) => {
-    const message = `${name} exists, since revision ${modRevision}`;
-    return new KeyExistsError(message, modRevision);
-  });
+  if (ifRevision !== 0) refuseCondition({ ifRevision });
+  const exists: Conflict = (name, modRevision) =>
+    new KeyExistsError(`${name} exists, since revision ${modRevision}`, modRevision);
+  return writeIf(client, key, 0, op.put(key, value, options), options, exists).then(written);
 }
 
 export function update(
   client: TxnClient,
   key: Bytes,
   value: Bytes,
-  options: UpdateOptions,
+  { ifRevision, ...options }: UpdateOptions,
 ): Promise<WrittenReply> {
-  return writeIf(client, key, value, options, (modRevision, name) => {
-    const now = modRevision === 0 ? 'is gone' : `was written at revision ${modRevision}`;
-    return new ConflictError(`${name} ${now}, not ${options.ifRevision}`, modRevision);
-  });
+  return writeIf(client, key, ifRevision, op.put(key, value, options), options).then(written);
 }
 
-/** Writes a key if its modRevision is `ifRevision`, 0 for a missing key; otherwise throws the result of `conflict`. */
-async function writeIf(
+function written({ header }: HeaderReply): WrittenReply {
+  return { revision: header.revision };
+}
+
+type Conflict = (name: string, modRevision: number, ifRevision: number) => ConflictError;
+
+const changed: Conflict = (name, modRevision, ifRevision) => {
+  const now = modRevision === 0 ? 'is gone' : `was written at revision ${modRevision}`;
+  return new ConflictError(`${name} ${now}, not ${ifRevision}`, modRevision);
+};
+
+/** Runs `write` if the key's modRevision is `ifRevision`, 0 for a missing key; otherwise throws the result of `conflict`. */
+export async function writeIf<Outcome extends { readonly revision: number }>(
   client: TxnClient,
   key: Bytes,
-  value: Bytes,
-  options: UpdateOptions,
-  conflict: (modRevision: number, name: string) => ConflictError,
-): Promise<WrittenReply> {
-  const { ifRevision, ...how } = options;
+  ifRevision: number,
+  write: Operation<Outcome>,
+  options: CallOptions,
+  conflict = changed,
+): Promise<Omit<Outcome, 'revision'> & HeaderReply> {
   const reply = await client
     .txn()
     .if(compare.modRevision(key, '=', ifRevision))
-    .do(op.put(key, value, how))
+    .do(write)
     .else(op.get(key, { keysOnly: true }))
     .commit(options);
-  if (reply.succeeded) return { revision: reply.results[0].revision };
-  throw conflict(reply.results[0].kv?.modRevision ?? 0, quoted(toWireBytes(key)));
+  if (!reply.succeeded)
+    throw conflict(quoted(toWireBytes(key)), reply.results[0].kv?.modRevision ?? 0, ifRevision);
+  const { revision, ...outcome } = reply.results[0];
+  return { header: { ...reply.header, revision }, ...outcome };
+}
+
+/** Returns the key of a selector. @throws InvalidError if it selects a range. */
+export function singleKey(selector: Selector): Bytes {
+  if (typeof selector === 'string' || selector instanceof Uint8Array) return selector;
+  if ('key' in selector && selector.rangeEnd === undefined) return selector.key;
+  throw invalid('ifRevision needs a single key; for a range, use txn().if(...)');
 }
 
 /** @returns the key-value pair after the change; undefined if the key does not exist. */
@@ -76,6 +94,7 @@ export async function modify(
   ) => Promise<Bytes | typeof deleteKey | undefined> | Bytes | typeof deleteKey | undefined,
   options: CallOptions & { readonly lease?: string | undefined },
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
+  refuseCondition(options);
   const { lease, ...call } = options;
   for (;;) {
     const current = await client.get(key, call);

@@ -11,7 +11,7 @@ import {
   type OptionRules,
   rule,
 } from './option-rules.ts';
-import { checkOptionNames, warnOnce } from './option-warnings.ts';
+import { checkOptionNames } from './option-warnings.ts';
 import type { ClientOptions, CloseOptions } from './options.ts';
 import type { WatchOptions } from './watch/watch.ts';
 
@@ -120,14 +120,11 @@ const paramRules: OptionRules = {
 /** Checks the options that become parameters of a request. */
 export function checkParams(options: object): void {
   checkedValues('a request', options, paramRules);
-  if (isObject(options) && options.ifRevision !== undefined) {
-    warnOnce('ifRevision', 'only update() checks ifRevision; this request has no condition');
-  }
 }
 
 const txnFields = { compare: true, success: true, failure: true, large: true };
 
-/** Warns of unknown fields: with a misspelt `compare`, a transaction has no condition. */
+/** Warns of unknown fields. */
 export function checkTxnRequest(request: object): void {
   checkOptionNames('txn()', request, txnFields);
 }

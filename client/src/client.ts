@@ -32,9 +32,10 @@ import {
   putReply,
   rangeParams,
   rangeReply,
+  refuseCondition,
 } from './params.ts';
 import { Scan } from './scan.ts';
-import { type Operations, type TxnReply, type TxnRequest, txnOutcome, txnParams } from './txn.ts';
+import { type Operations, op, type TxnReply, type TxnRequest, txnOutcome, txnParams } from './txn.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { type skipped, Watch, type WatchEvent, type WatchRequest } from './watch/watch.ts';
 
@@ -129,12 +130,18 @@ export class Client implements AsyncDisposable {
 
   /**
    * Writes a key. With `ignoreValue` and no value, the key keeps its current value.
+   * @throws ConflictError if `ifRevision` is given and is not the key's modRevision.
    * @throws LeaseNotFoundError, KeyNotFoundError, NoSpaceError.
    * @throws AmbiguousError if the request was sent and its outcome is unknown.
    */
-  put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutReply>;
+  put(key: Bytes, value: Bytes, options?: Partial<changes.UpdateOptions>): Promise<PutReply>;
   put(key: Bytes, value: undefined, options: KeepValueOptions): Promise<PutReply>;
-  async put(key: Bytes, value: Bytes | undefined, options: PutOptions = {}): Promise<PutReply> {
+  async put(key: Bytes, value: Bytes | undefined, options: Partial<changes.UpdateOptions> = {}): Promise<PutReply> {
+    if (options.ifRevision !== undefined) {
+      const { ifRevision, ...how } = options;
+      // The overloads ensure that only `ignoreValue` comes without a value.
+      return changes.writeIf(this, key, ifRevision, op.put(key, value as Bytes, how), how);
+    }
     const params = putParams(key, value, options);
     const result = await this.#wire.requests.call('kv.put', params, options);
     return putReply(result);
@@ -202,8 +209,13 @@ export class Client implements AsyncDisposable {
     );
   }
 
-  /** Deletes keys and returns their number. @throws AmbiguousError as {@link put}. */
+  /** Deletes keys and returns their number. @throws ConflictError and AmbiguousError as {@link put}. */
   async delete(selector: Selector, options: DeleteOptions = {}): Promise<DeleteReply> {
+    if (options.ifRevision !== undefined) {
+      const { ifRevision, ...how } = options;
+      const key = changes.singleKey(selector);
+      return changes.writeIf(this, key, ifRevision, op.delete(key, how), how);
+    }
     const params = deleteParams(selector, options);
     const result = await this.#wire.requests.call('kv.deleteRange', params, options);
     return deleteReply(result);
@@ -234,6 +246,7 @@ export class Client implements AsyncDisposable {
     request: TxnRequest<Success, Failure>,
     options: CallOptions,
   ): Promise<TxnReply<Success, Failure>> {
+    refuseCondition(options);
     const { params, changes: writes } = txnParams(request);
     const result = await this.#wire.requests.call('kv.txn', params, options, writes);
     return { header: result.header, ...txnOutcome(request, result) };

@@ -140,7 +140,7 @@ export class UnauthenticatedError extends LockstepError {
   override readonly name = 'UnauthenticatedError';
 }
 
-/** The key was modified since `ifRevision` of {@link Client.update}, or the key to create exists. */
+/** The key was modified since `ifRevision`, or the key to create exists. */
 export class ConflictError extends LockstepError {
   override readonly name: string = 'ConflictError';
   /** The current modRevision of the key; 0 if it does not exist. */

@@ -119,7 +119,10 @@ export interface ScanOptions extends ReadOptions {
 
 export interface DeleteOptions
   extends CallOptions,
-    Omit<DeleteRangeParams, keyof KeySelector | 'once'> {}
+    Omit<DeleteRangeParams, keyof KeySelector | 'once'> {
+  /** Delete a single key only if this is its current modRevision. */
+  readonly ifRevision?: number | undefined;
+}
 
 export interface PutReply extends Omit<PutResult, 'prevKv'> {
   readonly prevKv: KeyValue | undefined;

@@ -11,6 +11,7 @@ import {
   type RangeResult,
 } from '@lockstep/client/protocol';
 import { checkParams } from '#platform';
+import { invalid } from './errors.ts';
 import { type Bytes, KeyValue, type Selector, toWireBytes, wireSelector } from './key-value.ts';
 import type {
   DeleteOptions,
@@ -29,6 +30,7 @@ export function putParams(
   value: Bytes | undefined,
   options: PutOptions & { readonly ignoreValue?: boolean | undefined },
 ): Whole<Omit<PutParams, 'once'>> {
+  refuseCondition(options);
   const { lease = noLease } = options;
   return {
     key: toWireBytes(key),
@@ -65,7 +67,14 @@ export function rangeParams(selector: Selector, options: RangeOptions): RangePar
 }
 
 export function deleteParams(selector: Selector, options: DeleteOptions): DeleteRangeParams {
+  refuseCondition(options);
   return Object.assign(wireSelector(selector), given(options, ['prevKv']));
+}
+
+/** @throws InvalidError if the options of a write have a condition that its request cannot hold. */
+export function refuseCondition(options: object): void {
+  if ((options as { readonly ifRevision?: unknown }).ifRevision !== undefined)
+    throw invalid('only put, update and delete take ifRevision; in a transaction, use compare');
 }
 
 /** Picks the options that are set. False and 0 are the defaults on the wire, so they are omitted too. */

@@ -68,7 +68,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   }
 
   /** @throws DecodeError if the codec cannot encode the value; otherwise as `client.put`. */
-  async put(key: string, value: Value, options?: PutOptions): Promise<WrittenReply> {
+  async put(key: string, value: Value, options?: Partial<UpdateOptions>): Promise<WrittenReply> {
     const encoded = this.#keys.encode(key, value);
     const { header } = await this.client.put(this.#keys.key(key), encoded, options);
     return { revision: header.revision };

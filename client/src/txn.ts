@@ -9,7 +9,7 @@ import type {
   Compare as WireCompare,
 } from '@lockstep/client/protocol';
 import { checkTxnRequest } from '#platform';
-import { LockstepError } from './errors.ts';
+import { invalid, LockstepError } from './errors.ts';
 import {
   type Bytes,
   type KeyValue,
@@ -34,6 +34,7 @@ import {
   putReply,
   rangeParams,
   rangeReply,
+  refuseCondition,
 } from './params.ts';
 
 /** A condition of a transaction, created by {@link compare}. */
@@ -117,8 +118,8 @@ export interface GetOutcome {
   readonly revision: number;
 }
 
-/** The timeout applies to the whole transaction. */
-type Step<Options> = Omit<Options, 'timeoutMs' | 'signal'>;
+/** The timeout and the conditions apply to the whole transaction. */
+type Step<Options> = Omit<Options, 'timeoutMs' | 'signal' | 'ifRevision'>;
 
 function put(key: Bytes, value: Bytes, options?: Step<PutOptions>): Operation<PutOutcome>;
 function put(key: Bytes, value: undefined, options: Step<KeepValueOptions>): Operation<PutOutcome>;
@@ -206,8 +207,12 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
   readonly params: TxnParams;
   readonly changes: boolean;
 } {
+  const { compare: conditions = [], success = [], failure = [], ...others } = request;
+  refuseCondition(others);
+  for (const [name, value] of Object.entries(others))
+    if ([value].flat().some((one: unknown) => one instanceof Compare))
+      throw invalid(`a transaction takes its conditions in "compare", not in "${name}"`);
   checkTxnRequest(request);
-  const { compare: conditions = [], success = [], failure = [] } = request;
   const wireOf = <Wire>(list: readonly { readonly wire: Wire }[]): Wire[] | undefined =>
     list.length > 0 ? list.map(({ wire }) => wire) : undefined;
   const params = {

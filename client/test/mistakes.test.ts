@@ -51,16 +51,9 @@ test('new Client() rejects an endpoint without the name of the option', () => {
   }
 });
 
-test('a condition that a write ignores causes a warning', async (t) => {
+test('an unknown field of a transaction causes a warning', async (t) => {
   const warnings = warningsOf(t);
   const client = connect(t, await startMember(t));
-  const { revision } = await client.create('a', '1');
-  await client.update('a', '2', { ifRevision: revision });
-  assert.equal(warnings.length, 0);
-  await client.put('a', '3', { ifRevision: revision } as object);
-  await client.txn({ compares: [] } as object);
-  assert.deepEqual(warnings, [
-    'only update() checks ifRevision; this request has no condition',
-    'txn() has no option "compares"; did you mean compare?',
-  ]);
+  await client.txn({ sucess: [] } as object);
+  assert.deepEqual(warnings, ['txn() has no option "sucess"; did you mean success?']);
 });

@@ -13,7 +13,8 @@ import { projectWithPacked, run } from '../../support/installed-package.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
 
-const bundleBytesMax = 17_600;
+/** A page checks and obeys the conditions of writes as Node does, which is worth more than the last kilobyte. */
+const bundleBytesMax = 19_000;
 
 async function bundled(
   source: string,
