@@ -13,7 +13,7 @@ import {
   wireSelector,
 } from './key-value.ts';
 import { checkedValues, type OptionRules, rule } from './option-rules.ts';
-import { type DecodeOptions, decoded, type SpaceRange } from './space-keys.ts';
+import { type DecodeOptions, decoded, isKeyOfTypes, type SpaceRange } from './space-keys.ts';
 import { CopyCheck } from './watch/copy-check.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './watch/default-values.ts';
 import { wholeRevisions } from './watch/follow.ts';
@@ -74,6 +74,7 @@ export interface CacheSource<Entry> {
 /**
  * An in-memory copy of a range, kept up to date by a watch, also after lost connections and compactions. All entries
  * are from one revision, {@link revision}, which decreases only if the store was replaced by a backup or has lost its data.
+ * The key in which an import keeps types is left out.
  */
 export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #source: CacheSource<Entry>;
@@ -103,11 +104,11 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedValues('LiveCache.open()', given, optionRules);
-    if (!('shape' in of)) return openCache(of, [range], options, (kv) => kv);
+    if (!('shape' in of)) return openCache(of, [range], options, (kv) => kv, isKeyOfTypes);
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
     const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
-    return openCache(of.client, [of.selector(range)], options, shape);
+    return openCache(of.client, [of.selector(range)], options, shape, isKeyOfTypes);
   }
 
   constructor(source: CacheSource<Entry>) {
@@ -339,6 +340,7 @@ export async function openCache<Shaped>(
   selectors: readonly [Selector, ...Selector[]],
   options: CacheOptions,
   shape: (kv: KeyValue) => Shaped | undefined,
+  leavesOut?: (kv: KeyValue) => boolean,
 ): Promise<LiveCache<Shaped>> {
   const wire = wireOf(client);
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
@@ -363,12 +365,13 @@ export async function openCache<Shaped>(
     // A cache that was read is stale until its program has got the new password.
     ({ code }) => code === 'auth_failed' && isRead && typeof wire.options.auth === 'function',
   );
+  const isOfLock = lockFilter(options);
   const made = new LiveCache<Shaped>({
     watch: new Watch(source, (event) => event),
     clock: wire.clock,
     timeoutMs,
     shape,
-    ignores: lockFilter(options),
+    ignores: (event) => isOfLock(event) || leavesOut?.(event.kv) === true,
     withDefaults,
     copy: new CopyCheck(client, ranges, keysOnly),
     describe: () => describeFailures(wire.failures()),

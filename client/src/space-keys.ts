@@ -1,5 +1,6 @@
 import { messageOf } from './base/message-of.ts';
 import type { Codec } from './codec.ts';
+import { describedFolder } from './documents/document.ts';
 import { DecodeError } from './errors.ts';
 import type { Bytes, KeyValue, Selector } from './key-value.ts';
 import { skipped, type WatchEvent } from './watch/watch.ts';
@@ -66,6 +67,11 @@ export type SpaceRange =
   | { readonly prefix: string }
   | { readonly from: string; readonly to?: string | undefined };
 
+/** Returns true for the key in which an import keeps the types of a folder. It is no value of the user. */
+export function isKeyOfTypes({ wireKey }: KeyValue): boolean {
+  return typeof wireKey === 'string' && describedFolder(wireKey) !== undefined;
+}
+
 export class SpaceKeys<Value> {
   readonly prefix: string;
   readonly codec: Codec<Value>;
@@ -122,6 +128,7 @@ export class SpaceKeys<Value> {
     { type, kv, prevKv, isInitial }: WatchEvent,
     onDecodeError: DecodeOptions['onDecodeError'],
   ): SpaceEvent<Value> | typeof skipped {
+    if (isKeyOfTypes(kv)) return skipped;
     const { prefix } = this;
     const entry = type === 'put' ? decoded(this.entry(kv), onDecodeError) : undefined;
     if (type === 'put' && entry === undefined) return skipped;

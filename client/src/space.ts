@@ -15,6 +15,7 @@ import type {
 import {
   type DecodeOptions,
   type Entry,
+  isKeyOfTypes,
   type SpaceEvent,
   SpaceKeys,
   type SpaceRange,
@@ -25,7 +26,7 @@ import { skipped, type Watch, type WatchOptions } from './watch/watch.ts';
 
 /**
  * Typed access to the keys under one prefix. A codec converts the values; keys are relative to the prefix. Methods
- * behave like those of {@link Client} with the same name.
+ * behave like those of {@link Client} with the same name, but do not read the key in which an import keeps types.
  */
 export class Space<Value> implements CacheOrigin<Entry<Value>> {
   readonly client: Client;
@@ -47,7 +48,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
 
   async get(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined> {
     const kv = await this.client.get(this.#keys.key(key), options);
-    return kv === undefined ? undefined : this.#keys.entry(kv);
+    return kv === undefined || isKeyOfTypes(kv) ? undefined : this.#keys.entry(kv);
   }
 
   /** Reads the space, or a range of it, at one revision. The number of keys is not limited. */
@@ -55,8 +56,20 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     range: SpaceRange = { prefix: '' },
     options: ScanOptions = {},
   ): AsyncGenerator<Entry<Value>, void, undefined> {
-    for await (const kv of this.client.scan(this.#keys.selector(range), options)) {
-      yield this.#keys.entry(kv);
+    const selector = this.#keys.selector(range);
+    let { limit, revision } = options;
+    let left = limit || Number.POSITIVE_INFINITY;
+    // The member counts keys of types towards the limit, so a scan that met one is repeated with a higher limit.
+    for (let seen = 0; ; ) {
+      const scan = this.client.scan(selector, { ...options, limit, revision });
+      let count = 0;
+      for await (const kv of scan) {
+        if (++count <= seen || isKeyOfTypes(kv)) continue;
+        yield this.#keys.entry(kv);
+        if (--left === 0) return;
+      }
+      if (!limit || count < limit) return;
+      [seen, limit, revision] = [count, 2 * limit, scan.revision];
     }
   }
 
