@@ -1,9 +1,9 @@
 import type { PutReply } from '@lockstep/client';
 import { type Context, UsageError, verb, warn, withClient } from '../shell/index.ts';
+import { del } from './del.ts';
 import { get } from './get.ts';
-import { checkedPutOptions, delOptions, putOptions } from './key-options.ts';
-import { deleted, written } from './reply-lines.ts';
-import { selection } from './selection.ts';
+import { checkedPutOptions, putOptions } from './key-options.ts';
+import { written } from './reply-lines.ts';
 import { watch } from './watch.ts';
 
 export const keyVerbs = [
@@ -34,23 +34,7 @@ lockstep put workers/a busy --lease 1`,
     },
   }),
   get,
-  verb({
-    usage: 'del <key> [range_end]',
-    summary: 'delete keys',
-    place: 'first',
-    description:
-      'Deletes a key, or the range [key, range_end), and prints the number of deleted keys.',
-    options: delOptions,
-    examples: `
-lockstep del hello
-# all keys with a prefix; prints the deleted key-value pairs
-lockstep del config/ --prefix --prev-kv`,
-    async run(context, { key, range_end: rangeEnd, ...options }) {
-      const selector = selection(key, rangeEnd, options);
-      const reply = await withClient(context, (client) => client.delete(selector, options));
-      return { json: reply, text: () => deleted(reply) };
-    },
-  }),
+  del,
   verb({
     usage: 'txn',
     summary: 'run several operations in one transaction',

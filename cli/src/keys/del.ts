@@ -1,0 +1,62 @@
+import { type Client, DeniedError, type RangeReply, type WatchSelector } from '@lockstep/client';
+import {
+  exitCodes,
+  type Io,
+  isAffirmed,
+  printable,
+  verb,
+  warn,
+  withClient,
+} from '../shell/index.ts';
+import { delOptions } from './key-options.ts';
+import { deleted } from './reply-lines.ts';
+import { selection } from './selection.ts';
+
+const shownKeysMax = 20;
+
+export const del = verb({
+  usage: 'del <key> [range_end]',
+  summary: 'delete keys',
+  place: 'first',
+  description:
+    'Deletes a key, or the range [key, range_end), and prints the number of deleted keys. ' +
+    'On a terminal, it first shows a range or the whole store, and asks.',
+  options: { ...delOptions, '--yes': 'do not ask' },
+  examples: `
+lockstep del hello
+# all keys with a prefix; prints the deleted key-value pairs
+lockstep del config/ --prefix --prev-kv`,
+  async run(context, { key, range_end: rangeEnd, yes, prevKv, ...options }) {
+    const { io } = context;
+    const selector = selection(key, rangeEnd, options);
+    // Users of rm and Redis read "del A B" as two keys, and an empty key is often an unset variable.
+    const maySurprise = rangeEnd !== undefined || (key === '' && !('key' in selector));
+    const asks = maySurprise && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
+    return withClient(context, async (client) => {
+      if (asks && !(await isConfirmed(io, client, selector))) {
+        warn(io, 'nothing was deleted');
+        return exitCodes.refused;
+      }
+      const reply = await client.delete(selector, { prevKv });
+      return { json: reply, text: () => deleted(reply) };
+    });
+  },
+});
+
+async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Promise<boolean> {
+  const what = 'key' in selector ? 'from the first key up to the second' : 'of the store';
+  let listed: RangeReply;
+  try {
+    listed = await client.range(selector, { keysOnly: true, limit: shownKeysMax });
+  } catch (error) {
+    // A user may have the right to write keys, but not to read them.
+    if (!(error instanceof DeniedError)) throw error;
+    return isAffirmed(io, `Delete all keys ${what}?`);
+  }
+  const { kvs, count } = listed;
+  if (count === 0) return true;
+  const rows = kvs.map(({ keyBytes }) => `  ${printable(keyBytes)}`);
+  if (count > kvs.length) rows.push(`  and ${count - kvs.length} more`);
+  warn(io, [`this deletes all keys ${what}:`, ...rows].join('\n'));
+  return isAffirmed(io, count === 1 ? 'Delete this key?' : `Delete these ${count} keys?`);
+}
