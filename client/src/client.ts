@@ -35,7 +35,14 @@ import {
   refuseCondition,
 } from './params.ts';
 import { Scan } from './scan.ts';
-import { type Operations, op, type TxnReply, type TxnRequest, txnOutcome, txnParams } from './txn.ts';
+import {
+  type Operations,
+  op,
+  type TxnReply,
+  type TxnRequest,
+  txnOutcome,
+  txnParams,
+} from './txn.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { type skipped, Watch, type WatchEvent, type WatchRequest } from './watch/watch.ts';
 
@@ -136,7 +143,11 @@ export class Client implements AsyncDisposable {
    */
   put(key: Bytes, value: Bytes, options?: Partial<changes.UpdateOptions>): Promise<PutReply>;
   put(key: Bytes, value: undefined, options: KeepValueOptions): Promise<PutReply>;
-  async put(key: Bytes, value: Bytes | undefined, options: Partial<changes.UpdateOptions> = {}): Promise<PutReply> {
+  async put(
+    key: Bytes,
+    value: Bytes | undefined,
+    options: Partial<changes.UpdateOptions> = {},
+  ): Promise<PutReply> {
     if (options.ifRevision !== undefined) {
       const { ifRevision, ...how } = options;
       // The overloads ensure that only `ignoreValue` comes without a value.

@@ -59,7 +59,10 @@ test('a write with a condition has the reply of one without', async (t) => {
   const client = await clientOf(t);
   const first = await client.put('a', '1', { ifRevision: 0 });
   const second = await client.put('a', '2', { ifRevision: first.header.revision, prevKv: true });
-  assert.deepEqual([second.header.revision - first.header.revision, second.prevKv?.value], [1, '1']);
+  assert.deepEqual(
+    [second.header.revision - first.header.revision, second.prevKv?.value],
+    [1, '1'],
+  );
   const gone = await client.delete('a', { ifRevision: second.header.revision, prevKv: true });
   assert.deepEqual([gone.deleted, gone.prevKvs.map(({ value }) => value)], [1, ['2']]);
 });

@@ -238,6 +238,17 @@ test('only an expression that a crontab reads differently gets a warning', async
   );
 });
 
+test('a misleading abbreviation of a time zone gets a warning that names the zone in use', async (t) => {
+  const warnings = warningsOf(t);
+  const client = (await startCluster(t, 1)).client();
+  for (const timeZone of ['UTC', 'Europe/London', 'BST'])
+    new PeriodicJob(client, 'job', { cron: '@daily', timeZone, task: nothing });
+  assert.match(
+    warnings.join('\n'),
+    /^job "job": the time zone BST is taken for Asia\/Dhaka[^\n]*$/,
+  );
+});
+
 test('the times that a late command turns away are missed, once for all hosts', async (t) => {
   const cluster = await startCluster(t, 1);
   const runs = new CommandRuns(cluster.client(), 'job', 10_000);
