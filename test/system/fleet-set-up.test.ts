@@ -6,6 +6,7 @@ import { readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { localAccess } from '../../cli/src/reboots/set-up/local-access.ts';
 import { agentUnit, memberUnit } from '../../cli/src/reboots/set-up/machine.ts';
 import { decodeToken } from '../../cli/src/reboots/set-up/token.ts';
@@ -158,7 +159,13 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
       () => host.join(token),
       /refuses this token, which may have been replaced/,
     );
+    const alive = async () =>
+      (await on(first, 'get', new FleetKeys().alive('web-2'), '-w', 'json')).output.match(
+        /"lease": ?"?(\w+)/,
+      )?.[1];
+    const earlierLease = await alive();
     assert.match(String((await host.join(first.paths.token)).text), /web-2 is up/);
+    assert.notEqual(await alive(), earlierLease, 'join has waited for the new agent');
     assert.notEqual(next, token);
     assert.match(readFileSync(host.paths.agent, 'utf8'), /--serves http/);
   });
@@ -257,11 +264,17 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const { first, options } = await startFleet(t);
     await first.init({});
     assert.doesNotMatch((await on(first, 'reboot', 'status')).output, /paused/);
-    await first.stop(memberUnit);
-    rmSync(first.paths.data, { recursive: true });
-    await assertRefused(first, () => first.init({}), /missing --notify/);
-    await first.init(options);
-    assert.match((await on(first, 'reboot', 'status')).output, /paused.*has lost its policies/);
+    for (const isGroupDeclared of [false, true]) {
+      await first.stop(memberUnit);
+      rmSync(first.paths.data, { recursive: true });
+      await assertRefused(first, () => first.init({}), /missing --notify/);
+      if (isGroupDeclared) {
+        const { exitCode } = await on(first, 'reboot', 'groups', 'set', 'db', '--limit', '1');
+        assert.equal(exitCode, 0);
+      }
+      await first.init(options);
+      assert.match((await on(first, 'reboot', 'status')).output, /paused.*has lost its policies/);
+    }
   });
 
   test('after a purge of the package, init says how to begin anew', async (t) => {
@@ -302,5 +315,7 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const env = { ...localAccess(first.paths)?.variables };
     const endpoints = async () => decodeToken((await first.init({}, env)).token)?.endpoints;
     await until('the token names both', async () => (await endpoints())?.length === 2);
+    const named = localAccess(first.paths)?.variables.LOCKSTEP_ENDPOINTS;
+    assert.equal(named, `127.0.0.1:${port},127.0.0.1:${ownPort}`);
   });
 });

@@ -25,7 +25,13 @@ import { orUsageError } from '../usage-errors.ts';
 import { Changes, readIfAny, secretMode } from './changes.ts';
 import { firstPolicy } from './first-policy.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from './machine.ts';
-import { isOwnMember, type OwnMember, planMember, startMember } from './own-member.ts';
+import {
+  adminFileWith,
+  isOwnMember,
+  type OwnMember,
+  planMember,
+  startMember,
+} from './own-member.ts';
 import type { Paths } from './paths.ts';
 import { variablesIn } from './settings-file.ts';
 import { contextOf, decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
@@ -53,6 +59,7 @@ interface Plan {
 /** What the store has before `init` changes it. */
 interface Found {
   readonly hasUsers: boolean;
+  readonly hasAgentsUser: boolean;
   readonly groups: readonly string[];
   /** The statistics pages of the group. */
   readonly pages: readonly string[];
@@ -61,7 +68,13 @@ interface Found {
 
 const userName = 'reboot-agents';
 const lostText = 'the store has lost its policies, pauses and stops';
-const newStore: Found = { hasUsers: true, groups: [], pages: [], webhooks: [] };
+const newStore: Found = {
+  hasUsers: true,
+  hasAgentsUser: false,
+  groups: [],
+  pages: [],
+  webhooks: [],
+};
 
 export async function init(
   given: Context,
@@ -94,6 +107,8 @@ export async function init(
       const webhook = newWebhook(plan, found);
       if (webhook !== undefined) await operator.setWebhooks([webhook]);
       await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
+      if (member !== undefined)
+        await changes.write(await adminFileWith(machine.paths, member, token.endpoints));
       await setLogin(context, client, token);
       const ofPages = await pageWarnings(balancers);
       return answerOf(plan, found, { token, text, written: changes.written, ofPages });
@@ -157,7 +172,7 @@ function storeOf({ endpoints, tls }: Context): Pick<Token, 'endpoints' | 'ca'> {
 async function inspect(client: Client, { earlier, options, group }: Plan): Promise<Found> {
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
-  const users = isEnabled === false ? [] : await auth.users();
+  const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
   if (users.includes(userName) && earlier?.login === undefined && options.newToken !== true) {
     throw new Error(
       `the store has the user ${userName} from an init on another host: take the token from there, or replace it with --new-token`,
@@ -169,6 +184,7 @@ async function inspect(client: Client, { earlier, options, group }: Plan): Promi
   const policies = await (await operatorOf(client)).groups({ onUnreadable });
   return {
     hasUsers: isEnabled ?? users.includes('root'),
+    hasAgentsUser: users.includes(userName),
     groups: [...policies.keys()],
     pages: policies.get(group)?.balancers ?? [],
     webhooks: (await readWebhooks(client, keys, {})).urls,
@@ -176,8 +192,10 @@ async function inspect(client: Client, { earlier, options, group }: Plan): Promi
 }
 
 /** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
-function hasLostFleet({ earlier }: Plan, { groups }: Found): boolean {
-  return earlier !== undefined && groups.length === 0;
+function hasLostFleet({ earlier }: Plan, { groups, hasAgentsUser }: Found): boolean {
+  if (earlier === undefined) return false;
+  // A person or a script may have declared a group since the loss, but only init makes the user.
+  return groups.length === 0 || (earlier.login !== undefined && !hasAgentsUser);
 }
 
 function pagesOf({ options: { balancer } }: Plan, { pages }: Found): readonly string[] {

@@ -1,7 +1,7 @@
 /** Adds this host to a fleet. Everything that can be tried is tried before a file is written. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LockstepError } from '@lockstep/client';
+import { type Client, LockstepError } from '@lockstep/client';
 import type { GroupPolicy, HostStatus, Operator } from '@lockstep/reboot-coordinator';
 import {
   downText,
@@ -17,7 +17,7 @@ import {
   servedAddress,
   whyNoTrials,
 } from '@lockstep/reboot-coordinator/internal/node';
-import { policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
+import { FleetKeys, policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
 import { LinuxHost, switchTrialsOff } from '@lockstep/reboot-coordinator/node';
 import {
   type Answer,
@@ -52,6 +52,7 @@ export interface JoinOptions {
 interface Joining {
   readonly context: Context;
   readonly machine: Machine;
+  readonly client: Client;
   readonly operator: Operator;
   readonly settings: AgentSettings;
 }
@@ -90,7 +91,7 @@ export async function join(
   await checkService(settings, { triesPort: !wasActive });
   await checkPrograms(settings, given);
   return withClient(context, async (client) => {
-    const joining = { context, machine, settings, operator: await operatorOf(client) };
+    const joining = { context, machine, settings, client, operator: await operatorOf(client) };
     const policy = await policyOf(joining, token);
     const wasRegistered = await checkIdentity(joining, planned.options.stateDir);
     return Changes.make(machine, async (changes) => {
@@ -103,8 +104,9 @@ export async function join(
         changes.onFailure(() => machine.run('systemctl', 'disable', '--now', agentUnit));
       await machine.run('systemctl', 'enable', agentUnit);
       const isChanged = !wasActive || changes.written.length > 0;
+      const earlierLease = isChanged ? await leaseOf(joining) : undefined;
       if (isChanged) await restart(machine);
-      const host = await untilUp(joining, policy);
+      const host = await untilUp(joining, policy, earlierLease);
       return answerOf(settings, planned, { host, policy, written: changes.written, isChanged });
     });
   });
@@ -193,6 +195,11 @@ async function statusOf({ operator, settings }: Joining): Promise<HostStatus | u
   return (await operator.status()).hosts.find(({ id }) => id === settings.id);
 }
 
+/** Returns the lease of the agent that counts as running on this host. */
+async function leaseOf({ client, settings }: Joining): Promise<string | undefined> {
+  return (await client.get(new FleetKeys().alive(settings.id)))?.lease;
+}
+
 /** A host without an agent would count as down. */
 async function leave(joining: Joining): Promise<void> {
   if ((await statusOf(joining)) === undefined) return;
@@ -205,15 +212,24 @@ async function restart(machine: Machine): Promise<void> {
   });
 }
 
-/** Resolves when the host is up, or can only come up later. @throws Error with the reason why it is not. */
-async function untilUp(joining: Joining, policy: GroupPolicy): Promise<HostStatus> {
+/**
+ * Resolves when the host is up, or can only come up later.
+ * @param earlierLease belongs to the agent before the restart. With a replaced token, that agent cannot revoke it.
+ * @throws Error with the reason why the host is not up.
+ */
+async function untilUp(
+  joining: Joining,
+  policy: GroupPolicy,
+  earlierLease: string | undefined,
+): Promise<HostStatus> {
   const { context, machine, settings } = joining;
   const { soakMs = policyDefaults.soakMs } = policy;
   const end = Date.now() + Math.min(soakMs, soakMsMax) + startMsMax;
   const system = new LinuxHost({ root: settings.host.root, env: { ...context.io.env } });
   let isAnnounced = false;
   for (; ; await sleep(lookMs)) {
-    const host = await statusOf(joining);
+    const isEarlier = earlierLease !== undefined && (await leaseOf(joining)) === earlierLease;
+    const host = isEarlier ? undefined : await statusOf(joining);
     if (host?.isAlive === true) {
       // The boot may wait for the script that runs this command.
       const isBooting = !(await system.isReady(never)).isGreen;

@@ -63,7 +63,24 @@ export async function planMember(
 export async function isOwnMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
   // A dry run may lack the right to read the file.
   const admin = await readIfAny(paths.admin).catch(() => undefined);
-  return isMarked(admin) && variablesIn(admin).LOCKSTEP_ENDPOINTS === endpoints.join();
+  return isMarked(admin) && variablesIn(admin).LOCKSTEP_ENDPOINTS?.split(',')[0] === endpoints[0];
+}
+
+/** Returns the file of the administrator with all members, so that commands work without the own one. That one stays first. */
+export async function adminFileWith(
+  paths: Paths,
+  { access }: OwnMember,
+  members: readonly string[],
+): Promise<PlannedFile> {
+  const endpoints = new Set([...access.endpoints.slice(0, 1), ...members]);
+  const line = `export ${assignment('LOCKSTEP_ENDPOINTS', [...endpoints].join())}`;
+  const text = (await readIfAny(paths.admin)) ?? '';
+  const known = variablesIn(text).LOCKSTEP_ENDPOINTS === [...endpoints].join();
+  return {
+    path: paths.admin,
+    text: known ? text : text.replace(/^export LOCKSTEP_ENDPOINTS=.*$/m, () => line),
+    mode: secretMode,
+  };
 }
 
 function namesIn(folder: string): Promise<string[]> {
