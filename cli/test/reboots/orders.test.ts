@@ -375,6 +375,7 @@ describe('a fleet that is not patched', () => {
   test('status names the command that confirms a limit above the number of hosts', async () => {
     const { exitCode, stderr } = await reboot('groups', 'set', 'db', '--limit', '25');
     assert.deepEqual([exitCode, /counts as 1/.test(stderr)], [0, true]);
+    await reboot('groups', 'set', 'db', '--gap', '1s', '--yes');
     assert.match(
       await printed(member, 'status'),
       /25 counts as 1.*: lockstep reboot groups set db --yes$/m,

@@ -79,6 +79,8 @@ describe('changes of policies that let more hosts go down', () => {
       stdout.toString(),
       /^d1 would reboot at once\nd2 would reboot at once\nd3 would wait: 2 hosts are before it/m,
     );
+    const unasked = await member.at(...set, '--condition', 'command:true');
+    assert.match(unasked.stdout.toString(), /^d1 would reboot at once, if the conditions hold/m);
     const closed = await member.at(...set, '--window', '2100-01-01 02:00-04:00');
     assert.match(
       closed.stdout.toString(),

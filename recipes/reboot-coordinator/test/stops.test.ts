@@ -103,6 +103,21 @@ test('each crash after an update counts, but not the reboot of a paused host', a
   assert.deepEqual([await crash(), await crash(), await crash()], [[], ['db'], ['db', 'v2']]);
 });
 
+test("below the fleet's threshold, a failure does not stop a group that is its own canary", async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.run(fleet.operator.setFleet({ breakAfter: 2 }));
+  await fleet.group('web', { limit: { count: 2 }, canary: 'web', canaryForMs: minuteMs });
+  const abilities = async () => ({ hasChecks: true, knowsTarget: true });
+  const [first, second] = ['web-1', 'web-2', 'web-3'].map((id) =>
+    Object.assign(fleet.add(id, { group: 'web', verifyWithinMs: minuteMs }), { abilities }),
+  );
+  await fleet.pass(10_000);
+  await failWithV2(fleet, first);
+  assert.deepEqual(await stopsOf(fleet), []);
+  second.habits.installed = 'v3';
+  await fleet.inState(second.id, 'done');
+});
+
 test('a balancer that is away is waited for, and stops nothing', async (t) => {
   const { fleet, web } = await startTwoGroups(t);
   Object.assign(web.habits, {

@@ -117,7 +117,12 @@ export function previewLines(preview: PolicyPreview<object>, group?: string): st
     (host) => host.state === 'waiting' && (group === undefined || host.group === group),
   );
   const lines = waiting.map((host) => {
-    if (next.includes(host.id)) return `${hostName(host)} would reboot at once`;
+    if (next.includes(host.id)) {
+      const policy = status.groups.find(({ name }) => name === host.group)?.policy;
+      const conditions = [...(status.policy.conditions ?? []), ...(policy?.conditions ?? [])];
+      const proviso = conditions.length > 0 ? ', if the conditions hold; they were not run' : '';
+      return `${hostName(host)} would reboot at once${proviso}`;
+    }
     const why = (host.whyNot ?? []).map((one) => reasonText(one, status.at));
     return `${hostName(host)} would wait: ${why.join('; ')}`;
   });

@@ -185,12 +185,16 @@ export class Policies {
     const about: EntryAbout =
       group === undefined ? { kind: 'fleet set' } : { kind: 'group set', group };
     const isAboutLimits = ['limit', 'zoneLimit', 'writeOff'].some((name) => name in change);
+    // Consent to another change is no consent to the limit.
+    const mayConfirm = 'limit' in change || Object.keys(change).length === 0;
     const { fleet } = holdBackMs ? await this.#read(call) : {};
     return this.#write(this.#keyOf(group), about, call, (was) => {
       const { before, policy: changed } = make(was);
       warnOfNewZones(before, changed);
       const policy =
-        group === undefined ? changed : withUnconfirmedCount(changed, before, holdBackMs);
+        group === undefined || !mayConfirm
+          ? changed
+          : withUnconfirmedCount(changed, before, holdBackMs);
       if (!isAboutLimits && holdBackMs === undefined) return policy;
       const now = this.#store.clock.now();
       const next = { by: this.#by, until: now + (holdBackMs ?? 0) };

@@ -22,6 +22,8 @@ export class FleetGroup {
   readonly failures = new Map<string, FailureRecord>();
   /** For a canary group: the stopped versions. */
   stoppedForIt: ReadonlySet<string> | undefined;
+  /** True for a canary whose user lets several hosts fail before a version stops. */
+  toleratesFailures = false;
   readonly hosts = new Map<string, FleetHost>();
   readonly holders = new Map<string, FleetHost>();
   readonly usage = new Usage();
@@ -115,8 +117,9 @@ export class FleetGroup {
   /** Returns false for a failure that the stop of its update answers. The group then goes on with newer updates. */
   countsForBreaker({ isFallback, version }: FailureRecord): boolean {
     if (isFallback === true) return false;
-    const isStopped = version !== undefined && this.stoppedForIt?.has(version) === true;
-    if (!isStopped || this.policy?.breakAfter !== undefined) return true;
+    const isAnswered =
+      version !== undefined && (this.toleratesFailures || this.stoppedForIt?.has(version) === true);
+    if (!isAnswered || this.policy?.breakAfter !== undefined) return true;
     // No stop holds back a host that cannot tell its next version.
     return [...this.hosts.values()].some(({ alive, record }) =>
       alive === undefined ? record.via !== 'agent' : alive.knowsTarget !== true,

@@ -339,8 +339,10 @@ export class Fleet {
     const { breakAfter = policyDefaults.versionBreakAfter } = this.policy;
     const canaries = this.#canaries();
     const next = this.versions.stopped({ breakAfter, canaries });
-    for (const group of this.groups.values())
+    for (const group of this.groups.values()) {
       group.stoppedForIt = canaries.has(group.name) ? next : undefined;
+      group.toleratesFailures = (canaries.get(group.name) ?? 1) > 1;
+    }
     const changed = new Set([...next].filter((version) => !this.blockedVersions.has(version)));
     for (const version of this.blockedVersions) if (!next.has(version)) changed.add(version);
     this.blockedVersions = next;
