@@ -1,4 +1,4 @@
-import { type Client, DeniedError, type RangeReply, type WatchSelector } from '@lockstep/client';
+import type { Client, RangeReply, WatchSelector } from '@lockstep/client';
 import {
   exitCodes,
   type Io,
@@ -49,6 +49,7 @@ async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Pro
   try {
     listed = await client.range(selector, { keysOnly: true, limit: shownKeysMax });
   } catch (error) {
+    const { DeniedError } = await import('@lockstep/client');
     // A user may have the right to write keys, but not to read them.
     if (!(error instanceof DeniedError)) throw error;
     return isAffirmed(io, `Delete all keys ${what}?`);
