@@ -13,6 +13,7 @@ import { inspectJob } from '@lockstep/election';
 import { build } from 'esbuild';
 import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const run = promisify(execFile);
@@ -80,6 +81,32 @@ test('the thread of jobs', async (t) => {
     running.child.kill('SIGKILL');
     assert.equal(await ended, 'told\n');
   });
+
+  await t.test(
+    'claims the job of a blocking task whose lease has expired in an outage',
+    async (t) => {
+      const proxy = await TcpProxy.start(endpoints[0]);
+      t.after(() => proxy.close());
+      const running = node(`
+      const client = new Client({ endpoints: '${proxy.address}', learnEndpoints: false });
+      const task = () => {
+        console.log('began');
+        block(120_000);
+      };
+      new PeriodicJob(client, 'cut', { everyMs: 1_000, ttl: 4, task }).run();`);
+      running.catch(() => {});
+      t.after(() => running.child.kill('SIGKILL'));
+      await once(running.child.stdout ?? assert.fail(), 'data');
+      proxy.silence();
+      await until('the lease expires', async () => !(await inspectJob(client, 'cut')).leader);
+      proxy.restore();
+      const isClaimed = async () =>
+        (await client.range({ prefix: 'cut.' })).kvs.some(({ key }) => key.includes('/claims/'));
+      await until('the thread writes the claim', isClaimed);
+      running.child.kill('SIGKILL');
+      await until('the claim ends with its process', async () => !(await isClaimed()));
+    },
+  );
 
   await t.test('is missing in a bundle, which gets one warning and still runs jobs', async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'lockstep-bundle-'));

@@ -1,3 +1,4 @@
+import type { LeaseId } from '@lockstep/client/protocol';
 import { platform } from '#platform';
 import { messageOf } from '../base/message-of.ts';
 import type { Client } from '../client.ts';
@@ -22,6 +23,8 @@ import {
 export interface LeaseHold {
   /** Lets the stand-in delete the job's entry after this time. */
   limit(ms: number): void;
+  /** Returns whether the lease is gone, and the stand-in has written a claim instead. */
+  isClaimed(): boolean;
   release(): void;
 }
 
@@ -30,6 +33,8 @@ interface HoldsOptions extends HeldLease {
   /** `loop` never uses the thread, and `worker` always. By default, only tasks of jobs do. */
   readonly keepAlive: 'loop' | 'worker' | undefined;
 }
+
+type Hold = Pick<HoldOrder, 'key' | 'claims' | 'until'>;
 
 type LineState =
   | { readonly kind: 'none' }
@@ -51,7 +56,9 @@ export function simulateThread(client: Client, clientOfThread: () => Client): vo
 export class LeaseHolds {
   readonly #client: Client;
   readonly #options: HoldsOptions;
-  readonly #holds = new Map<number, Pick<HoldOrder, 'key' | 'until'>>();
+  readonly #holds = new Map<number, Hold>();
+  /** The lease of the claim of a hold. */
+  readonly #claims = new Map<number, LeaseId>();
   readonly #followed = new Map<string, Set<(kv: KeyRead) => void>>();
   #state: LineState = { kind: 'none' };
   /** Undefined before the session has begun, and after it has ended. */
@@ -73,19 +80,23 @@ export class LeaseHolds {
     this.#ofSession = await this.hold(undefined);
   }
 
-  /** @param key see {@link HoldOrder.key}. */
-  async hold(key: string | undefined): Promise<LeaseHold> {
+  /** See {@link HoldOrder} for the parameters. */
+  async hold(key: string | undefined, claims?: string): Promise<LeaseHold> {
     const id = ++this.#lastId;
     if (this.#state.kind === 'none') this.#state = { kind: 'opening', opened: this.#open(key) };
     if (this.#state.kind === 'opening') await this.#state.opened;
     this.#sayAlive();
-    this.#set(id, { key, until: Infinity });
+    this.#set(id, { key, claims, until: Infinity });
     const limit = (ms: number): void => {
       // With `worker`, a program that hangs keeps everything.
       if (this.#options.keepAlive === 'worker' || !this.#holds.has(id)) return;
-      this.#set(id, { key, until: this.#client.clock.now() + ms });
+      this.#set(id, { key, claims, until: this.#client.clock.now() + ms });
     };
-    return { limit, release: () => this.#release(id) };
+    const isClaimed = (): boolean => {
+      this.poll();
+      return this.#claims.has(id);
+    };
+    return { limit, isClaimed, release: () => this.#release(id) };
   }
 
   begin(session: KeepAliveEvents): void {
@@ -128,12 +139,17 @@ export class LeaseHolds {
     if (this.#session !== undefined) this.#line?.send({ kind: 'alive' });
   }
 
-  #set(id: number, hold: Pick<HoldOrder, 'key' | 'until'>): void {
+  #set(id: number, hold: Hold): void {
     this.#holds.set(id, hold);
     this.#line?.send({ kind: 'hold', id, ...hold, renewed: this.#options.lifetime.sent });
   }
 
   #release(id: number): void {
+    this.poll();
+    const claim = this.#claims.get(id);
+    // The thread may end before it has withdrawn the claim. After a failure, the claim expires.
+    if (claim !== undefined) this.#client.leases.revoke(claim).catch(() => {});
+    this.#claims.delete(id);
     if (!this.#holds.delete(id)) return;
     this.#releasedAt = this.#client.clock.now();
     this.#line?.send({ kind: 'release', id });
@@ -217,6 +233,7 @@ export class LeaseHolds {
   #receive(report: Report): void {
     if (report.kind === 'renewed') this.#session?.renewed(report.sent);
     else if (report.kind === 'gone') this.#session?.gone();
+    else if (report.kind === 'claimed') this.#claims.set(report.id, report.leaseId);
     else for (const onRead of [...(this.#followed.get(report.key) ?? [])]) onRead(report.kv);
   }
 }

@@ -353,8 +353,8 @@ export class Session implements AsyncDisposable {
    * @internal Keeps the lease alive for the task of the job with this entry, also while the event
    * loop is blocked, and after this session is lost. Never rejects.
    */
-  hold(key: string): Promise<LeaseHold> {
-    return this.#holds.hold(key);
+  hold(key: string, claims: string): Promise<LeaseHold> {
+    return this.#holds.hold(key, claims);
   }
 
   /** @internal Ends the session when a request has shown that its lease does not exist, before the next renewal does. */

@@ -3,6 +3,7 @@ import type { Client } from '../client.ts';
 import { wireOf } from '../connection/wire.ts';
 import type { KeyValue } from '../key-value.ts';
 import { op } from '../txn.ts';
+import { keepClaim } from './claim.ts';
 import { KeepAliveLoop, renewalsPerTtl } from './keep-alive.ts';
 import { Lifetime, type Moment } from './lifetime.ts';
 
@@ -18,6 +19,8 @@ export interface HoldOrder {
   readonly id: number;
   /** The entry of the job whose task runs. Undefined if all keys of the lease must stay. */
   readonly key: string | undefined;
+  /** The prefix of the claim that takes the place of the entry if the lease is gone. */
+  readonly claims: string | undefined;
   /** When the entry is deleted, by the monotonic clock. */
   readonly until: number;
   /** When the last renewal of the session was sent. */
@@ -37,6 +40,7 @@ export type KeyRead = Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined
 export type Report =
   | { readonly kind: 'renewed'; readonly sent: Moment }
   | { readonly kind: 'gone' }
+  | { readonly kind: 'claimed'; readonly id: number; readonly leaseId: LeaseId }
   | { readonly kind: 'read'; readonly key: string; readonly kv: KeyRead };
 
 /** The end of a session's line to its stand-in. */
@@ -55,12 +59,15 @@ export interface StandInEvents {
 
 interface Hold {
   readonly key: string | undefined;
+  readonly claims: string | undefined;
+  readonly released: AbortController;
   readonly cancelLimit: () => void;
 }
 
 /**
  * Renews a lease while it has holds, whatever becomes of the session: its event loop may be
- * blocked, or it may be lost in an outage that the lease survives. Usually runs in a thread.
+ * blocked, or it may be lost in an outage that the lease survives. If the lease is gone, it
+ * writes a claim for each task. Usually runs in a thread.
  *
  * Jobs share a lease, and those without a running task must not wait for a silent session. So when
  * the lease would have expired, the stand-in deletes their entries.
@@ -102,7 +109,7 @@ export class StandIn {
     for (const id of [...this.#holds.keys()]) this.#release(id);
   }
 
-  #hold({ id, key, until, renewed }: HoldOrder): void {
+  #hold({ id, key, claims, until, renewed }: HoldOrder): void {
     const { clock } = this.#client;
     const giveUp = (): void => {
       this.#release(id);
@@ -111,12 +118,14 @@ export class StandIn {
     };
     this.#holds.get(id)?.cancelLimit();
     const cancelLimit = until < Infinity ? clock.after(until - clock.now(), giveUp) : () => {};
-    this.#holds.set(id, { key, cancelLimit });
+    const released = this.#holds.get(id)?.released ?? new AbortController();
+    this.#holds.set(id, { key, claims, released, cancelLimit });
     this.#renewals ??= this.#renewFrom(renewed);
   }
 
   #release(id: number): void {
     this.#holds.get(id)?.cancelLimit();
+    this.#holds.get(id)?.released.abort();
     this.#holds.delete(id);
     if (this.#holds.size > 0) return;
     this.#renewals?.stop();
@@ -133,10 +142,22 @@ export class StandIn {
         this.#report({ kind: 'renewed', sent });
         void this.#lookAfterKeys();
       },
-      gone: () => this.#report({ kind: 'gone' }),
+      gone: () => {
+        this.#claimAll();
+        this.#report({ kind: 'gone' });
+      },
       failed: this.#onFailure,
     });
     return renewals;
+  }
+
+  #claimAll(): void {
+    const { ttlMs } = this.#lease;
+    for (const [id, { claims: prefix, released }] of this.#holds) {
+      if (prefix === undefined) continue;
+      const written = (leaseId: LeaseId): void => this.#report({ kind: 'claimed', id, leaseId });
+      void keepClaim(this.#client, { prefix, ttlMs, signal: released.signal, written });
+    }
   }
 
   get #silentMs(): number {

@@ -49,7 +49,7 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${jobs}/job-runs.ts`,
-        find: "if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || claim.isWritten)",
+        find: "if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || hold.isClaimed())",
         replace: 'if (!this.#stop.aborted)',
       },
     ],

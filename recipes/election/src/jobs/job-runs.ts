@@ -1,18 +1,11 @@
-import {
-  type Client,
-  compare,
-  DeadlineError,
-  type LeaseOptions,
-  op,
-  pause,
-} from '@lockstep/client';
+import { type Client, compare, DeadlineError, op, pause } from '@lockstep/client';
 import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
 import { detectLoss, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import { isStopReason } from '../running.ts';
 import type { Term } from '../term.ts';
 import { type CallEnd, callTask } from './job-call.ts';
-import { claimsPrefixOf, JobClaim } from './job-claim.ts';
+import { claimsPrefixOf } from './job-claim.ts';
 import { JobFeed, type JobKeys } from './job-feed.ts';
 import { watchForOverlap } from './job-overlap.ts';
 import { pauseSuffix } from './job-pause.ts';
@@ -40,7 +33,6 @@ export interface Job {
   readonly task: ContextTask;
   readonly maxMs: number | undefined;
   readonly rules: JobRules;
-  readonly lease: LeaseOptions;
 }
 
 /** What a process remembers of a job from one term to the next. */
@@ -197,7 +189,7 @@ export class JobRuns {
 
   /** Keeps the job for this process during the work, also if the term is lost or the loop blocked. */
   async #holding(work: (hold: LeaseHold) => Promise<void>): Promise<void> {
-    const hold = await this.#term.session.hold(this.#term.key);
+    const hold = await this.#term.session.hold(this.#term.key, claimsPrefixOf(this.#job.name));
     try {
       await work(hold);
     } finally {
@@ -225,21 +217,11 @@ export class JobRuns {
     const { session } = this.#term;
     const { maxMs = Infinity } = this.#job;
     // The timers of `callTask` keep the same limit, unless the task blocks them.
-    const limitMs = maxMs + session.ttlMs + session.handoverDelayMs;
-    hold.limit(limitMs);
-    const claim = new JobClaim(this.#job, limitMs);
-    const forget = whenAborted(session.lost, () => {
-      if (session.endedBy === 'loss') void claim.maintain();
-    });
-    try {
-      const called = await this.#perform(run, keys);
-      // A term that an outage has ended does not wait for the store.
-      if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || claim.isWritten)
-        await this.#recordEnd(keys);
-    } finally {
-      forget();
-      claim.withdraw();
-    }
+    hold.limit(maxMs + session.ttlMs + session.handoverDelayMs);
+    const called = await this.#perform(run, keys);
+    // A term that an outage has ended does not wait for the store.
+    if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || hold.isClaimed())
+      await this.#recordEnd(keys);
   }
 
   /** Calls the task, and remembers and reports how it has ended. */

@@ -15,7 +15,6 @@ import { Run } from '@lockstep/locks/internal';
 import { candidateRules, Election, type ElectionOptions, runRules } from '../election.ts';
 import { ElectionKeys } from '../keys.ts';
 import type { RunOptions } from '../running.ts';
-import { leaseOptionsIn } from '../session-use.ts';
 import type { Term } from '../term.ts';
 import { CronPlan } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
@@ -189,7 +188,7 @@ export class PeriodicJob {
     this.#election = new Election(client, name, Object.fromEntries(candidate), 'job');
     const host = options.identity || processName();
     const rules = { ...timesOf(name, options), retries, retryDelayMs, host };
-    this.#job = { client, name, task, maxMs, rules, lease: leaseOptionsIn(options) };
+    this.#job = { client, name, task, maxMs, rules };
   }
 
   /** The election among the members, for `leader()`, `observe()` and `candidates()`. */

@@ -1,0 +1,47 @@
+/** A task may work on after its lease has expired in an outage. Its claim keeps other runs from starting beside it. */
+import type { LeaseId } from '@lockstep/client/protocol';
+import { LinkedController } from '../base/linked-controller.ts';
+import type { Client } from '../client.ts';
+import { pause } from '../clock.ts';
+import { wireOf } from '../connection/wire.ts';
+import { KeepAliveLoop } from './keep-alive.ts';
+import { Lifetime, momentOf } from './lifetime.ts';
+
+const retryMs = 500;
+
+interface Claim {
+  /** The claim is the key of this prefix and the id of its lease. */
+  readonly prefix: string;
+  readonly ttlMs: number;
+  /** Withdraws the claim. */
+  readonly signal: AbortSignal;
+  written(leaseId: LeaseId): void;
+}
+
+/** Keeps a claim in the store until it is withdrawn. Never rejects. */
+export async function keepClaim(client: Client, claim: Claim): Promise<void> {
+  while (!claim.signal.aborted && client.connection.state !== 'closed') {
+    // The campaign of the job reports an outage.
+    await writeAndKeep(client, claim).catch(() => {});
+    await pause(client.clock, retryMs, claim.signal);
+  }
+}
+
+/** A lease of its own ends the claim also if the store does not answer at the end. */
+async function writeAndKeep(client: Client, claim: Claim): Promise<void> {
+  const { prefix, ttlMs, signal } = claim;
+  const lifetime = new Lifetime(client.clock, ttlMs, momentOf(client.clock));
+  const { id: leaseId } = await client.leases.grant({ ttl: Math.ceil(ttlMs / 1_000) });
+  const renewals = new KeepAliveLoop(wireOf(client), { leaseId, ttlMs, lifetime });
+  const over = new LinkedController(signal);
+  try {
+    await client.put(prefix + leaseId, '', { lease: leaseId, signal });
+    claim.written(leaseId);
+    renewals.start({ renewed: (sent) => lifetime.renewed(sent), gone: () => over.abort() });
+    await pause(client.clock, Infinity, over.signal);
+  } finally {
+    over.unlink();
+    renewals.stop();
+    await client.leases.revoke(leaseId);
+  }
+}
