@@ -190,7 +190,9 @@ test('closeOnSignals', async (t) => {
   }
 
   await t.test('closes the database of Fastify after the work, as the manual shows', async (t) => {
+    const [example] = codeOf('docs/guide/stop-a-service.md: A web service', 'ts');
     const program = `
+      ${/^function closeServer.*?^}/ms.exec(example)?.[0].replace(': Server', '')}
       const { default: fastify } = await import('fastify');
       const app = fastify();
       app.addHook('onClose', async () => log('database closed'));
@@ -203,8 +205,9 @@ test('closeOnSignals', async (t) => {
       const url = await app.listen({ host: '127.0.0.1', port: 0 });
       ${codeOf('docs/guide/stop-a-service.md: Fastify', 'js')[0]}
       await mutex.run(async ({ signal }) => {
-        const { get } = await import('node:http');
-        const [response] = await once(get(url, { agent: false }), 'response');
+        const { Agent, get } = await import('node:http');
+        const agent = new Agent({ keepAlive: true });
+        const [response] = await once(get(url, { agent }), 'response');
         log(String(await once(response, 'data')));
         if (!signal.aborted) await once(signal, 'abort');
         await sleep(200);
