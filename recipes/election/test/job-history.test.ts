@@ -374,3 +374,21 @@ test('a command that fails after it was told to stop was interrupted', async (t)
   await runs.end(token, { error: 'exit code 143', wasStopped: true }, {});
   assert.deepEqual(await historyIn(cluster), ['1.1 interrupted on a']);
 });
+
+test('after a job has moved from a program to a crontab, its status is that of the command', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const job = start(cluster.client(), { ...daily, task: nothing });
+  await cluster.advance(1_000);
+  await cluster.advanceUntil(job.stop());
+  await new CommandRuns(cluster.client(), 'job', 10_000).refuse('a', 'no such file', {});
+  const { schedule, lastRun } = await inspectJob(cluster.client(), 'job');
+  assert.deepEqual([schedule?.kind, lastRun?.error], ['command', 'no such file']);
+});
+
+test('a run of a command in the future needs attention', async (t) => {
+  const client = (await startCluster(t, 1)).client();
+  await new CommandRuns(client, 'job', 10_000).refuse('a', 'no such file', {});
+  const status = await inspectJob(client, 'job');
+  const kindsAt = (ms) => jobProblems(status, client.clock.wall() + ms).map(({ kind }) => kind);
+  assert.deepEqual([kindsAt(0), kindsAt(-86_400_000)], [['failed'], ['failed', 'clock']]);
+});

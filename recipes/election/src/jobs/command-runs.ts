@@ -102,7 +102,7 @@ export class CommandRuns {
   refuse(host: string, error: string, call: CallOptions): Promise<void> {
     return this.#change(call, (record, now) => {
       const last = lastAttemptOf(record);
-      const isTaken = last !== undefined && now - last.startedAt < this.#withinMs;
+      const isTaken = last !== undefined && Math.abs(now - last.startedAt) < this.#withinMs;
       if (isTaken || record.phase.kind === 'running') return undefined;
       const run = nextRunOf(record, { scheduledAt: now, startedAt: now, isRequested: false, host });
       return withEnd(record, run, { state: 'failed', endedAt: now, error, cause: undefined });

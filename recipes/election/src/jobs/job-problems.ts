@@ -103,11 +103,16 @@ function absenceOf({ leader, schedule }: JobFacts): JobProblem | undefined {
   return { kind: 'no-process', summary: 'has no process', detail, since: undefined };
 }
 
-/** No run with a cron expression starts until the time that a leader has recorded has come. */
-function clockOf({ nextAt, schedule }: JobFacts, nowMs: number): JobProblem | undefined {
+function clockOf({ nextAt, lastRun, schedule }: JobFacts, nowMs: number): JobProblem | undefined {
+  const summary = 'is ahead of its schedule';
+  if (schedule?.kind === 'command' && lastRun && +lastRun.startedAt > nowMs + toleranceMs) {
+    const detail = `run ${lastRun.number} has started at ${lastRun.startedAt.toISOString()}; the clock of its host or of this computer is wrong`;
+    return { kind: 'clock', summary, detail, since: undefined };
+  }
+  // No run with a cron expression starts until the time that a leader has recorded has come.
   if (schedule?.kind !== 'cron' || nextAt === undefined) return undefined;
   const times = CronSchedule.from(`${schedule.cron} ${schedule.timeZone}`);
   if (nextAt.getTime() <= (times?.next(nowMs + toleranceMs) ?? Infinity)) return undefined;
   const detail = `no run starts before ${nextAt.toISOString()}; the clock of a leader or of this computer is wrong`;
-  return { kind: 'clock', summary: 'is ahead of its schedule', detail, since: undefined };
+  return { kind: 'clock', summary, detail, since: undefined };
 }

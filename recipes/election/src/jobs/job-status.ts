@@ -101,11 +101,19 @@ export async function statusOf(
   call: CallOptions,
 ): Promise<JobStatus> {
   const job = await periodicStatusOf(client, keys, undefined, call).catch(denial);
-  if (!(job instanceof DeniedError) && jobExists(job)) return job;
+  if (!(job instanceof DeniedError) && job.leader !== undefined) return job;
   const command = await commandStatusOf(client, keys.name, call).catch(denial);
-  if (!(command instanceof DeniedError) && jobExists(command)) return command;
-  if (job instanceof DeniedError) throw job;
-  return job;
+  const hasCommand = !(command instanceof DeniedError) && jobExists(command);
+  if (job instanceof DeniedError) {
+    if (hasCommand) return command;
+    throw job;
+  }
+  // A job may have moved from a program to a crontab, or back.
+  return hasCommand && lastStartOf(command) >= lastStartOf(job) ? command : job;
+}
+
+function lastStartOf({ lastRun }: JobStatus): number {
+  return lastRun?.startedAt.getTime() ?? 0;
 }
 
 /** Returns a DeniedError, and throws any other error. */
