@@ -184,7 +184,8 @@ describe('the actions of the console', { skip: noBrowser }, () => {
   test('removes a failed host whose agent is gone, with a reason', async (t) => {
     await root.delete(keys.alive('db-1'));
     const page = await openAs(t, 'ada', '');
-    await button(concern(page, 'db-1 has failed'), 'Remove…').click();
+    await concern(page, 'Host db-1 has failed').getByRole('link', { name: 'Show db-1' }).click();
+    await button(details(page), 'Remove…').click();
     await button(page.getByRole('dialog'), 'Remove').click();
     await page.locator('#reason:invalid:focus').waitFor();
     await confirm(page, 'Remove', 'its board is broken');
@@ -192,6 +193,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       await lastOrder(),
       'decommissioned db-1 by ada in the console: its board is broken',
     );
+    await page.evaluate("location.hash = ''");
     await page.getByText('Nothing needs attention.').waitFor();
   });
 
