@@ -79,7 +79,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     const loop = { cause: '6.2', boots: 3 };
     await register(hostOf('web-1'), hostOf('web-2', { state: 'waiting', request: wish, loop }));
     const page = await suite.open(t, 'fleet');
-    await cell(page, 'web-2 waiting .*quarantined').waitFor();
+    await cell(page, 'web-2 waiting .*stopped').waitFor();
     const order = JSON.stringify({ by: 'ann', reason: 'holiday', at: Date.now() });
     await client.put(keys.groupPause('web'), order);
     await group(page, 'web').getByText('paused by ann: holiday').waitFor();
