@@ -29,7 +29,7 @@ export function create(
   client: TxnClient,
   key: Bytes,
   value: Bytes,
-  { ifRevision = 0, ...options }: Partial<UpdateOptions>,
+  { ifRevision = 0, ...options }: PutOptions,
 ): Promise<WrittenReply> {
   if (ifRevision !== 0) refuseCondition({ ifRevision });
   const exists: Conflict = (name, modRevision) =>

@@ -141,13 +141,9 @@ export class Client implements AsyncDisposable {
    * @throws LeaseNotFoundError, KeyNotFoundError, NoSpaceError.
    * @throws AmbiguousError if the request was sent and its outcome is unknown.
    */
-  put(key: Bytes, value: Bytes, options?: Partial<changes.UpdateOptions>): Promise<PutReply>;
+  put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutReply>;
   put(key: Bytes, value: undefined, options: KeepValueOptions): Promise<PutReply>;
-  async put(
-    key: Bytes,
-    value: Bytes | undefined,
-    options: Partial<changes.UpdateOptions> = {},
-  ): Promise<PutReply> {
+  async put(key: Bytes, value: Bytes | undefined, options: PutOptions = {}): Promise<PutReply> {
     if (options.ifRevision !== undefined) {
       const { ifRevision, ...how } = options;
       // The overloads ensure that only `ignoreValue` comes without a value.

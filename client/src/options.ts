@@ -89,7 +89,10 @@ export interface CloseOptions {
 
 export interface PutOptions
   extends CallOptions,
-    Omit<PutParams, 'key' | 'value' | 'ignoreValue' | 'once'> {}
+    Omit<PutParams, 'key' | 'value' | 'ignoreValue' | 'once'> {
+  /** Write only if this is the key's current modRevision; 0 for a key that does not exist. */
+  readonly ifRevision?: number | undefined;
+}
 
 /** Keeps the key's current value; the key must exist. */
 export interface KeepValueOptions extends PutOptions {

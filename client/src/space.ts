@@ -81,7 +81,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   }
 
   /** @throws DecodeError if the codec cannot encode the value; otherwise as `client.put`. */
-  async put(key: string, value: Value, options?: Partial<UpdateOptions>): Promise<WrittenReply> {
+  async put(key: string, value: Value, options?: PutOptions): Promise<WrittenReply> {
     const encoded = this.#keys.encode(key, value);
     const { header } = await this.client.put(this.#keys.key(key), encoded, options);
     return { revision: header.revision };
@@ -159,7 +159,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     put: (
       key: string,
       value: Value,
-      options?: Omit<PutOptions, 'timeoutMs' | 'signal'>,
+      options?: Omit<PutOptions, 'timeoutMs' | 'signal' | 'ifRevision'>,
     ): Operation<PutOutcome> => op.put(this.key(key), this.#keys.encode(key, value), options),
     get: (key: string) =>
       op.get(this.key(key)).map(({ kv, revision }) => ({
