@@ -267,11 +267,12 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     for (const isGroupDeclared of [false, true]) {
       await first.stop(memberUnit);
       rmSync(first.paths.data, { recursive: true });
-      await assertRefused(first, () => first.init({}), /missing --notify/);
       if (isGroupDeclared) {
-        const { exitCode } = await on(first, 'reboot', 'groups', 'set', 'db', '--limit', '1');
-        assert.equal(exitCode, 0);
+        await first.run('systemctl', 'restart', memberUnit);
+        const declare = () => on(first, 'reboot', 'groups', 'set', 'db', '--limit', '1');
+        await until('a group is declared', async () => (await declare()).exitCode === 0);
       }
+      await assertRefused(first, () => first.init({}), /missing --notify/);
       await first.init(options);
       assert.match((await on(first, 'reboot', 'status')).output, /paused.*has lost its policies/);
     }
