@@ -158,7 +158,8 @@ describe('the next holder starts after the work, and before the TTL', { concurre
   });
 
   test('a holder with handoverDelayMs, after that delay', async ({ name }) => {
-    const body = `lease.handoverDelayMs = 2_000; await ${mutex}.run(work);`;
+    const body = `const session = await Session.open(client, { ...lease, handoverDelayMs: 2_000 });
+      await new Mutex(session, name).run(work);`;
     const witness = await contestedMutex(name, service(body));
     const killedAt = performance.now();
     witness.holder.kill('SIGKILL');
