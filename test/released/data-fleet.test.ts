@@ -287,7 +287,10 @@ for (const release of releasesSince('085b682')) {
       await operator.resume('fleet');
       const { unknown, standstills } = patchReport(await operator.status());
       assert.match(unknown.find(({ id }) => id === 'unsure')?.why ?? '', /the mirror is down/);
-      assert.match(standstills.find(({ group }) => group === 'stuck')?.why ?? '', /^stuck-2/);
+      assert.equal(
+        standstills.find(({ group }) => group === 'stuck')?.why,
+        'stuck-1.example fails its checks, so stuck-2.example waits',
+      );
     });
   });
 }
