@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { type AgentSettings, agentSettings } from '../../cli/src/reboots/agent/agent-settings.ts';
 import { planAgentFiles } from '../../cli/src/reboots/set-up/agent-files.ts';
-import { pathsBelow } from '../../cli/src/reboots/set-up/paths.ts';
+import { pathsBelow } from '../../cli/src/set-up/paths.ts';
 
 export { firstPolicy } from '../../cli/src/reboots/set-up/first-policy.ts';
 

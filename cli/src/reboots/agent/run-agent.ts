@@ -14,6 +14,7 @@ import {
   Messenger,
   storeKeyCheck,
 } from '@lockstep/reboot-coordinator/node';
+import { pathsBelow } from '../../set-up/paths.ts';
 import { answerAlive } from '../../shell/alive.ts';
 import {
   type Answer,
@@ -29,7 +30,6 @@ import {
 import { onReload } from '../../shell/on-reload.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeWithoutStore } from '../close-without-store.ts';
-import { pathsBelow } from '../set-up/paths.ts';
 import { withoutRepeats } from '../without-repeats.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';

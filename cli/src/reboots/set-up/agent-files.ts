@@ -1,10 +1,8 @@
 /** The settings of the agent's service, as `join` writes them. */
 import { resolve } from 'node:path';
 import { Command, CommanderError } from 'commander';
-import { addOptions, type Context, UsageError } from '../../shell/index.ts';
-import { type AgentOptions, agentOptions } from '../agent/agent-options.ts';
-import { type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
-import type { Paths } from './paths.ts';
+import { type PlannedFile, publicMode, readIfAny, secretMode } from '../../set-up/changes.ts';
+import type { Paths } from '../../set-up/paths.ts';
 import {
   activeLines,
   assignment,
@@ -13,7 +11,9 @@ import {
   markOf,
   splitWords,
   variablesIn,
-} from './settings-file.ts';
+} from '../../set-up/settings-file.ts';
+import { addOptions, type Context, UsageError } from '../../shell/index.ts';
+import { type AgentOptions, agentOptions } from '../agent/agent-options.ts';
 import { isSameStore, type Token } from './token.ts';
 
 export interface AgentFiles {

@@ -12,6 +12,18 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
+import { type Access, contextOf } from '../../set-up/access.ts';
+import { Changes, readIfAny, secretMode } from '../../set-up/changes.ts';
+import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
+import {
+  adminFileWith,
+  isOwnMember,
+  type OwnMember,
+  planMember,
+  startMember,
+} from '../../set-up/own-member.ts';
+import type { Paths } from '../../set-up/paths.ts';
+import { variablesIn } from '../../set-up/settings-file.ts';
 import {
   type Answer,
   type Context,
@@ -22,19 +34,8 @@ import {
 import { haproxyLines, pageWarnings } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
-import { Changes, readIfAny, secretMode } from './changes.ts';
 import { firstPolicy } from './first-policy.ts';
-import { type Machine, memberUnit, requireRoot, requireUnit } from './machine.ts';
-import {
-  adminFileWith,
-  isOwnMember,
-  type OwnMember,
-  planMember,
-  startMember,
-} from './own-member.ts';
-import type { Paths } from './paths.ts';
-import { variablesIn } from './settings-file.ts';
-import { contextOf, decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
+import { decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
 
 export interface InitOptions {
   /** False for `--no-notify`. */
@@ -145,10 +146,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
 }
 
 /** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
-async function refuseOtherFleet(
-  paths: Paths,
-  store: Pick<Token, 'endpoints' | 'ca'>,
-): Promise<void> {
+async function refuseOtherFleet(paths: Paths, store: Access): Promise<void> {
   const { LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: caFile } = variablesIn(
     (await readIfAny(paths.agent)) ?? '',
   );
@@ -160,7 +158,7 @@ async function refuseOtherFleet(
   );
 }
 
-function storeOf({ endpoints, tls }: Context): Pick<Token, 'endpoints' | 'ca'> {
+function storeOf({ endpoints, tls }: Context): Access {
   // The file may also hold a private key.
   const certificates = String(tls()?.ca ?? '').match(
     /-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g,

@@ -19,6 +19,16 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import { FleetKeys, policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
 import { LinuxHost, switchTrialsOff } from '@lockstep/reboot-coordinator/node';
+import { contextOf } from '../../set-up/access.ts';
+import { Changes } from '../../set-up/changes.ts';
+import {
+  agentUnit,
+  isActive,
+  logOf,
+  type Machine,
+  requireRoot,
+  requireUnit,
+} from '../../set-up/machine.ts';
 import {
   type Answer,
   type Context,
@@ -33,10 +43,8 @@ import { answerBalancers } from '../agent/run-agent.ts';
 import { haproxyLines } from '../haproxy-set-up.ts';
 import { operatorOf } from '../operator.ts';
 import { type AgentFiles, planAgentFiles } from './agent-files.ts';
-import { Changes } from './changes.ts';
 import { givenToken } from './given-token.ts';
-import { agentUnit, isActive, logOf, type Machine, requireRoot, requireUnit } from './machine.ts';
-import { contextOf, type Token } from './token.ts';
+import type { Token } from './token.ts';
 
 export interface JoinOptions {
   readonly token: string;

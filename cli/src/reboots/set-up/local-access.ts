@@ -1,8 +1,8 @@
 /** Lets the verbs of `reboot` work without options on a host that `init` or `join` has set up. */
 import { existsSync, readFileSync } from 'node:fs';
+import { type Paths, pathsBelow } from '../../set-up/paths.ts';
+import { isMarked, variablesIn } from '../../set-up/settings-file.ts';
 import { UsageError } from '../../shell/index.ts';
-import { type Paths, pathsBelow } from './paths.ts';
-import { isMarked, variablesIn } from './settings-file.ts';
 
 export interface LocalAccess {
   readonly path: string;

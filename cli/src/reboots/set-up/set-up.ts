@@ -28,7 +28,7 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
     async run(context, options) {
       const [{ init }, { thisMachine }] = await Promise.all([
         import('./init.ts'),
-        import('./machine.ts'),
+        import('../../set-up/machine.ts'),
       ]);
       return init(context, options, thisMachine(context.io.env));
     },
@@ -61,7 +61,7 @@ lockstep reboot join token.txt --serves http://127.0.0.1:8080/health -- --zone r
     async run(context, given) {
       const [{ join }, { thisMachine }] = await Promise.all([
         import('./join.ts'),
-        import('./machine.ts'),
+        import('../../set-up/machine.ts'),
       ]);
       return join(context, given, thisMachine(context.io.env));
     },

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { formatAddress } from '@lockstep/client/internal/base';
-import { isHostName } from '../../certificates/certificate.ts';
-import { UsageError } from '../../shell/index.ts';
-import { listenFault } from '../../shell/listen-fault.ts';
+import { isHostName } from '../certificates/certificate.ts';
+import { UsageError } from '../shell/index.ts';
+import { listenFault } from '../shell/listen-fault.ts';
 
 /** Where the member of `init` listens, and how other hosts reach it. */
 export interface MemberAddress {

@@ -6,18 +6,18 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError } from '@lockstep/client';
-import { createAuthority, issue } from '../../certificates/certificate.ts';
-import { type Context, isSilence, UsageError, withClient } from '../../shell/index.ts';
+import { createAuthority, issue } from '../certificates/certificate.ts';
+import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
+import { type Access, contextOf } from './access.ts';
 import { type Changes, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
 import { logOf, type Machine, memberUnit } from './machine.ts';
 import { type MemberAddress, memberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
 import { activeLines, assignment, isMarked, markOf, variablesIn } from './settings-file.ts';
-import { contextOf, type Token } from './token.ts';
 
 export interface OwnMember {
   /** How root reaches the member. */
-  readonly access: Omit<Token, 'group'>;
+  readonly access: Access;
   /** Empty if an earlier `init` has written them. */
   readonly files: readonly PlannedFile[];
   readonly hasData: boolean;
@@ -93,11 +93,7 @@ function namesIn(folder: string): Promise<string[]> {
   );
 }
 
-async function accessIn(
-  paths: Paths,
-  admin: string,
-  given: string | undefined,
-): Promise<OwnMember['access']> {
+async function accessIn(paths: Paths, admin: string, given: string | undefined): Promise<Access> {
   const { LOCKSTEP_ENDPOINTS = '', LOCKSTEP_USER: name = 'root', ...others } = variablesIn(admin);
   const { LOCKSTEP_PASSWORD: password = '', LOCKSTEP_CACERT = paths.ca } = others;
   const endpoints = LOCKSTEP_ENDPOINTS.split(',');

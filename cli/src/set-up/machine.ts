@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import type { Io } from '../../shell/index.ts';
+import type { Io } from '../shell/index.ts';
 import { type Paths, pathsBelow } from './paths.ts';
 
 export interface Machine {
