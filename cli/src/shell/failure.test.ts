@@ -71,7 +71,7 @@ test('describeFailure adds the next step for an error code', () => {
     ['request_too_large', /split the value over several keys/],
     ['lease_exists', /choose another --id/],
     ['future_revision', /"lockstep status" prints the current revision/],
-    ['no_space', /free space: delete keys, then run "lockstep compact REVISION"/],
+    ['no_space', /"lockstep status --cluster" says whether a disk or the quota is full/],
     ['too_many_operations', /split the transaction/],
   ] as const) {
     const { message, exitCode } = describeFailure(new LockstepError(code, 'refused'), at);

@@ -142,8 +142,8 @@ const nextSteps: Readonly<Record<string, string>> = {
   lease_exists: 'choose another --id, or omit it to let the cluster choose',
   lease_ttl_too_large: 'the TTL is in seconds, at most 9000000000',
   no_space:
-    'free space: delete keys, then run "lockstep compact REVISION" with the revision that "lockstep status" prints; for an etcd behind ' +
-    'a gateway, then also "etcdctl defrag" and "lockstep alarm disarm"',
+    '"lockstep status --cluster" says whether a disk or the quota is full, and what to do; for an etcd behind ' +
+    'a gateway, delete keys and compact, then run "etcdctl defrag" and "lockstep alarm disarm"',
   corrupt:
     'the data of this member is corrupt, and it no longer serves requests: set --endpoints to other members',
   no_leader:
@@ -175,7 +175,7 @@ const nextSteps: Readonly<Record<string, string>> = {
   member_not_found: '"lockstep member list" prints the members',
   not_a_learner: '"lockstep member list" prints which members are learners',
   learner_not_ready:
-    'start the learner with a quota that fits the data, and wait until it has caught up; check with "lockstep status --cluster"',
+    'start the learner with a quota and a disk that fit the data, and wait until it has caught up; check with "lockstep status --cluster"',
   too_many_learners:
     'promote or remove the existing learner first, or wait until it becomes a voter',
   bad_leader_transferee: '"lockstep member list" prints the members; only a voter can lead',
