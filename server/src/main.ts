@@ -12,6 +12,7 @@ import {
   type Settings,
   splitAddress,
 } from './config/config.ts';
+import { stateBytesMax } from './config/member.ts';
 import { chooseLatin1 } from './core/base/latin1.ts';
 import type { SystemCredentials } from './io/credentials.ts';
 import { lockDirectory } from './io/directory-lock.ts';
@@ -168,6 +169,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     peerAddress: advertised,
     seed: randomBytes(4).readUInt32LE(),
     incarnation: randomBytes(6).readUIntLE(0, 6),
+    stateBytesMax: stateBytesMax(heapBytesMax()),
   };
   const options = memberOptions(config, recovered, individual, progress);
   const running = new Member(options, { clock, network }, recovered);

@@ -50,10 +50,39 @@ async function putTwoQuotas(client: Client) {
   for (let count = 0; count < 42; count++) await client.put(`key/${count}`, value);
 }
 
-test('a large leader accepts no more keys than the smallest voter can hold', limit, async (t) => {
+for (const role of ['follower', 'leader']) {
+  test(
+    `a ${role} that restarts with a quota below the state costs neither writes nor history`,
+    limit,
+    async (t) => {
+      const { start, until } = await scene(t, 3);
+      await using first = await start(0);
+      await using other = await start(1, follower);
+      await using client = clientOf(first);
+      {
+        await using _large = await start(2, follower);
+        await untilJoined(other);
+        for (let count = 0; count < 42; count++) await client.put('one', value);
+      }
+      await using smallest = await start(2, role === 'leader' ? { quotaBytes } : small);
+      await using own = clientOf(smallest);
+      await untilJoined(smallest);
+      if (role === 'leader')
+        await new Maintenance(client).moveLeader((await statusOf(own)).header.memberId);
+      await until(async () =>
+        /more than the quota of this member, 1\.0 MiB/.test((await statusOf(own)).errors.join()),
+      );
+      await putTwoQuotas(own);
+      const { compactRevision, alarms } = await statusOf(own);
+      assert.deepEqual({ compactRevision, alarms }, { compactRevision: 0, alarms: [] });
+    },
+  );
+}
+
+test('a large leader accepts no more keys than a majority can hold', limit, async (t) => {
   const { start, until } = await scene(t, 3);
   await using leader = await start(0);
-  await using other = await start(1, follower);
+  await using other = await start(1, small);
   await using smallest = await start(2, small);
   await untilJoined(other);
   await using client = clientOf(leader);
@@ -63,7 +92,10 @@ test('a large leader accepts no more keys than the smallest voter can hold', lim
   await until(async () => (await statusOf(client)).alarms.length > 0);
   const { stateBytes, errors } = await statusOf(client);
   assert(stateBytes < quotaBytes + 2 * value.length);
-  assert.match(errors.join('\n'), /alarm nospace of member m2\n.* quota of member m2, 1\.0 MiB/);
+  assert.match(
+    errors.join('\n'),
+    /alarm nospace of member (m[12])\n.* quota of member \1, 1\.0 MiB/,
+  );
 
   await smallest[Symbol.asyncDispose]();
   await until(async () => /no link to m2/.test((await statusOf(client)).errors.join()));
@@ -94,19 +126,25 @@ test('a new member with too small a quota costs neither writes nor history', lim
   assert.equal((await statusOf(client)).compactRevision, 0);
 });
 
-test('history stays within the quota of a small voter that is down', limit, async (t) => {
-  const { start, until } = await scene(t, 3);
-  await using leader = await start(0);
-  await using other = await start(1, follower);
-  await using client = clientOf(leader);
-  {
-    await using _smallest = await start(2, small);
-    await untilJoined(other);
-    await until(async () => (await statusOf(client)).quotaBytes === quotaBytes);
-  }
-  for (let count = 0; count < 40; count++) {
-    await client.put('one', value);
-    await until(async () => (await statusOf(client)).stateBytes < 0.8 * quotaBytes);
-  }
-  assert.deepEqual((await statusOf(client)).alarms, []);
-});
+test(
+  'history stays within the quotas of a majority, also while one of them is down',
+  limit,
+  async (t) => {
+    const { start, until } = await scene(t, 3);
+    await using leader = await start(0);
+    await using other = await start(1, small);
+    await using client = clientOf(leader);
+    {
+      await using _smallest = await start(2, small);
+      await untilJoined(other);
+      await until(async () => (await statusOf(client)).quotaBytes === quotaBytes);
+    }
+    for (let count = 0; count < 40; count++) {
+      await client.put('one', value);
+      await until(async () => (await statusOf(client)).stateBytes < 0.8 * quotaBytes);
+    }
+    const { alarms, errors } = await statusOf(client);
+    assert.deepEqual(alarms, []);
+    assert.match(errors.join(), /history was discarded early.* the quotas of m1, m2/);
+  },
+);

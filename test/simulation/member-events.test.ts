@@ -295,8 +295,11 @@ test('history is compacted before it fills the quota', () => {
     stage.put('k', 1);
     stage.pass(500);
   }
-  const alarms = stage.takeEvents().filter(({ name }) => name === 'alarm_raised');
+  const events = stage.takeEvents();
+  const alarms = events.filter(({ name }) => name === 'alarm_raised');
   assert.deepEqual(alarms, []);
+  const discard = events.find(({ name }) => name === 'history_discarded');
+  assert.equal(discard?.fields.lacking, 'quota');
 });
 
 test('leases count towards the quota', () => {

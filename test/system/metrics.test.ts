@@ -290,6 +290,19 @@ describe('metrics of a member with a small quota', () => {
   });
 });
 
+describe('metrics of a member with more history than room', () => {
+  const small = oneMember({ quotaBytes: mebibyte, autoCompactionMode: 'periodic' });
+  before(() => small.start());
+  after(() => small.stop());
+
+  moves(['lockstep_history_discards_total'], 'history that outgrows half of the quota', {
+    member: () => small,
+    cause: async () => {
+      for (let at = 0; at < 12; at++) await small.put('k', 'x'.repeat(mebibyte / 16));
+    },
+  });
+});
+
 describe('metrics of three members', () => {
   let members: MeasuredMember[] = [];
   let leader: MeasuredMember;

@@ -318,3 +318,8 @@ function memorySizes(heapBytesMax: number): MemorySizes {
     uncommittedBytesMax: Math.min(logBytes, defaults.uncommittedBytesMax),
   };
 }
+
+/** Returns the largest state that a heap holds, without the reserve that the highest quota leaves. */
+export function stateBytesMax(heapBytesMax: number): number {
+  return 1.25 * memorySizes(heapBytesMax).quotaBytesMax;
+}

@@ -349,6 +349,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
       archiveBytes: 0,
       diskFreeBytes: Infinity,
       diskLosses: 0,
+      earlyDiscards: 0,
       pendingVoters: 0,
       snapshots: { saved: 0, sent: 0, installed: 0, saveSeconds: noHistogram },
       logWriteSeconds: noHistogram,

@@ -2,6 +2,7 @@ import type { Alarm } from '@lockstep/client/protocol';
 import type { MemberTable } from '../core/cluster/member-table.ts';
 import type { LostEntries } from '../core/raft/ready.ts';
 import type { Membership } from '../core/raft/types.ts';
+import { discardSentence, type Shortage } from './background/early-discards.ts';
 import { clockSentence } from './cluster-time.ts';
 import { lossSentence } from './disk-losses.ts';
 import type { MemberEvent, MemberEventName } from './events.ts';
@@ -107,6 +108,13 @@ export class EventReports {
 
   compacted(revision: number): void {
     this.#report('compacted', `compacted the history below revision ${revision}`, { revision });
+  }
+
+  historyDiscarded(shortage: Shortage): void {
+    const nameOf = (id: string): string => this.#nameOf(id);
+    const members = shortage.memberIds.map(nameOf).sort().join(', ');
+    const fields = { lacking: shortage.of, members };
+    this.#report('history_discarded', discardSentence(shortage, nameOf), fields);
   }
 
   alarmRaised({ memberId, alarm }: Alarm): void {

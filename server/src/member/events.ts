@@ -61,6 +61,11 @@ export const memberEventKinds = {
     level: 'info',
     meaning: 'The history before `revision` was discarded.',
   },
+  history_discarded: {
+    level: 'warn',
+    meaning:
+      'This member made the cluster discard old history early, because a majority of the voters lacks room for it. `lacking` is `disk` or `quota`, and `members` names that majority.',
+  },
   alarm_raised: {
     level: 'warn',
     meaning:

@@ -532,6 +532,7 @@ export class Member {
   #linksEvents(): LinksEvents {
     return {
       quotaBytes: this.options.quotaBytes,
+      diskBytes: () => this.disk.snapshotBytesMax,
       monotonicMs: () => this.#clock.monotonicMs(),
       wallMs: () => this.#clock.wallMs(),
       timeTold: (peer, wallMs) => this.time.told(peer.id, wallMs),
@@ -595,6 +596,7 @@ export class Member {
       },
       up: (peer, other) => {
         this.#reports.peerUp(peer.id, peer.address);
+        this.quota.update();
         this.raft.connected(peer.id);
         if (peer.id === this.raft.leader) this.proposals.relinked(this.raft.term);
         if (this.raft.role === 'leader') this.#registration.bind(other);
@@ -664,9 +666,10 @@ export class Member {
       watchProgress: () => this.hub.progressDue(),
       compacted: () => this.hub.compacted(),
       corrupt: () => this.hub.endAll('corrupt'),
+      fail: (error) => this.fail(error),
       transferLeadership: () => {
         const { voters } = this.raft.membership;
-        const other = voters.find((id) => this.links.peer(id)?.isUp === true);
+        const other = this.disk.byRoom(voters).find((id) => this.links.peer(id)?.isUp === true);
         if (other !== undefined) this.raft.transfer(other);
       },
     };

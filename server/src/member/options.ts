@@ -23,6 +23,8 @@ export interface MemberOptions {
   readonly snapshotBytesMin: number;
   /** Writes that need room are refused when the estimated size of the state reaches this limit. */
   readonly quotaBytes: number;
+  /** The largest state that the memory of the process holds, whatever the quotas allow. */
+  readonly stateBytesMax?: number | undefined;
   readonly autoCompaction: AutoCompactionOptions;
   /** The limit of the archive's memory, if the quota leaves room for it; 0 for no archive. */
   readonly archiveBytes: number;

@@ -25,6 +25,7 @@ export function readingsOf(member: Member): StoreReadings {
     hashChecks: { passed: counts.hashChecksPassed, mismatches: counts.hashMismatches },
     archiveBytes: member.machine.archive.bytes,
     diskFreeBytes: member.disk.freeBytes,
+    earlyDiscards: member.background.compactions.discards.count,
     diskLosses: member.losses.count,
     pendingVoters: member.machine.members.list().filter(({ promotion }) => promotion).length,
     snapshots: { saved, sent, installed, saveSeconds },

@@ -53,6 +53,8 @@ export interface StoreReadings {
   };
   /** How often another member no longer had entries that it had confirmed to this member. */
   readonly diskLosses: number;
+  /** How often this member made the cluster discard history for lack of room. */
+  readonly earlyDiscards: number;
   readonly pendingVoters: number;
   readonly archiveBytes: number;
   /** Infinity without a disk that tells its size. */

@@ -15,6 +15,7 @@ export interface Individual {
   /** See {@link MemberOptions}. */
   readonly seed: number;
   readonly incarnation: number;
+  readonly stateBytesMax?: number | undefined;
 }
 
 const mebibyte = 1024 * 1024;

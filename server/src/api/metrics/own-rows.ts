@@ -110,6 +110,12 @@ export const ownRows: readonly Row[] = [
     read: ({ store }) => store.diskLosses,
   },
   {
+    name: 'lockstep_history_discards_total',
+    type: 'counter',
+    help: 'How often this member made the cluster discard history early, because a majority lacked room for it.',
+    read: ({ store }) => store.earlyDiscards,
+  },
+  {
     name: 'lockstep_other_store_members',
     type: 'gauge',
     help: 'Members of a second store with a leader that dial this member, or answer at the address of another member.',

@@ -57,6 +57,11 @@ export class AutoCompaction {
     return target === 0 ? undefined : target;
   }
 
+  /** Returns true if a revision from `tick` is due to the limit of the history, and not to the configured mode. */
+  isEarly(revision: number): boolean {
+    return revision === this.#overLimitTarget;
+  }
+
   /** Returns the revision that the configured mode compacts at, or 0. */
   #scheduled({ revision, compactRevision }: HistoryState): number {
     if (this.#now < this.#nextScheduled) return 0;

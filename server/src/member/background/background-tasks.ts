@@ -3,7 +3,6 @@ import type { AuthState } from '../../core/auth/auth-state.ts';
 import { erasureSince, historyVersion } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
 import type { Applied, Machine } from '../../core/machine.ts';
-import type { EventReports } from '../event-reports.ts';
 import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
 import { type CompactionEvents, Compactions } from './compactions.ts';
@@ -17,7 +16,6 @@ const watchProgressMs = 10_000;
 const offerLeadershipMs = 60_000;
 
 export interface BackgroundEvents extends CompactionEvents {
-  readonly reports: EventReports;
   /** The highest cluster version that every member supports; undefined until all members have reported theirs. */
   highestForAll(): number | undefined;
   /** Called when progress notifications of watches are due. */
@@ -27,6 +25,7 @@ export interface BackgroundEvents extends CompactionEvents {
   corrupt(): void;
   /** Called when this member should transfer its leadership. */
   transferLeadership(): void;
+  fail(error: Error): void;
 }
 
 /**
@@ -90,7 +89,9 @@ export class BackgroundTasks {
     this.sweeps.expire(++this.#tick);
     this.#held.expire(this.#tick);
     this.#events.disk.tick();
-    this.#events.quota.tick();
+    this.#events.quota.update();
+    const reason = this.#events.quota.reasonToStop(stateBytes);
+    if (reason !== undefined) return this.#events.fail(new Error(reason));
     this.compactions.tick();
     if (leads) this.#checkQuota(stateBytes, alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
@@ -283,7 +284,12 @@ export class BackgroundTasks {
         `--archive-retention-ms has no effect before cluster version ${erasureSince}: upgrade all members`,
       );
     const { disk, quota } = this.#events;
-    return [...problems, ...quota.problems(stateBytes, nameOf), ...disk.problems()];
+    return [
+      ...problems,
+      ...quota.problems(stateBytes, nameOf),
+      ...disk.problems(nameOf),
+      ...this.compactions.discards.problems(this.#events.seconds(), nameOf),
+    ];
   }
 
   close(): void {

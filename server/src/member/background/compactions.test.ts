@@ -3,7 +3,13 @@ import { test } from 'node:test';
 import { type CompactionEvents, Compactions } from './compactions.ts';
 
 /** Lets history grow under a quota of 100 bytes, and returns its size at the first compaction. */
-function compactsAt({ leads = true, liveBytes = 0, leaseBytes = 0, diskBytes = Infinity }) {
+function compactsAt({
+  leads = true,
+  isUnknownToLeader = false,
+  liveBytes = 0,
+  leaseBytes = 0,
+  diskBytes = Infinity,
+}) {
   const store = {
     revision: 0,
     compactRevision: 0,
@@ -14,8 +20,8 @@ function compactsAt({ leads = true, liveBytes = 0, leaseBytes = 0, diskBytes = I
   };
   const proposedAt: number[] = [];
   const events: unknown = {
-    disk: { roomBytes: diskBytes },
-    quota: { bytes: 100 },
+    disk: { roomBytes: diskBytes, isUnknownToLeader, limits: [] },
+    quota: { historyBytes: 100, limits: [] },
     machine: () => ({
       store,
       leases: { bytes: leaseBytes },
@@ -49,7 +55,8 @@ test('history is not given up for a quota that is full without it', () => {
   assert.equal(compactsAt({ liveBytes: 100 }), undefined);
 });
 
-test('a follower compacts only for its disk', () => {
-  assert.equal(compactsAt({ leads: false }), undefined);
-  assert.equal(compactsAt({ leads: false, diskBytes: 140 }), 71);
+test('a follower compacts only for disks that its leader does not know', () => {
+  assert.equal(compactsAt({ leads: false, diskBytes: 140 }), undefined);
+  assert.equal(compactsAt({ leads: false, isUnknownToLeader: true }), undefined);
+  assert.equal(compactsAt({ leads: false, isUnknownToLeader: true, diskBytes: 140 }), 71);
 });

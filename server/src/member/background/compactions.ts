@@ -2,10 +2,13 @@ import { archiveSince, erasureSince } from '../../core/cluster/cluster-version.t
 import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
 import { bytesPerStep } from '../../core/mvcc/archive.ts';
+import type { EventReports } from '../event-reports.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Outcome } from '../proposals.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import type { DiskSpace } from './disk-space.ts';
+import { EarlyDiscards, type Shortage } from './early-discards.ts';
+import { smallestMajority } from './majority.ts';
 import type { Quota } from './quota.ts';
 
 type CompactionOptions = Pick<
@@ -16,6 +19,7 @@ type CompactionOptions = Pick<
 export interface CompactionEvents {
   readonly disk: DiskSpace;
   readonly quota: Quota;
+  readonly reports: EventReports;
   machine(): Machine;
   leads(): boolean;
   /** The time of the cluster. */
@@ -28,11 +32,14 @@ const stepsMin = 2_000;
 
 /** Proposes the commands of automatic compactions one after the other, and keeps the archive within its limit. */
 export class Compactions {
+  readonly discards = new EarlyDiscards();
   readonly #options: CompactionOptions;
   readonly #events: CompactionEvents;
   readonly #schedule: AutoCompaction;
   /** The revision at which the store should be compacted. */
   #target = 0;
+  /** Whether the compaction in progress takes history before its time, and whether that is reported. */
+  #earliness: 'onTime' | 'early' | 'reported' = 'onTime';
   #isProposed = false;
   #expiredAt = 0;
 
@@ -42,7 +49,7 @@ export class Compactions {
     this.#schedule = new AutoCompaction(options.autoCompaction);
   }
 
-  /** What the existing keys leave of quota and disk. History may take half of it, of which the archive may take half. */
+  /** What the existing keys leave of a majority's quotas and disks. History may take half of it, of which the archive may take half. */
   get #roomBytes(): number {
     return Math.min(this.#quotaRoomBytes, this.#events.disk.roomBytes);
   }
@@ -50,13 +57,14 @@ export class Compactions {
   /** Infinity if keys and leases fill the quota, because giving up history would allow no write. */
   get #quotaRoomBytes(): number {
     const { store, leases } = this.#events.machine();
-    const bytes = this.#events.quota.bytes - store.liveBytes - leases.bytes;
+    const bytes = this.#events.quota.historyBytes - store.liveBytes - leases.bytes;
     return bytes > 0 ? bytes : Infinity;
   }
 
-  /** The leader does not know the disks of the others, so they compact too. */
+  /** Followers compact only if their leader does not know that the disks of a majority lack room. */
   get #proposes(): boolean {
     if (this.#events.leads()) return true;
+    if (!this.#events.disk.isUnknownToLeader) return false;
     const { store, archive } = this.#events.machine();
     const historyBytes = store.stateBytes - store.liveBytes + archive.bytes;
     return historyBytes > this.#events.disk.roomBytes / 2;
@@ -74,6 +82,7 @@ export class Compactions {
       historyBytesMax: this.#proposes ? bytesMax : Infinity,
     });
     this.#target = this.#proposes ? Math.max(this.#target, due ?? 0) : 0;
+    if (due !== undefined && this.#schedule.isEarly(due)) this.#earliness = 'early';
     this.#proposeNext(0);
     this.#expire();
   }
@@ -106,9 +115,16 @@ export class Compactions {
 
   /** @param written the steps added since the last command. The next one archives more, or it would never catch up. */
   #proposeNext(written: number): void {
-    const command = this.#isProposed ? undefined : this.#command(stepsMin + 2 * written);
-    if (command === undefined) return;
-    const { store } = this.#events.machine();
+    if (this.#isProposed) return;
+    const command = this.#command(stepsMin + 2 * written);
+    if (command === undefined) {
+      this.#earliness = 'onTime';
+      return;
+    }
+    const { store, archive } = this.#events.machine();
+    const isCut = archive.exceeds(this.#bytesMax) && !archive.exceeds(this.#options.archiveBytes);
+    if (isCut && this.#earliness === 'onTime') this.#earliness = 'early';
+    const shortage = this.#earliness === 'early' ? this.#shortage : undefined;
     const [events, bytes] = [store.events.length, store.stateBytes];
     const added = (): number =>
       store.events.length -
@@ -118,8 +134,22 @@ export class Compactions {
     this.#events.propose(command, (outcome) => {
       this.#isProposed = false;
       // The next tick repeats a failed proposal.
-      if (outcome.ok && outcome.reply.type === 'done') this.#proposeNext(added());
+      if (!outcome.ok || outcome.reply.type !== 'done') return;
+      if (shortage !== undefined) this.#report(shortage);
+      this.#proposeNext(added());
     });
+  }
+
+  get #shortage(): Shortage {
+    const of = this.#events.disk.roomBytes < this.#quotaRoomBytes ? 'disk' : 'quota';
+    const memberIds = smallestMajority(this.#events[of].limits).map(({ memberId }) => memberId);
+    return { of, memberIds };
+  }
+
+  #report(shortage: Shortage): void {
+    this.#earliness = 'reported';
+    this.discards.add(shortage, this.#events.seconds());
+    this.#events.reports.historyDiscarded(shortage);
   }
 
   #command(stepsMax: number): Command | undefined {

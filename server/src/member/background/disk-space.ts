@@ -1,13 +1,19 @@
+import type { MemberId } from '@lockstep/client/protocol';
 import type { Machine } from '../../core/machine.ts';
+import type { Raft } from '../../core/raft/raft.ts';
 import type { DiskRoom } from '../../storage/disk-room.ts';
 import type { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { Wal } from '../../storage/wal/wal.ts';
 import type { MemberOptions } from '../options.ts';
+import type { Links } from '../peers/links.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
+import { type Limit, majorityBytes } from './majority.ts';
 import { clearedAt, mebibytes } from './quota.ts';
 
 export interface DiskSpaceHost {
-  readonly options: Pick<MemberOptions, 'autoCompaction' | 'tickMs'>;
+  readonly options: Pick<MemberOptions, 'autoCompaction' | 'memberId' | 'tickMs'>;
+  readonly raft: Pick<Raft, 'membership' | 'leader'>;
+  readonly links: Pick<Links, 'peer' | 'tellDisk'>;
   readonly wal: Wal;
   readonly snapshots: Snapshots;
   readonly machine: Machine;
@@ -26,14 +32,16 @@ const segmentsLeft = { reclaim: 6, logWaits: 3, full: 1 } as const;
 const measureMs = 5_000;
 /** A file system may report the space of a deleted file late. */
 const fullAfterTicks = 3;
+/** The other members are told at once when the limit of the disk has changed by this part. */
+const toldPart = 1 / 16;
 
 /** What makes room: to delete what the newest snapshot covers, or to save a newer snapshot. */
 type Remedy = 'none' | 'inProgress' | 'removeOlder' | 'saveSnapshot';
 
 /**
- * Keeps the files of a member within its disk. As room gets short, history is compacted, then the
- * spare snapshot and its log go, and then the log waits for a snapshot. The disk counts as full
- * only if none of these helps.
+ * Keeps the files of a member within its disk. As room gets short, the spare snapshot and its log
+ * go, and then the log waits for a snapshot. History is compacted only for the disks of a majority,
+ * so a member that alone lacks room goes on until its disk takes no more writes.
  */
 export class DiskSpace {
   readonly #host: DiskSpaceHost;
@@ -43,6 +51,7 @@ export class DiskSpace {
   #measuredAtLogBytes = 0;
   #ticksSinceMeasured = 0;
   #fullTicks = 0;
+  #toldBytes = Infinity;
   #isRemoving = false;
   #wasWorking = false;
   #isLogWaiting = false;
@@ -74,15 +83,47 @@ export class DiskSpace {
 
   /** True if the state must not grow before it is compacted or the disk has more room. */
   get isExceeded(): boolean {
-    return this.#snapshotBytes >= this.#snapshotBytesMax;
+    if (this.#snapshotBytes < this.snapshotBytesMax) return false;
+    return this.#fullTicks > 0 || this.#snapshotBytes >= majorityBytes(this.limits);
+  }
+
+  /** The largest snapshots that the disks of the voters allow. */
+  get limits(): readonly Limit[] {
+    const { voters } = this.#host.raft.membership;
+    return voters.map((memberId) => ({ memberId, bytes: this.#limitOf(memberId) }));
+  }
+
+  /** A disk of unknown size is no reason to discard history. Members of version 1.2 compact for their own. */
+  #limitOf(memberId: MemberId): number {
+    const { options, links } = this.#host;
+    if (memberId === options.memberId) return this.snapshotBytesMax;
+    return links.peer(memberId)?.diskBytes ?? Infinity;
+  }
+
+  /** True if the leader is of a version before 1.3, which does not know the disks of the others. */
+  get isUnknownToLeader(): boolean {
+    const leader = this.#host.links.peer(this.#host.raft.leader);
+    return leader?.isUp === true && leader.diskBytes === undefined;
+  }
+
+  /** Returns true if the disk of a member lacks room for a state for which the cluster has room. */
+  isTooSmall(memberId: MemberId): boolean {
+    const bytes = this.#snapshotBytes;
+    return bytes >= this.#limitOf(memberId) && bytes < majorityBytes(this.limits);
+  }
+
+  /** Returns the members with the roomiest disk first. */
+  byRoom(memberIds: readonly MemberId[]): MemberId[] {
+    const bytesOf = (id: MemberId): number => Math.min(this.#limitOf(id), Number.MAX_SAFE_INTEGER);
+    return [...memberIds].sort((one, other) => bytesOf(other) - bytesOf(one));
   }
 
   /**
-   * What the existing keys leave for history, which may take half of it. Infinity if they leave
-   * nothing, because history is not given up for a disk that is full without it.
+   * What the existing keys leave for history on the disks of a majority. History may take half of it.
+   * Infinity if they leave nothing, because history is not given up for disks that are full without it.
    */
   get roomBytes(): number {
-    const bytes = this.#snapshotBytesMax - this.#lastingBytes;
+    const bytes = majorityBytes(this.limits) - this.#lastingBytes;
     if (bytes <= 0) return Infinity;
     return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
   }
@@ -96,10 +137,23 @@ export class DiskSpace {
     return this.#leaves(segmentsLeft.full);
   }
 
-  problems(): string[] {
-    if (!this.isFull) return [];
+  problems(nameOf: (memberId: MemberId) => string): string[] {
+    const learners = this.#host.raft.membership.learners
+      .filter((id) => this.isTooSmall(id))
+      .map(
+        (id) =>
+          `member ${nameOf(id)} stays a learner, because its disk has too little room for the keys and their history: free or add disk space`,
+      );
+    return [...this.#ownProblems(), ...learners];
+  }
+
+  #ownProblems(): string[] {
+    const disk = `the disk of ${this.#host.wal.location}`;
+    const free = `with ${mebibytes(this.freeBytes)} MiB free`;
+    if (this.isFull) return [`${disk} is nearly full, ${free}: free disk space, or delete keys`];
+    if (!this.isTooSmall(this.#host.options.memberId)) return [];
     return [
-      `the disk of ${this.#host.wal.location} is nearly full, with ${mebibytes(this.freeBytes)} MiB free: free disk space, or delete keys`,
+      `${disk} has too little room for the keys and their history, ${free}: free or add disk space, or this member stops when the disk is full`,
     ];
   }
 
@@ -107,7 +161,16 @@ export class DiskSpace {
     const isDue = ++this.#ticksSinceMeasured * this.#host.options.tickMs >= measureMs;
     if (isDue || this.#fullTicks > 0) this.#measure();
     const part = this.isFull ? clearedAt : 1;
-    this.#fullTicks = this.#lastingBytes >= part * this.#snapshotBytesMax ? this.#fullTicks + 1 : 0;
+    this.#fullTicks = this.#lastingBytes >= part * this.snapshotBytesMax ? this.#fullTicks + 1 : 0;
+    this.#tellChange();
+  }
+
+  #tellChange(): void {
+    const bytes = Math.max(0, this.snapshotBytesMax);
+    const [less, more] = [Math.min(bytes, this.#toldBytes), Math.max(bytes, this.#toldBytes)];
+    if (less >= (1 - toldPart) * more) return;
+    this.#toldBytes = bytes;
+    this.#host.links.tellDisk();
   }
 
   /** Must be called only between two commands. */
@@ -136,7 +199,7 @@ export class DiskSpace {
     return stateBytes + store.repeatedKeyBytes - this.#memoryOnlyBytes;
   }
 
-  get #snapshotBytesMax(): number {
+  get snapshotBytesMax(): number {
     const { freeBytes, totalBytes, segmentBytes } = this.#room;
     const isStuck = !this.fitsSnapshot && this.#remedy() === 'none';
     const fitting = isStuck ? freeBytes - segmentsLeft.full * segmentBytes : Infinity;

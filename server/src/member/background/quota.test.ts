@@ -9,25 +9,38 @@ const mebibyte = 1024 * 1024;
 function quotaWith(voters: Record<string, number>, learners: Record<string, number> = {}) {
   const all = { ...voters, ...learners };
   const made = new Quota({
-    options: { memberId: 'a', quotaBytes: 100 * mebibyte },
+    options: { memberId: 'a', quotaBytes: 100 * mebibyte, stateBytesMax: 150 * mebibyte },
     raft: { membership: membershipOf(['a', ...Object.keys(voters)], Object.keys(learners)) },
     links: { peer: (id) => (id in all ? { quotaBytes: all[id] * mebibyte } : undefined) },
   });
-  made.tick();
+  made.update();
   return made;
 }
 
 const quota = quotaWith({});
 const warning = (stateBytes: number) => quota.problems(stateBytes, String)[0];
 
-test('the smallest quota of a voter applies', () => {
-  const applied = ({ memberId, bytes }: Quota) => `${memberId} ${bytes / mebibyte}`;
-  assert.equal(applied(quotaWith({ b: 100, c: 200 })), 'a 100');
-  assert.equal(applied(quotaWith({ b: 20, c: 50 })), 'b 20');
-  assert.equal(applied(quotaWith({ b: 50 }, { c: 20 })), 'b 50');
+test('writes stop at the quota that a majority has, and history goes at the one that a majority lacks', () => {
+  const applied = ({ memberId, bytes, historyBytes }: Quota) =>
+    `${memberId} ${bytes / mebibyte} ${historyBytes / mebibyte}`;
+  const unknown = Infinity;
+  assert.equal(applied(quotaWith({ b: 100, c: 200 })), 'a 100 100');
+  assert.equal(applied(quotaWith({ b: 2, c: 100 })), 'a 100 100');
+  assert.equal(applied(quotaWith({ b: 20, c: 50 })), 'c 50 50');
+  assert.equal(applied(quotaWith({ b: 200, c: 300 })), 'b 200 200');
+  assert.equal(applied(quotaWith({ b: 50 }, { c: 20 })), 'b 50 100');
+  assert.equal(applied(quotaWith({ b: unknown, c: 200 })), 'c 200 200');
+  assert.equal(applied(quotaWith({ b: unknown, c: unknown })), 'a 100 100');
 });
 
-test('a learner is too small only if its own quota would stop the writes', () => {
+test('a member stops for its memory only if the others have more', () => {
+  const smallest = quotaWith({ b: 200, c: 200 });
+  assert.equal(smallest.reasonToStop(149 * mebibyte), undefined);
+  assert.match(smallest.reasonToStop(150 * mebibyte) ?? '', /holds only 150\.0 MiB/);
+  assert.equal(quotaWith({ b: 100, c: 200 }).reasonToStop(150 * mebibyte), undefined);
+});
+
+test('a learner is too small only if the cluster has more room than it', () => {
   const uneven = quotaWith({}, { b: 20, c: 100 });
   assert.equal(uneven.isTooSmall('b', 19 * mebibyte), false);
   assert.equal(uneven.isTooSmall('b', 20 * mebibyte), true);

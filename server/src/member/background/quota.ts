@@ -3,11 +3,10 @@ import type { LeaseTable } from '../../core/lease/lease-table.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
-
-type MemberQuota = Pick<MemberOptions, 'memberId' | 'quotaBytes'>;
+import { type Limit, majorityBytes, quorumBytes } from './majority.ts';
 
 export interface QuotaHost {
-  readonly options: MemberQuota;
+  readonly options: Pick<MemberOptions, 'memberId' | 'quotaBytes' | 'stateBytesMax'>;
   readonly raft: Pick<Raft, 'membership'>;
   readonly links: Pick<Links, 'peer'>;
 }
@@ -24,38 +23,53 @@ const warnedAt = 0.8;
 /** The part of the quota for the leases of one user, who may have no permission to write keys. */
 const leasesOfUserMax = 0.25;
 
-/**
- * The limit of the state: the smallest quota among this member and the voters, because each member
- * holds the whole state.
- */
+/** The limit of the state: the largest quota that a majority of the voters has. */
 export class Quota {
   readonly #host: QuotaHost;
-  #smallest: MemberQuota;
+  #limits: readonly Limit[];
+  #applied: Limit;
 
   constructor(host: QuotaHost) {
     this.#host = host;
-    this.#smallest = host.options;
+    this.#applied = { memberId: host.options.memberId, bytes: host.options.quotaBytes };
+    this.#limits = [this.#applied];
   }
 
   get bytes(): number {
-    return this.#smallest.quotaBytes;
+    return this.#applied.bytes;
   }
 
   /** The member whose quota applies. */
   get memberId(): MemberId {
-    return this.#smallest.memberId;
+    return this.#applied.memberId;
   }
 
-  tick(): void {
-    this.#smallest = this.#host.options;
-    for (const memberId of this.#host.raft.membership.voters) {
-      const quotaBytes = this.#reportedBy(memberId);
-      if (quotaBytes < this.bytes) this.#smallest = { memberId, quotaBytes };
-    }
+  /** The quotas of the voters. */
+  get limits(): readonly Limit[] {
+    return this.#limits;
+  }
+
+  /** The quota for which history is discarded. With two voters it is the larger one, although the smaller stops writes. */
+  get historyBytes(): number {
+    return majorityBytes(this.#limits);
+  }
+
+  /** Takes over what the voters have reported. One that has reported nothing counts as the largest. */
+  update(): void {
+    const { options, raft } = this.#host;
+    const own = { memberId: options.memberId, bytes: options.quotaBytes };
+    const reported = raft.membership.voters.map((memberId) =>
+      memberId === own.memberId ? own : { memberId, bytes: this.#reportedBy(memberId) },
+    );
+    const known = [own, ...reported].filter(({ bytes }) => bytes < Infinity);
+    const largest = Math.max(...known.map(({ bytes }) => bytes));
+    this.#limits = reported.map((one) => ({ ...one, bytes: Math.min(one.bytes, largest) }));
+    const applied = quorumBytes(this.#limits);
+    this.#applied = known.find(({ bytes }) => bytes === applied) ?? own;
   }
 
   #reportedBy(memberId: MemberId): number {
-    return this.#host.links.peer(memberId)?.quotaBytes ?? Number.POSITIVE_INFINITY;
+    return this.#host.links.peer(memberId)?.quotaBytes ?? Infinity;
   }
 
   /** Returns the alarm change to propose. The leader repeats the proposal until it is applied. */
@@ -64,7 +78,7 @@ export class Quota {
     return stateBytes <= clearedAt * this.bytes ? 'clear' : undefined;
   }
 
-  /** Returns true if a vote for this learner would lower the quota so far that writes stop. */
+  /** Returns true if the quota of a learner is below a state for which the cluster has room. */
   isTooSmall(learner: MemberId, stateBytes: number): boolean {
     const bytes = this.#reportedBy(learner);
     return bytes < this.bytes && bytes <= stateBytes;
@@ -78,8 +92,28 @@ export class Quota {
           `member ${nameOf(id)} stays a learner, because the state takes ${mebibytes(stateBytes)} MiB ` +
           `and its quota is ${mebibytes(this.#reportedBy(id))} MiB: restart it with more memory or a higher quota`,
       );
-    if (stateBytes < warnedAt * this.bytes) return learners;
+    if (stateBytes < warnedAt * this.bytes) return [...this.#ownProblems(stateBytes), ...learners];
     return [this.#warning(stateBytes, nameOf(this.memberId)), ...learners];
+  }
+
+  #ownProblems(stateBytes: number): string[] {
+    const { quotaBytes } = this.#host.options;
+    if (stateBytes < quotaBytes) return [];
+    return [
+      `the state takes ${mebibytes(stateBytes)} MiB, more than the quota of this member, ${mebibytes(quotaBytes)} MiB, ` +
+        'and the member stops when its memory runs out: give it the quota and the memory of the others',
+    ];
+  }
+
+  /** Returns why this member must stop, if only the other members have the memory for the state. */
+  reasonToStop(stateBytes: number): string | undefined {
+    const { quotaBytes, stateBytesMax = Infinity } = this.#host.options;
+    if (quotaBytes >= this.bytes || stateBytes < Math.max(quotaBytes, stateBytesMax))
+      return undefined;
+    return (
+      `the state takes ${mebibytes(stateBytes)} MiB, and the memory of this member holds only ${mebibytes(stateBytesMax)} MiB. ` +
+      'No acknowledged write is lost: give the member as much memory as the others have, then start it again'
+    );
   }
 
   #warning(stateBytes: number, name: string): string {

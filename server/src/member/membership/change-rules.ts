@@ -22,7 +22,7 @@ export interface ClusterView {
   isUp(member: MemberId): boolean;
   /** Returns the highest log index that the member is known to have stored (Raft's matchIndex). */
   match(member: MemberId): number;
-  /** Returns true if the quota of a learner would stop all writes. */
+  /** Returns true if the quota or the disk of a learner lacks room for the state. */
   isTooSmall(learner: MemberId): boolean;
 }
 

@@ -1,6 +1,7 @@
 import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
+import type { DiskSpace } from '../background/disk-space.ts';
 import type { Quota } from '../background/quota.ts';
 import type { Leadership } from '../leadership.ts';
 import type { MemberOptions } from '../options.ts';
@@ -13,6 +14,7 @@ export interface ChangesHost {
   readonly machine: Machine;
   readonly links: Links;
   readonly quota: Quota;
+  readonly disk: DiskSpace;
   readonly leadership: Leadership;
   readonly appliedIndex: number;
   readonly joined: boolean;

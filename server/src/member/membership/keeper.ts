@@ -84,7 +84,7 @@ export class MembershipKeeper {
   }
 }
 
-function viewOf({ raft, machine, links, quota, options }: ChangesHost): ClusterView {
+function viewOf({ raft, machine, links, quota, disk, options }: ChangesHost): ClusterView {
   const { memberId: self } = options;
   return {
     self,
@@ -94,7 +94,7 @@ function viewOf({ raft, machine, links, quota, options }: ChangesHost): ClusterV
     lastIndex: raft.lastIndex,
     isUp: (id) => id === self || links.peer(id)?.isUp === true,
     match: (id) => raft.progress?.get(id)?.match ?? 0,
-    isTooSmall: (id) => quota.isTooSmall(id, machine.stateBytes),
+    isTooSmall: (id) => quota.isTooSmall(id, machine.stateBytes) || disk.isTooSmall(id),
   };
 }
 

@@ -22,6 +22,7 @@ test('hello and welcome frames carry the supported cluster versions', () => {
     { type: 'welcome', self },
     { type: 'welcome', self, wallMs: 7 },
     { type: 'welcome', self, wallMs: 7, quotaBytes: 2 ** 33 },
+    { type: 'welcome', self, wallMs: 7, quotaBytes: 2 ** 33, diskBytes: 2 ** 40 },
   ] as const) {
     assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
   }

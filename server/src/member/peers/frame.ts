@@ -75,6 +75,8 @@ export type PeerFrame =
       readonly wallMs?: number;
       /** Sent only after `wallMs`. Members before version 1.2 neither send nor read it. */
       readonly quotaBytes?: number;
+      /** The largest snapshot that the disk allows. Sent only after `quotaBytes`, and since version 1.3. */
+      readonly diskBytes?: number;
     }
   | {
       readonly type: 'refusal';
@@ -85,8 +87,11 @@ export type PeerFrame =
     }
   /** Sent by the dialer at intervals to detect a dead link, with the number of requests to this member. */
   | { readonly type: 'ping'; readonly requests: RequestTotals | undefined }
-  /** With the time of the sender, as `welcome`. Members of version 1.0 neither send nor read it. */
-  | { readonly type: 'pong'; readonly wallMs?: number }
+  /**
+   * With the time and the disk of the sender, as `welcome`. Members of version 1.0 neither send nor read them.
+   * Also sent without a ping when the disk has changed.
+   */
+  | { readonly type: 'pong'; readonly wallMs?: number; readonly diskBytes?: number }
   /**
    * Sent by a member with an empty disk to find out whether the cluster knows its id. The reply follows a
    * linearizable read.
@@ -169,9 +174,11 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writeIntroduction(writer, frame.self);
       writeTime(writer, frame);
       if (frame.quotaBytes !== undefined) writer.number(frame.quotaBytes);
+      writeDisk(writer, frame);
       break;
     case 'pong':
       writeTime(writer, frame);
+      writeDisk(writer, frame);
       break;
     case 'refusal':
       writer.u8(refusalKinds.indexOf(frame.kind)).text(frame.sentence).flag(frame.fresh);
@@ -232,6 +239,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
         self: readIntroduction(reader),
         ...readTime(reader),
         ...(reader.atEnd ? {} : { quotaBytes: reader.number() }),
+        ...readDisk(reader),
       };
     case tags.refusal: {
       const kind = refusalKinds[reader.u8()];
@@ -243,7 +251,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.ping:
       return { type: 'ping', requests: reader.atEnd ? undefined : readTotals(reader) };
     case tags.pong:
-      return { type: 'pong', ...readTime(reader) };
+      return { type: 'pong', ...readTime(reader), ...readDisk(reader) };
     case tags.inquiryReply:
       return {
         type: 'inquiryReply',
@@ -295,6 +303,15 @@ function writeTime(writer: Writer, { wallMs }: { readonly wallMs?: number }): vo
 
 function readTime(reader: Reader): { readonly wallMs?: number } {
   return reader.atEnd ? {} : { wallMs: reader.number() };
+}
+
+function writeDisk(writer: Writer, { diskBytes }: { readonly diskBytes?: number }): void {
+  if (diskBytes === undefined) return;
+  writer.number(Math.min(Math.max(0, Math.floor(diskBytes)), Number.MAX_SAFE_INTEGER));
+}
+
+function readDisk(reader: Reader): { readonly diskBytes?: number } {
+  return reader.atEnd ? {} : { diskBytes: reader.number() };
 }
 
 function writeTotals(writer: Writer, { atMs, counts }: RequestTotals): void {

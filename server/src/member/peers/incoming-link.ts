@@ -17,6 +17,7 @@ export interface Refusal {
 
 export interface IncomingLinkEvents {
   readonly quotaBytes: number;
+  diskBytes(): number;
   wallMs(): number;
   introduce(): Introduction;
   presence(): Presence;
@@ -98,7 +99,16 @@ export class IncomingLink {
 
   #pinged({ requests }: PeerFrame & { type: 'ping' }): void {
     if (this.#traffic !== undefined) this.#traffic.requests = requests;
-    this.answer({ type: 'pong', wallMs: this.#events.wallMs() });
+    this.pong();
+  }
+
+  pong(): void {
+    if (this.#other === undefined) return;
+    this.answer({
+      type: 'pong',
+      wallMs: this.#events.wallMs(),
+      diskBytes: this.#events.diskBytes(),
+    });
   }
 
   #hello(frame: PeerFrame & { type: 'hello' }): void {
@@ -117,6 +127,7 @@ export class IncomingLink {
       self: this.#events.introduce(),
       wallMs: this.#events.wallMs(),
       quotaBytes: this.#events.quotaBytes,
+      diskBytes: this.#events.diskBytes(),
     });
   }
 

@@ -13,6 +13,8 @@ const incomingLinksMax = 64;
 export interface LinksEvents {
   /** The configured quota of this member. */
   readonly quotaBytes: number;
+  /** Returns the largest snapshot that the disk of this member allows. */
+  diskBytes(): number;
   monotonicMs(): number;
   wallMs(): number;
   timeTold(peer: Peer, wallMs: number): void;
@@ -74,6 +76,7 @@ export class Links {
     this.#network.accept((link) => {
       const incoming = new IncomingLink(link, {
         quotaBytes: this.#events.quotaBytes,
+        diskBytes: () => this.#events.diskBytes(),
         wallMs: () => this.#events.wallMs(),
         introduce: () => this.#events.introduce(),
         presence: () => this.#events.presence(),
@@ -318,6 +321,11 @@ export class Links {
   tick(): void {
     for (const incoming of [...this.#incoming]) incoming.tick();
     for (const peer of this.#peers.values()) peer.tick();
+  }
+
+  /** Tells the other members about the disk of this member, without waiting for their pings. */
+  tellDisk(): void {
+    for (const incoming of this.#incoming) incoming.pong();
   }
 
   post(message: Message): void {

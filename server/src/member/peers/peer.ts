@@ -61,7 +61,9 @@ export class Peer {
   /** True if the latest dial has failed. */
   hasFailedDial = false;
   /** The quota that the member last reported. Outlasts the link, because the member may return. */
-  quotaBytes: number = Number.POSITIVE_INFINITY;
+  quotaBytes: number | undefined;
+  /** The same for the largest snapshot that its disk allows. */
+  diskBytes: number | undefined;
 
   constructor(id: string, network: PeerNetwork, events: PeerEvents) {
     this.id = id;
@@ -172,7 +174,10 @@ export class Peer {
       this.disconnect(frame.sentence);
       return this.#events.refused(this, frame);
     }
-    if (frame.type === 'pong') return this.#ponged(frame.wallMs);
+    if (frame.type === 'pong') {
+      this.diskBytes = frame.diskBytes;
+      return this.#ponged(frame.wallMs);
+    }
     if (frame.type !== 'welcome') return this.#events.answer(this, frame);
     const problem = this.#events.welcomed(this, frame.self);
     if (problem !== undefined) return this.disconnect(problem);
@@ -180,7 +185,8 @@ export class Peer {
     this.hasFailedDial = false;
     this.#redialPause = 1;
     this.problem = '';
-    this.quotaBytes = frame.quotaBytes ?? Number.POSITIVE_INFINITY;
+    this.quotaBytes = frame.quotaBytes;
+    this.diskBytes = frame.diskBytes;
     this.#timeTold(frame.wallMs, this.#greetedAtMs);
     this.#events.up(this);
   }

@@ -1,0 +1,38 @@
+import type { MemberId } from '@lockstep/client/protocol';
+
+/** `status` mentions a discard for this time. */
+const shownSeconds = 24 * 60 * 60;
+
+/** What a majority of the voters lacks. */
+export interface Shortage {
+  readonly of: 'disk' | 'quota';
+  readonly memberIds: readonly MemberId[];
+}
+
+/** Remembers that this member has made the cluster discard history before its time. */
+export class EarlyDiscards {
+  /** Number of discards since the start of this process. */
+  count = 0;
+  #latest: { readonly shortage: Shortage; readonly atSeconds: number } | undefined;
+
+  add(shortage: Shortage, atSeconds: number): void {
+    this.count++;
+    this.#latest = { shortage, atSeconds };
+  }
+
+  problems(nowSeconds: number, nameOf: (memberId: MemberId) => string): string[] {
+    const latest = this.#latest;
+    if (latest === undefined || nowSeconds - latest.atSeconds >= shownSeconds) return [];
+    return [discardSentence(latest.shortage, nameOf)];
+  }
+}
+
+export function discardSentence(
+  { of, memberIds }: Shortage,
+  nameOf: (memberId: MemberId) => string,
+): string {
+  const names = memberIds.map(nameOf).sort().join(', ');
+  const place = memberIds.length === 1 ? of : `${of}s`;
+  const remedy = of === 'disk' ? 'free or add disk space' : 'raise the quota';
+  return `old history was discarded early, for lack of room in the ${place} of ${names}: to keep more, ${remedy}`;
+}
