@@ -259,6 +259,9 @@ test('as in etcd, a revocation list needs no list of other CAs and may be outdat
   assert.equal((await outdated.ask(kept)).status, 200);
   await failure(outdated.ask(lost));
   assert.match(outdated.refused.join(), /its certificate was revoked/);
+  // A serial number is unique only for its issuer.
+  const sameSerial = await open(root.revoke(lost));
+  assert.equal((await sameSerial.ask(lost)).status, 200);
   // A revoked CA revokes the certificates that it has signed.
   const ofRoot = await open(root.revoke(issuing.authority));
   await failure(ofRoot.ask(kept));

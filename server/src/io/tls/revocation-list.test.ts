@@ -24,6 +24,7 @@ const der = Buffer.from(withTwo.replace(/-----.*-----/g, ''), 'base64');
 
 test('lists have serial numbers and times, in PEM or DER', () => {
   const list = {
+    issuer: '550403=t',
     serials: ['A', 'F1E2D3C4B5A697887766554433221100'],
     thisUpdate: new Date('2026-12-21T00:12:28Z'),
     nextUpdate: new Date('2027-01-20T00:12:28Z'),
@@ -48,4 +49,12 @@ test('a damaged file is refused, because it may lack revoked certificates', () =
 
 test('serial numbers are compared without leading zeros', () => {
   assert.equal(serialOf('000a'), serialOf('0A'));
+});
+
+test('the name of an issuer does not depend on the type and the case of its text', () => {
+  const [utf8, printable] = [Buffer.from('0c0174', 'hex'), Buffer.from('130154', 'hex')];
+  const other = Buffer.from(der);
+  printable.copy(other, der.indexOf(utf8));
+  assert.notDeepEqual(other, der);
+  assert.deepEqual(readRevocationLists(other), readRevocationLists(der));
 });

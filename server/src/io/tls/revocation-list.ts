@@ -1,10 +1,12 @@
 /**
- * Reads certificate revocation lists (RFC 5280, 5.1) as etcd does: a certificate is revoked if its serial number is in a
- * list. OpenSSL would also refuse all certificates without a list of each CA, or after the time of the next update.
+ * Reads certificate revocation lists (RFC 5280, 5.1): a certificate is revoked if its serial number is in a list of its
+ * issuer. OpenSSL would also refuse all certificates without a list of each CA, or after the time of the next update.
  */
 import type { X509Certificate } from 'node:crypto';
 
 export interface RevocationList {
+  /** In the format of {@link nameOf}, or `anyIssuer`. */
+  readonly issuer: string;
   /** Serial numbers in the format of {@link serialOf}. */
   readonly serials: readonly string[];
   readonly thisUpdate: Date;
@@ -18,6 +20,10 @@ interface Element {
 
 const tags = { integer: 0x02, sequence: 0x30, utcTime: 0x17, generalizedTime: 0x18 } as const;
 
+/** Stands for the issuer of a list with certificates of other CAs, whose entries have this extension (RFC 5280, 5.3.3). */
+const anyIssuer = '*';
+const certificateIssuer = Buffer.from('0603551d1d', 'hex');
+
 /** @param bytes a list in DER, or any number of lists in PEM. @throws Error if they are invalid. */
 export function readRevocationLists(bytes: Buffer): readonly RevocationList[] {
   if (bytes[0] === tags.sequence) return [readList(bytes)];
@@ -30,16 +36,22 @@ export function readRevocationLists(bytes: Buffer): readonly RevocationList[] {
   });
 }
 
-/** Returns true if a certificate or one of its issuers has one of the serial numbers. */
+/** Returns the issuer and the serial number of each revoked certificate, for {@link isRevoked}. */
+export function revokedIn(lists: readonly RevocationList[]): ReadonlySet<string> {
+  return new Set(lists.flatMap(({ issuer, serials }) => serials.map((one) => `${one} ${issuer}`)));
+}
+
+/** Returns true if a certificate or one of its issuers is revoked. */
 export function isRevoked(
   leaf: X509Certificate | undefined,
-  serials: ReadonlySet<string>,
+  revoked: ReadonlySet<string>,
 ): boolean {
   const seen = new Set<string>();
   let certificate = leaf;
   // A self-signed certificate is its own issuer.
   while (certificate !== undefined && !seen.has(certificate.fingerprint256)) {
-    if (serials.has(serialOf(certificate.serialNumber))) return true;
+    const serial = serialOf(certificate.serialNumber);
+    if (issuersOf(certificate).some((one) => revoked.has(`${serial} ${one}`))) return true;
     seen.add(certificate.fingerprint256);
     certificate = certificate.issuerCertificate;
   }
@@ -51,10 +63,35 @@ export function serialOf(hexadecimal: string): string {
   return hexadecimal.toUpperCase().replace(/^0+/, '');
 }
 
+function issuersOf({ raw }: X509Certificate): readonly string[] {
+  return [issuerIn(signedFields(raw)), anyIssuer];
+}
+
+/** In a certificate as in a list, the first sequence is the algorithm, and the second is the issuer. */
+function issuerIn(fields: readonly Element[]): string {
+  const [, name] = fields.filter(({ tag }) => tag === tags.sequence);
+  return nameOf(contentOf(name, tags.sequence));
+}
+
+/** Keeps only the visible ASCII of a name, in lower case: one CA may encode its name in several ways (RFC 5280, 7.1). */
+function nameOf(der: Buffer): string {
+  const attributes = elementsOf(der).flatMap(({ content }) => elementsOf(content));
+  const texts = attributes.map(({ content }) => {
+    const [type, value] = elementsOf(content);
+    const text = value?.content.toString('latin1').replace(/[^!-~]/g, '');
+    return `${type?.content.toString('hex')}=${text?.toLowerCase()}`;
+  });
+  return texts.sort().join();
+}
+
+function signedFields(der: Buffer): Element[] {
+  const [whole] = elementsOf(der);
+  const [body] = elementsOf(contentOf(whole, tags.sequence));
+  return elementsOf(contentOf(body, tags.sequence));
+}
+
 function readList(der: Buffer): RevocationList {
-  const [list] = elementsOf(der);
-  const [body] = elementsOf(contentOf(list, tags.sequence));
-  const fields = elementsOf(contentOf(body, tags.sequence));
+  const fields = signedFields(der);
   const isTime = ({ tag }: Element): boolean =>
     tag === tags.utcTime || tag === tags.generalizedTime;
   const [thisUpdate, nextUpdate] = fields.filter(isTime).map(dateOf);
@@ -65,7 +102,8 @@ function readList(der: Buffer): RevocationList {
     const [serial] = elementsOf(contentOf(entry, tags.sequence));
     return serialOf(contentOf(serial, tags.integer).toString('hex'));
   });
-  return { serials, thisUpdate, nextUpdate };
+  const issuer = entries?.content.includes(certificateIssuer) ? anyIssuer : issuerIn(fields);
+  return { issuer, serials, thisUpdate, nextUpdate };
 }
 
 /** Splits the content of a sequence in DER (X.690, 8.1). @throws Error if an element is incomplete. */

@@ -12,7 +12,12 @@ import {
 } from './certificate-flaws.ts';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import { certificatesIn, checkKeyPair, readFileOf, readTextOf } from './pem-files.ts';
-import { isRevoked, type RevocationList, readRevocationLists } from './revocation-list.ts';
+import {
+  isRevoked,
+  type RevocationList,
+  readRevocationLists,
+  revokedIn,
+} from './revocation-list.ts';
 
 /** All files are in PEM format; revocation lists may also be in DER. */
 export interface TlsIdentityOptions {
@@ -173,7 +178,7 @@ export class TlsIdentity {
     const { crlFile } = this.#options;
     if (crlFile === undefined) return;
     const lists = await readLists(crlFile).catch(() => undefined);
-    if (lists !== undefined) this.#use({ ...this.#loaded, lists, revoked: serialsIn(lists) });
+    if (lists !== undefined) this.#use({ ...this.#loaded, lists, revoked: revokedIn(lists) });
   }
 
   /** Returns a flaw that only the new certificate has, unless the old one is not valid now. */
@@ -241,7 +246,7 @@ interface Loaded {
   readonly stamp: string;
   readonly firstToExpire: FirstToExpire;
   readonly lists: readonly RevocationList[];
-  /** The serial numbers in all lists. */
+  /** The certificates in all lists. */
   readonly revoked: ReadonlySet<string>;
 }
 
@@ -285,12 +290,8 @@ async function load(options: TlsIdentityOptions, pair?: Loaded['pair']): Promise
     stamp,
     firstToExpire: { own, ca: firstCa },
     lists,
-    revoked: serialsIn(lists),
+    revoked: revokedIn(lists),
   };
-}
-
-function serialsIn(lists: readonly RevocationList[]): ReadonlySet<string> {
-  return new Set(lists.flatMap(({ serials }) => serials));
 }
 
 /** The trust settings of OpenSSL for a certificate (X509_CERT_AUX): trusted for any extended key usage. */
