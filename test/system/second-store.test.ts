@@ -48,7 +48,7 @@ test('a majority reports a second store that began unseen, and stays ready', asy
   const cluster = await settledCluster(t);
   const [a, c] = [cluster.member(0), cluster.member(2)];
   await c.stop();
-  // Without --peer-listen, it does not wait for dialers.
+  // On loopback and without --peer-listen, it does not wait for dialers.
   const stray = serveRestored(c.plan, `${c.plan.dataDir}-empty`);
   t.after(() => stray.kill());
   stray.start();
@@ -61,6 +61,30 @@ test('a majority reports a second store that began unseen, and stays ready', asy
       return code === 1 && stdout.includes('a second store accepts writes');
     });
   }
+  // The second store answers first, and lists only itself.
+  const both = ['--cluster', '--endpoints', `${stray.address},${a.address}`];
+  const health = await lockstep(['health', ...both]);
+  assert.equal(health.code, 1);
+  assert.match(health.stdout, new RegExp(`${a.address} is unhealthy: a second store accepts`));
+  assert.match((await lockstep(['status', ...both])).stdout, new RegExp(`^${a.address}: a `, 'm'));
   for (const path of ['/health', '/readyz'])
     assert.equal((await http(a.address, path)).status, 200);
+});
+
+test('--cluster checks each given endpoint, and each member once', async (t) => {
+  const [one, other] = await Promise.all([startCluster(t, 1), startCluster(t, 1)]);
+  const [own, foreign] = [one.member(0), other.member(0)];
+  const check = (verb: string, second: string) =>
+    lockstep([verb, '--cluster', '--endpoints', `${own.address},${second}`]);
+  for (const verb of ['health', 'status']) {
+    const alias = await check(verb, own.address.replace('127.0.0.1', 'localhost'));
+    assert.deepEqual([alias.code, alias.stdout.trim().split('\n').length], [0, 1]);
+    const { stdout, stderr } = await check(verb, foreign.address);
+    assert.match(stdout + stderr, /the given endpoints lead to more than one store/);
+  }
+  assert.equal((await check('health', foreign.address)).code, 1);
+  await foreign.stop();
+  const { code, stdout } = await check('health', foreign.address);
+  assert.equal(code, 1);
+  assert.match(stdout, new RegExp(`${foreign.address} is unhealthy`));
 });

@@ -11,7 +11,14 @@ import {
   verb,
   withClient,
 } from '../shell/index.ts';
-import { type CheckedCluster, clusterToCheck, separateClusters } from './status.ts';
+import {
+  type CheckedCluster,
+  clusterToCheck,
+  type Ids,
+  isOtherName,
+  separateClusters,
+  strangerSentence,
+} from './status.ts';
 
 interface Finding {
   readonly endpoint: string;
@@ -24,11 +31,6 @@ interface Probe {
   readonly finding: Finding;
   /** Who has answered. */
   readonly header: Ids | undefined;
-}
-
-interface Ids {
-  readonly clusterId: string;
-  readonly memberId: string;
 }
 
 /** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
@@ -50,7 +52,13 @@ export function healthVerb(path: string): Verb {
       if (alive && cluster) throw new UsageError('--alive and --cluster exclude each other');
       if (alive) return aliveness(context);
       const checked = await clusterToCheck(context, cluster);
-      const probes = await Promise.all(checked.endpoints.map((one) => probe(context, one)));
+      const endpoints = [...checked.endpoints, ...checked.unlisted];
+      const probes = (await Promise.all(endpoints.map((one) => probe(context, one)))).filter(
+        ({ finding, header }) =>
+          header === undefined ||
+          !finding.healthy ||
+          !isOtherName(checked, finding.endpoint, header),
+      );
       const findings = [...withIdsChecked(probes, checked), ...hiddenFaults(checked)];
       const ids = probes.flatMap(({ finding, header }) =>
         header === undefined ? [] : [[finding.endpoint, header.clusterId] as const],
@@ -73,8 +81,11 @@ export function healthVerb(path: string): Verb {
 function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Finding[] {
   const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
   return probes.map(({ finding, header }, at) => {
+    if (header === undefined) return finding;
+    if (checked.unlisted.includes(finding.endpoint))
+      return { ...finding, healthy: false, reason: finding.reason || strangerSentence(checked) };
     const member = members[at];
-    if (member === undefined || header === undefined) return finding;
+    if (member === undefined) return finding;
     const isForeign = header.clusterId !== checked.clusterId;
     if (!isForeign && header.memberId === member.memberId) return finding;
     const reason = isForeign

@@ -27,38 +27,43 @@ export function statusVerb(path: string, place: Place = 'heading'): Verb {
     options: { '--cluster': 'check every member of the cluster' },
     examples: `lockstep ${path}\nlockstep ${path} --cluster --output table`,
     table: true,
-    run: async (context, { cluster }) =>
-      statusOf(context, (await clusterToCheck(context, cluster)).endpoints),
+    run: async (context, { cluster }) => statusOf(context, await clusterToCheck(context, cluster)),
   });
 }
 
 /** Fails if an endpoint does not answer, but prints all others. */
-async function statusOf(context: Context, endpoints: readonly string[]): Promise<Answer> {
+async function statusOf(context: Context, checked: CheckedCluster): Promise<Answer> {
   const { Maintenance } = await import('@lockstep/client');
   let exitCode = 0;
-  const requests = endpoints.map(async (endpoint): Promise<Row | undefined> => {
-    try {
-      const use = { endpoints: [endpoint] };
-      return {
-        endpoint,
-        status: await withClient(context, (client) => new Maintenance(client).status(), use),
-      };
-    } catch (error) {
-      const failure = describeFailure(error, { endpoints: [endpoint] });
-      warn(context.io, failure.message);
-      exitCode = failure.exitCode;
-      return undefined;
-    }
-  });
-  const rows = (await Promise.all(requests)).filter((row) => row !== undefined);
+  const requests = [...checked.endpoints, ...checked.unlisted].map(
+    async (endpoint): Promise<Row | undefined> => {
+      try {
+        const use = { endpoints: [endpoint] };
+        return {
+          endpoint,
+          status: await withClient(context, (client) => new Maintenance(client).status(), use),
+        };
+      } catch (error) {
+        const failure = describeFailure(error, { endpoints: [endpoint] });
+        warn(context.io, failure.message);
+        exitCode = failure.exitCode;
+        return undefined;
+      }
+    },
+  );
+  const rows = (await Promise.all(requests))
+    .filter((row) => row !== undefined)
+    .filter(({ endpoint, status }) => !isOtherName(checked, endpoint, status.header));
+  const strangers = rows.filter(({ endpoint }) => checked.unlisted.includes(endpoint));
   return {
     json: rows,
     text: () => rows.map(sentence),
     table: () =>
       rows.length === 0 ? [] : [{ head, rows: rows.map(cells) }, ...rows.flatMap(errorLines)],
-    warnings: separateClusters(
-      rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId]),
-    ),
+    warnings: [
+      ...strangers.map(({ endpoint }) => `${endpoint}: ${strangerSentence(checked)}`),
+      ...separateClusters(rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId])),
+    ],
     exitCode,
   };
 }
@@ -82,13 +87,32 @@ export interface CheckedCluster {
   readonly endpoints: readonly string[];
   /** Empty unless the endpoints come from the member list. */
   readonly members: readonly (MemberInfo & { readonly endpoint: string | undefined })[];
+  /** The given endpoints that the member list lacks: other names of members, or parts of a second store. */
+  readonly unlisted: readonly string[];
   readonly clusterId?: string | undefined;
 }
 
-/** Returns the given endpoints, or those of all members for `--cluster` and `--discovery-srv`. */
+export interface Ids {
+  readonly clusterId: string;
+  readonly memberId: string;
+}
+
+/** Returns true if a listed member has answered at an unlisted endpoint, so that it is checked anyway. */
+export function isOtherName(checked: CheckedCluster, endpoint: string, answered: Ids): boolean {
+  if (!checked.unlisted.includes(endpoint) || answered.clusterId !== checked.clusterId)
+    return false;
+  return checked.members.some(({ memberId }) => memberId === answered.memberId);
+}
+
+export function strangerSentence({ members }: CheckedCluster): string {
+  const names = members.map(({ name, peerAddress }) => name || peerAddress).join(', ');
+  return `it is no member of the cluster of ${names}, so the given endpoints lead to more than one store`;
+}
+
+/** Returns the given endpoints, and those of all members for `--cluster` and `--discovery-srv`. */
 export async function clusterToCheck(context: Context, isCluster = false): Promise<CheckedCluster> {
   const isKnown = !context.endpoints.some((endpoint) => endpoint.startsWith('srv:'));
-  if (isKnown && !isCluster) return { endpoints: context.endpoints, members: [] };
+  if (isKnown && !isCluster) return { endpoints: context.endpoints, members: [], unlisted: [] };
   const { Members } = await import('@lockstep/client');
   const { historyOf } = await import('@lockstep/client/internal');
   return withClient(context, async (client) => {
@@ -102,8 +126,16 @@ export async function clusterToCheck(context: Context, isCluster = false): Promi
     const found = members.flatMap(({ endpoint }) => endpoint ?? []);
     // A gateway hides the addresses of its members.
     const endpoints = found.length > 0 || !isKnown ? found : context.endpoints;
-    return { endpoints, members, clusterId: historyOf(client)?.clusterId };
+    const listed = new Set(endpoints.map(withoutScheme));
+    const unlisted = context.endpoints.filter(
+      (endpoint) => !endpoint.startsWith('srv:') && !listed.has(withoutScheme(endpoint)),
+    );
+    return { endpoints, members, unlisted, clusterId: historyOf(client)?.clusterId };
   });
+}
+
+function withoutScheme(endpoint: string): string {
+  return endpoint.replace(/^[a-z]+:\/\//, '');
 }
 
 const head = [
