@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { codeBlocks } from '../lint/documents.ts';
 import { files, read } from '../lint/sources.ts';
+import { TestAuthority } from '../support/certificates.ts';
 import { freePortRun } from '../support/ports.ts';
 import { http } from '../support/processes.ts';
 import { Shell } from './manual/shell.ts';
@@ -38,6 +39,15 @@ for (const { page, blocks } of pages) {
     }
   });
 }
+
+test('the practice restore is read in a shell that is set up for a cluster with TLS', async (t) => {
+  const blocks = codeBlocks(read('docs/operate/backup.md'));
+  const reading = blocks.find(({ code }) => code.includes('--endpoints 127.0.0.1:2379'));
+  assert.ok(reading !== undefined, 'the page reads the restored keys');
+  const shell = await Shell.open(t);
+  await shell.serve('lockstep serve --data-dir ../member');
+  await shell.run(`export LOCKSTEP_CACERT=${new TestAuthority(t).caFile}\n${reading.code}`);
+});
 
 async function runAndStop(shell: Shell, code: string): Promise<void> {
   // `serve` and `dev` must not use the default ports, which may be in use on this machine.
