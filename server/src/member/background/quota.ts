@@ -120,7 +120,7 @@ export class Quota {
     const percent = Math.floor((100 * stateBytes) / this.bytes);
     const amount = `the state takes ${mebibytes(stateBytes)} MiB, ${percent} % of the quota of member ${name}, ${mebibytes(this.bytes)} MiB`;
     return stateBytes >= this.bytes
-      ? `${amount}: writes that need room are refused until keys are deleted and history is compacted`
+      ? `${amount}: writes that need room are refused until the quota is raised, or keys are deleted and history is compacted`
       : `${amount}: at 100 % writes that need room are refused; delete keys, compact history or raise the quota`;
   }
 
