@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { inDays, TestAuthority } from '../../test/support/certificates.ts';
+import { expiredAuthority, inDays, TestAuthority } from '../../test/support/certificates.ts';
 import { resolveConfig, resolveGatewayConfig } from '../src/config/config.ts';
 import { openTls } from '../src/start/certificates.ts';
 import { checkGateway, checkMember } from '../src/start/check.ts';
@@ -86,6 +86,23 @@ test('the check of a member or a gateway fails for a certificate that has expire
   await assert.rejects(checkMember(config), /member\.pem has expired/);
   const gateway = resolveGatewayConfig({ ...files, upstream: '127.0.0.1:1' });
   await assert.rejects(checkGateway(gateway), /member\.pem has expired/);
+});
+
+test('the check fails if every trusted CA has expired', async (t) => {
+  const authority = new TestAuthority(t);
+  const { certFile, keyFile } = authority.issue('member');
+  const expired = expiredAuthority();
+  const caFile = authority.file('old.pem', expired);
+  const dataDir = join(dirname(certFile), 'data');
+  const clients = { certFile, keyFile, trustedCaFile: caFile };
+  const peers = { peerCertFile: certFile, peerKeyFile: keyFile, peerTrustedCaFile: caFile };
+  const refusal = /old\.pem has no valid CA certificate: the first one has expired/;
+  for (const tls of [clients, peers])
+    await assert.rejects(checkMember(resolveConfig({ dataDir, ...tls })), refusal);
+  const gateway = resolveGatewayConfig({ ...clients, upstream: '127.0.0.1:1' });
+  await assert.rejects(checkGateway(gateway), refusal);
+  authority.file('old.pem', expired + authority.ca);
+  await checkMember(resolveConfig({ dataDir, ...clients }));
 });
 
 test('the check warns once of a file that both ports use', async (t) => {

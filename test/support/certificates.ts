@@ -72,6 +72,11 @@ function intermediateAuthority(root: Authority): Authority {
   return { ...own, cert: pem('CERTIFICATE', signed(root.privateKey, fields)) };
 }
 
+/** Returns the certificate of a CA that has expired. */
+export function expiredAuthority(): string {
+  return createAuthority('old authority', inDays(-1), inDays(-9)).cert;
+}
+
 export class TestAuthority {
   readonly authority: Authority;
   readonly caFile: string;

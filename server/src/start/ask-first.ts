@@ -7,7 +7,7 @@ import { awaits } from '../member/membership/strangers.ts';
 import { Survey, type SurveyPorts, unknownPast } from '../member/membership/survey.ts';
 import type { Presence, Stage } from '../member/peers/frame.ts';
 import type { Disk } from '../ports.ts';
-import { gaveWayFile, readGaveWay, writeGaveWay } from '../storage/gave-way.ts';
+import { readGaveWay, stayDownSentence, writeGaveWay } from '../storage/gave-way.ts';
 import { foundingIdOf } from './member-options.ts';
 import { keepsWorking, type Starter, type Verdict, verdictOf } from './right-of-way.ts';
 
@@ -49,10 +49,7 @@ export async function askFirst(
   if (verdict.kind === 'serve') return undefined;
   if (verdict.kind === 'stop') throw new Error(verdict.sentence);
   if (earlier === undefined) await promisify(writeGaveWay)(disk, verdict.sentence);
-  throw new Error(
-    `${verdict.sentence}. To give up that cluster instead, stop all its members, and delete ` +
-      `${disk.location}/${gaveWayFile}`,
-  );
+  throw new Error(stayDownSentence(disk, verdict.sentence));
 }
 
 /** Returns the peer addresses at which a place may wait for a member that cannot read its data. */

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { resolveConfig, resolveGatewayConfig } from '../config/config.ts';
 import { checkGateway, checkMember } from './check.ts';
@@ -16,4 +19,12 @@ test('the check fails if the metrics port is the client port or the peer port', 
   await checkMember(
     resolveConfig({ dataDir, listen: '127.0.0.1:0', metricsListen: '127.0.0.1:0' }),
   );
+});
+
+test('the check fails for a member that has given way to another cluster', async (t) => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'lockstep-check-'));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  await checkMember(resolveConfig({ dataDir }));
+  writeFileSync(join(dataDir, 'gave-way.txt'), 'a would begin a second store\n');
+  await assert.rejects(checkMember(resolveConfig({ dataDir })), /second store.*gave-way\.txt/);
 });

@@ -7,8 +7,10 @@ import { refuseUnfinished } from '../backup/old-files.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
 import { SystemCredentials } from '../io/credentials.ts';
 import { SystemDisk } from '../io/system-disk.ts';
+import { timeFlaw } from '../io/tls/certificate-flaws.ts';
 import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
 import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
+import { readGaveWay, stayDownSentence } from '../storage/gave-way.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { checkListenAddresses } from './listen-check.ts';
 import { logOver } from './log.ts';
@@ -22,7 +24,7 @@ export interface CheckedMember {
 /**
  * Checks the data directory, certificates and keys of a member without starting it or changing a file. The member may
  * be running.
- * @throws Error that `runMember` would also throw, or for a certificate that is not valid now.
+ * @throws Error that `runMember` would also throw, or for certificates that are not valid now.
  */
 export async function checkMember(config: MemberConfig): Promise<CheckedMember> {
   const warnings = await checkListenAddresses(config);
@@ -43,6 +45,7 @@ export async function checkGateway(config: GatewayConfig): Promise<readonly stri
   const warnings = await checkListenAddresses(config);
   warnings.push(...(await checkCertificates(config)));
   if (config.upstreamTls !== undefined) await readUpstreamTls(config.upstreamTls);
+  await refuseExpiredAuthorities(config.upstreamTls?.caFile);
   return warnings;
 }
 
@@ -55,8 +58,17 @@ async function checkCertificates(config: TlsPorts): Promise<string[]> {
   for (const port of ['client', 'peer'] as const) {
     const flaw = tls[port]?.flaws.find(({ kind }) => kind === 'time');
     if (flaw !== undefined) throw new Error(`${config[`${port}Tls`]?.certFile} ${flaw.text}`);
+    await refuseExpiredAuthorities(config[`${port}Tls`]?.caFile);
   }
   return [...warnings];
+}
+
+/** @throws Error (rejects) if no CA in the file is valid now, because every certificate would be refused. */
+async function refuseExpiredAuthorities(caFile: string | undefined): Promise<void> {
+  if (caFile === undefined) return;
+  const flaws = certificatesIn(await readTextOf('trusted authority', caFile), caFile).map(timeFlaw);
+  if (flaws.includes(undefined)) return;
+  throw new Error(`${caFile} has no valid CA certificate: the first one ${flaws[0]?.text}`);
 }
 
 /** Returns only a warning, because the other members may trust more CAs than this one. */
@@ -77,11 +89,21 @@ async function checkPeerAuthority({ peerTls }: MemberConfig): Promise<string[]> 
 /** @throws DataDirectoryError if the directory belongs to another member. */
 function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberConfig): boolean {
   refuseUnfinished(disk);
+  refuseGivenWay(disk);
   const found = readDataDirectory(disk);
   if (found?.complete !== true) return true;
   const token = join === undefined ? initialClusterToken : undefined;
   checkDataDirectory(disk, found.identity, { name, token });
   return false;
+}
+
+/** The check asks no other member, so it cannot know whether the member was replaced since. @throws Error */
+function refuseGivenWay(disk: SystemDisk): void {
+  const reason = readGaveWay(disk);
+  if (reason === undefined) return;
+  throw new Error(
+    `this member starts only if a cluster holds a new place for it: ${stayDownSentence(disk, reason)}`,
+  );
 }
 
 /** The data directory of an etcd would otherwise be treated as empty. @throws Error */

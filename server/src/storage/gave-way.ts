@@ -18,6 +18,10 @@ export function readGaveWay(disk: Disk): string | undefined {
   }
 }
 
+export function stayDownSentence({ location }: Disk, reason: string): string {
+  return `${reason}. To give up that cluster instead, stop all its members, and delete ${location}/${gaveWayFile}`;
+}
+
 export function writeGaveWay(disk: Disk, reason: string, done: Done): void {
   const file = disk.open(gaveWayFile, 'create');
   const finish: Done = (error) => {
