@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { formatAddress, messageOf } from '@lockstep/client/internal/base';
-import { checkedAddress, isAboutHost, listenFailure } from './api/connections/listeners.ts';
+import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished, setAside } from './backup/old-files.ts';
 import {
   ConfigError,
@@ -34,6 +33,7 @@ import { enableAuth } from './start/enable-auth.ts';
 import { type Log, type Logger, logOver, openLog } from './start/log.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import { heapBytesMax } from './start/memory.ts';
+import { listenForPeers, settlePeerPort } from './start/peer-port.ts';
 import {
   addressesKnownTo,
   openOwnData,
@@ -148,7 +148,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const refused = refusals(log);
   const network = new TcpPeerNetwork({ tls: tls.peer, refused });
   closers.push(() => network.close());
-  const peerAddress = await listenForPeers(network, config);
+  const boundFirst = await listenForPeers(network, config);
   let member: Member | undefined;
   const data: DataHost = {
     disk,
@@ -157,9 +157,14 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     log,
     walFailed: (error) => member?.fail(error),
     setAside: () => setAside(config.dataDir),
-    bound: (address) => withPort(address, peerAddress),
+    bound: (address) => withPort(address, boundFirst),
   };
   const { recovered, peerAddress: advertised } = await openOwnData(config, data);
+  const { address: peerAddress, whyNoPeers } = await settlePeerPort(
+    config,
+    { network, log },
+    { address: boundFirst, recovered },
+  );
   // Open the port before the member starts, because the member announces its client address.
   const port = await openClientPort(config, tls, refused, closers);
   const clientAddress = withPort(config.advertise, port.address);
@@ -170,6 +175,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     seed: randomBytes(4).readUInt32LE(),
     incarnation: randomBytes(6).readUIntLE(0, 6),
     stateBytesMax: stateBytesMax(heapBytesMax()),
+    whyNoPeers,
   };
   const options = memberOptions(config, recovered, individual, progress);
   const running = new Member(options, { clock, network }, recovered);
@@ -290,23 +296,6 @@ class MemberProgress implements MemberEvents {
 function isLogger(given: Partial<Logger> | null): given is Logger {
   const { info, warn, error } = given ?? {};
   return [info, warn, error].every((method) => typeof method === 'function');
-}
-
-async function listenForPeers(
-  network: TcpPeerNetwork,
-  { listen, peerListen }: MemberConfig,
-): Promise<string> {
-  const { host, port } = checkedAddress(peerListen);
-  try {
-    return formatAddress(await network.listen(host, port));
-  } catch (error) {
-    const failure = error as NodeJS.ErrnoException;
-    const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
-    // By default the peer port is on the host of the client port, whose setting is then wrong.
-    const isOfClients = isAboutHost(failure) && checkedAddress(listen).host === host;
-    const [address, setting] = isOfClients ? [listen, '--listen'] : [peerListen, flag];
-    throw new Error(listenFailure(failure, address, setting), { cause: error });
-  }
 }
 
 /** Replaces port 0 in the advertised address by the bound port. */

@@ -17,7 +17,7 @@ export async function checkedStart(
   return `The settings are valid. Member "${config.name}" would
   ${isNew ? firstStart(config) : `continue with the data in ${resolve(config.dataDir)}`}
   serve clients at ${place(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
-  serve other members at ${place(config.peerTls, config.peerAdvertise, [config.peerListen])}
+  serve other members at ${place(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' if it has any, and else only on loopback' : ''}
 ${config.rootPassword === undefined ? '' : '  enable authentication\n'}`;
 }
 

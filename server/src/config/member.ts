@@ -44,6 +44,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   readonly peerAdvertise: string;
   /** True if the settings name a fixed peer address, so that other members may know it. */
   readonly hasPeerSetting?: boolean | undefined;
+  /** True for TLS for clients without any peer setting: the peer port then serves on loopback while there are no peers. */
+  readonly isPeerPortOnlyForPeers?: boolean | undefined;
   /** The founding members, including this one, sorted by name. Empty if the DNS has them. */
   readonly initialCluster: readonly ClusterEntry[];
   /** `existing` if this member joins a running cluster. */
@@ -94,6 +96,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
 }
 
 type MemorySize = Exclude<keyof MemorySizes, 'quotaBytesMax'> | 'quotaBytes';
+
+const peerKeys = ['peerListen', 'peerAdvertise', 'initialCluster', 'join', 'discoverySrv'] as const;
 
 /** A few lost heartbeats must not cause an election. */
 const heartbeatsPerElectionMin = 5;
@@ -159,18 +163,16 @@ export function resolveConfig(
   }
   const tls = tlsConfig(given, asked);
   const isPeerPortOpen = tls.peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
-  if (tls.clientTls !== undefined && isPeerPortOpen) {
-    warnings.push(
-      `the peer port ${peerListen} has no TLS, so everyone who can reach it can act as a member: ` +
-        `use ${nameOf('peerCertFile')}, or set ${nameOf('peerListen')} of a single member to 127.0.0.1:${portOf(peerListen)}`,
-    );
-  }
+  const isWeakest = tls.clientTls !== undefined && isPeerPortOpen;
+  const isPeerPortOnlyForPeers = isWeakest && peerKeys.every((key) => given[key] === undefined);
+  if (isWeakest && !isPeerPortOnlyForPeers) warnings.push(openPeerPortWarning(peerListen, nameOf));
   problems.push(...schemeProblems(raw, nameOf));
   if (problems.length > 0) throw new ConfigError(problems);
   return {
     ...given,
     ...own,
     hasPeerSetting: portOf(given.peerAdvertise ?? given.peerListen ?? ':0') !== 0,
+    ...(isPeerPortOnlyForPeers ? { isPeerPortOnlyForPeers } : {}),
     initialClusterState: join === undefined ? 'new' : 'existing',
     join,
     ...tls,
@@ -182,6 +184,13 @@ export function resolveConfig(
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
   };
+}
+
+export function openPeerPortWarning(address: string, nameOf: SettingWording = asFlag): string {
+  return (
+    `the peer port ${address} has no TLS, so everyone who can reach it can act as a member: ` +
+    `use ${nameOf('peerCertFile')}, or set ${nameOf('peerListen')} of a single member to 127.0.0.1:${portOf(address)}`
+  );
 }
 
 /** The clients of Lockstep count on the default. A value outside the range is no error, because etcd's files may have one. */

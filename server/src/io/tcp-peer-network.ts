@@ -85,6 +85,11 @@ export class TcpPeerNetwork implements PeerNetwork {
   close(): Promise<void> {
     this.#closed = true;
     for (const link of this.#links) link.close();
+    return this.stopListening();
+  }
+
+  /** Closes the port and the connections that it has accepted. */
+  stopListening(): Promise<void> {
     for (const socket of this.#acceptedSockets) socket.destroy();
     const closed = this.#servers.map(
       (server) => new Promise<void>((resolve) => server.close(() => resolve())),

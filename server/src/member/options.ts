@@ -13,6 +13,8 @@ export interface MemberOptions {
   readonly initialCluster: string;
   readonly peerAddress: string;
   readonly clientAddress: string;
+  /** Set if no other member can reach this one: what to do before a member is added. */
+  readonly whyNoPeers?: string | undefined;
   readonly seed: number;
   /** A number below 2^48 that differs from the numbers of earlier starts of this member. */
   readonly incarnation: number;

@@ -368,6 +368,9 @@ export class MemberStore implements Store {
   }
 
   #changeMembers(request: ChangeRequest): Promise<Stamped<MemberChanged & { memberId: MemberId }>> {
+    const { whyNoPeers } = this.#member.options;
+    if (whyNoPeers !== undefined && (request.action === 'add' || request.action === 'replace'))
+      return Promise.reject(new TableError('invalid_peer_address', whyNoPeers));
     return new Promise((resolve, reject) => {
       this.#member.membership.request(request, (outcome) => {
         if (!outcome.ok) return reject(new TableError(outcome.code));

@@ -1,6 +1,7 @@
 /** Asks the other peer addresses before a member serves, so that no slip makes a second store. */
 import { promisify } from 'node:util';
-import type { MemberConfig } from '../config/config.ts';
+import { isLoopback } from '../config/advertised.ts';
+import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
 import { awaits } from '../member/membership/strangers.ts';
@@ -74,7 +75,7 @@ function survey(
   const isReturning = self.stage === 'starting' && earlier === undefined;
   const known = [...starter.fellows, ...starter.listed];
   const addresses = known.filter((address) => host.bound(address) !== self.address);
-  const mayBeDialed = config.hasPeerSetting || addresses.length > 0;
+  const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
   // Founders of a larger cluster wait for each other anyway, and meet dialers as `Strangers`.
   // A restored member that is still alone may have been superseded by a later restore.
   const needsDialers = isReturning
@@ -100,6 +101,12 @@ function survey(
       resolve({ verdict, others });
     }).start();
   });
+}
+
+/** Returns true if other members may know the peer port: it is fixed, and on the network or named in the settings. */
+function hasKnownPort({ peerListen, hasPeerSetting = false }: MemberConfig): boolean {
+  const { host, port } = splitAddress(peerListen);
+  return hasPeerSetting || (port !== 0 && !isLoopback(host));
 }
 
 /** Returns the peer addresses in the settings. */

@@ -16,6 +16,7 @@ export interface Individual {
   readonly seed: number;
   readonly incarnation: number;
   readonly stateBytesMax?: number | undefined;
+  readonly whyNoPeers?: string | undefined;
 }
 
 const mebibyte = 1024 * 1024;

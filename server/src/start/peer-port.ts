@@ -1,0 +1,68 @@
+/** Opens the peer port of a member. */
+import { formatAddress } from '@lockstep/client/internal/base';
+import { checkedAddress, isAboutHost, listenFailure } from '../api/connections/listeners.ts';
+import { isLoopback, portOf } from '../config/advertised.ts';
+import { type MemberConfig, splitAddress } from '../config/config.ts';
+import { openPeerPortWarning } from '../config/member.ts';
+import type { TcpPeerNetwork } from '../io/tcp-peer-network.ts';
+import { latestMembers, type Recovered } from '../member/bootstrap.ts';
+import type { Log } from './log.ts';
+
+export interface PeerPort {
+  /** The address that is bound. */
+  readonly address: string;
+  /** Set if no other member can reach the port: what to do before a member is added. */
+  readonly whyNoPeers?: string | undefined;
+}
+
+/** Resolves with the address that is bound. */
+export async function listenForPeers(
+  network: TcpPeerNetwork,
+  { listen, peerListen }: MemberConfig,
+): Promise<string> {
+  const { host, port } = checkedAddress(peerListen);
+  try {
+    return formatAddress(await network.listen(host, port));
+  } catch (error) {
+    const failure = error as NodeJS.ErrnoException;
+    const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
+    // By default the peer port is on the host of the client port, whose setting is then wrong.
+    const isOfClients = isAboutHost(failure) && checkedAddress(listen).host === host;
+    const [address, setting] = isOfClients ? [listen, '--listen'] : [peerListen, flag];
+    throw new Error(listenFailure(failure, address, setting), { cause: error });
+  }
+}
+
+/**
+ * Moves a peer port that nobody has asked for to loopback, unless the member has peers. The port must
+ * stay on the network until the data is open: a founder that has lost its disk hears of its cluster only there.
+ */
+export async function settlePeerPort(
+  config: MemberConfig,
+  host: { readonly network: TcpPeerNetwork; readonly log: Log },
+  opened: { readonly address: string; readonly recovered: Recovered },
+): Promise<PeerPort> {
+  const { network, log } = host;
+  const { address, recovered } = opened;
+  if (config.isPeerPortOnlyForPeers !== true) return { address };
+  if (latestMembers(recovered).length > 1) {
+    log.process('configured', openPeerPortWarning(address));
+    return { address };
+  }
+  await network.stopListening();
+  // Several members on one host may have the same port at different addresses.
+  const bound = await network
+    .listen('127.0.0.1', portOf(address))
+    .catch(() => network.listen('127.0.0.1', 0));
+  return { address: formatAddress(bound), whyNoPeers: howToOpen(config, portOf(address)) };
+}
+
+function howToOpen({ name, peerAdvertise }: MemberConfig, port: number): string {
+  const isKnown = !isLoopback(splitAddress(peerAdvertise).host) && portOf(peerAdvertise) !== 0;
+  const address = isKnown ? peerAdvertise : `HOST:${port}`;
+  const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
+  return (
+    `member ${name} has TLS only for clients, so it keeps its peer port on loopback. Restart it with --peer-listen ${address}, ` +
+    `--peer-cert-file, --peer-key-file and --peer-trusted-ca-file${update}, and then add the new member`
+  );
+}
