@@ -34,6 +34,8 @@ import { withoutRepeats } from '../without-repeats.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
+import { followMembers } from './follow-members.ts';
+import { withKnownMembers } from './known-members.ts';
 import { followTrialOption } from './trial-boots.ts';
 
 export async function runAgent(context: Context, options: AgentOptions): Promise<Answer | number> {
@@ -48,7 +50,8 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
   const systemd = new SystemdNotifications(context.io);
   const ended = new AbortController();
   try {
-    return await untilStopped(context, async (client, signal) => {
+    const endpoints = withKnownMembers(context.endpoints, directory.path);
+    return await untilStopped({ ...context, endpoints }, async (client, signal) => {
       const log = (line: string): void => printEvent(context, line);
       const host = new LinuxHost({
         ...hostOptions(context, settings, { client, log }),
@@ -172,6 +175,15 @@ async function run(context: Context, parts: Parts, signal: AbortSignal): Promise
   // If the agent or the coordinator fails, stop both, so that the service manager restarts them.
   const tasks = [
     agent.run(until).finally(() => over.abort()),
+    followMembers(
+      client,
+      {
+        configured: context.endpoints,
+        stateDirectory: options.stateDir,
+        report: withoutRepeats(onEvent),
+      },
+      until,
+    ),
     storeWarnings(client, options, until).then((all) => {
       for (const warning of all) warn(context.io, warning);
     }),

@@ -1,0 +1,50 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Client, LockstepError, Members } from '@lockstep/client';
+import { messageOf } from '@lockstep/client/internal/base';
+import { replaceFile } from '@lockstep/client/internal/node';
+import { readIfAny } from '../../set-up/changes.ts';
+import { type KnownMembers, knownMembersFile } from './known-members.ts';
+
+interface Following {
+  readonly configured: readonly string[];
+  readonly stateDirectory: string;
+  readonly report: (line: string) => void;
+}
+
+const lookMs = 10_000;
+
+/** Keeps the file of the known members up to date until the signal aborts. Never rejects. */
+export async function followMembers(
+  client: Client,
+  following: Following,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    await noteMembers(client, following, signal).catch((error: unknown) => {
+      // The agent reports a store that does not answer.
+      if (signal.aborted || error instanceof LockstepError) return;
+      following.report(`cannot keep the addresses of the members: ${messageOf(error)}`);
+    });
+    await sleep(lookMs, undefined, { signal }).catch(() => {});
+  }
+}
+
+async function noteMembers(
+  client: Client,
+  { configured, stateDirectory, report }: Following,
+  signal: AbortSignal,
+): Promise<void> {
+  const list = await new Members(client).list({ serializable: true, signal });
+  // An address keeps the scheme of the connection, so that a password is never sent without TLS.
+  const scheme = /^(https?|wss?):\/\//.exec(client.endpoint ?? '')?.[0] ?? '';
+  const members = list
+    .flatMap(({ clientAddress }) => (clientAddress ? scheme + clientAddress : []))
+    .sort();
+  // As in the client: behind a tunnel, the address of a single member can lead to another store.
+  if (members.length < 2 || client.endpoint === undefined) return;
+  const path = knownMembersFile(stateDirectory);
+  const text = `${JSON.stringify({ configured, members } satisfies KnownMembers)}\n`;
+  if (text === (await readIfAny(path))) return;
+  await replaceFile(path, text, { prepare: async () => {} });
+  report(`keeps the addresses of the members: ${members.join(', ')}`);
+}

@@ -1,0 +1,32 @@
+/** The addresses of the store's members, which an agent keeps in its state directory. They outlive a lost member. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface KnownMembers {
+  /** The endpoints in the settings. Other settings may name another store. */
+  readonly configured: readonly string[];
+  readonly members: readonly string[];
+}
+
+export function knownMembersFile(stateDirectory: string): string {
+  return join(stateDirectory, 'members.json');
+}
+
+/** Returns the configured endpoints, followed by the members that an agent has found through them. */
+export function withKnownMembers(
+  configured: readonly string[],
+  stateDirectory: string,
+): readonly string[] {
+  try {
+    const known: KnownMembers = JSON.parse(readFileSync(knownMembersFile(stateDirectory), 'utf8'));
+    if (String(known.configured) !== String(configured)) return configured;
+    return [...new Set([...configured, ...known.members.filter(isEndpoint)])];
+  } catch {
+    // The agent writes the file anew when it reaches the store.
+    return configured;
+  }
+}
+
+function isEndpoint(text: string): boolean {
+  return /^(\w+:\/\/)?(\[[\da-f:.]+\]|[\w.-]+):\d+$/i.test(text);
+}
