@@ -49,7 +49,7 @@ if [ -d /run/systemd/system ]; then
   if [ "$1" -gt 1 ]; then systemctl try-restart lockstep.service; fi
 fi
 if [ "$1" -eq 1 ]; then
-  echo 'To run a member, edit /etc/lockstep/member.yaml: systemctl enable --now lockstep'
+  echo 'To run a secure store, run on one host: lockstep member init'
   echo 'To coordinate reboots, run on one host: lockstep reboot init --notify URL'
 fi
 

@@ -80,5 +80,5 @@ if [ -d /run/systemd/system ]; then
   systemctl try-restart lockstep.service
 fi
 echo
-echo 'To run a member, edit /etc/lockstep/member.yaml: systemctl enable --now lockstep'
+echo 'To run a secure store, run on one host: lockstep member init'
 echo 'To coordinate reboots, run on one host: lockstep reboot init --notify URL'

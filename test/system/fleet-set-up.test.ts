@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
@@ -10,14 +10,12 @@ import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { localAccess } from '../../cli/src/reboots/set-up/local-access.ts';
 import { decodeToken } from '../../cli/src/reboots/set-up/token.ts';
 import { agentUnit, memberUnit } from '../../cli/src/set-up/machine.ts';
-import { builtCommand } from '../support/built-command.ts';
 import { lockstep } from '../support/command.ts';
 import { write } from '../support/installed-package.ts';
 import { freePortRun } from '../support/ports.ts';
-import { Program, until } from '../support/processes.ts';
+import { until } from '../support/processes.ts';
 import { startCluster } from '../support/real-cluster.ts';
-import { codeOf } from './manual/blocks.ts';
-import { SetUpHost } from './support/set-up-host.ts';
+import { assertRefused, filesOf, SetUpHost } from './support/set-up-host.ts';
 
 /** Serves as the webhook, and as the service of the hosts. */
 async function startWeb(t: TestContext) {
@@ -47,21 +45,7 @@ async function startFleet(t: TestContext) {
   const options = { notify: `${web.url}/hook`, address: `127.0.0.1:${port}` };
   const { token } = await first.init(options);
   await on(first, 'reboot', 'groups', 'set', 'web', '--soak', '1s');
-  return { web, first, token, options, port };
-}
-
-function filesOf({ paths }: SetUpHost): Record<string, string> {
-  const names = readdirSync(paths.settings);
-  return Object.fromEntries(
-    names.map((name) => [name, readFileSync(`${paths.settings}/${name}`, 'utf8')]),
-  );
-}
-
-async function assertRefused(host: SetUpHost, attempt: () => Promise<unknown>, message: RegExp) {
-  const state = () => [filesOf(host), [...host.enabled], [...host.services.keys()]];
-  const before = state();
-  await assert.rejects(attempt, message);
-  assert.deepEqual(state(), before);
+  return { web, first, token, options };
 }
 
 describe('the set-up of a fleet', { concurrency: 3 }, () => {
@@ -264,10 +248,11 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     const { first, options } = await startFleet(t);
     await first.init({});
     assert.doesNotMatch((await on(first, 'reboot', 'status')).output, /paused/);
-    for (const isGroupDeclared of [false, true]) {
+    for (const then of ['nothing', 'a group is declared', 'the token is deleted']) {
       await first.stop(memberUnit);
       rmSync(first.paths.data, { recursive: true });
-      if (isGroupDeclared) {
+      if (then === 'the token is deleted') rmSync(first.paths.token);
+      if (then === 'a group is declared') {
         await first.run('systemctl', 'restart', memberUnit);
         const declare = () => on(first, 'reboot', 'groups', 'set', 'db', '--limit', '1');
         await until('a group is declared', async () => (await declare()).exitCode === 0);
@@ -292,31 +277,15 @@ describe('the set-up of a fleet', { concurrency: 3 }, () => {
     await first.init(options);
   });
 
-  test('the store grows as the manual says, and the token then names all members', async (t) => {
-    const { first, port } = await startFleet(t);
-    const [block] = codeOf('docs/reboots/set-up.md: From one member to three');
-    const ownPort = await freePortRun(2);
-    const script = block
-      .replace('10.0.1.2', '127.0.0.1')
-      .replace('%:*}:2380', `%:*}:${port + 1}`)
-      .replaceAll(':2379', `:${ownPort}`)
-      .replaceAll(':2380', `:${ownPort + 1}`)
-      .replaceAll('/etc/lockstep', first.paths.settings)
-      .replace('/var/lib/lockstep', 'data')
-      .replace(/^lockstep /m, `'${process.execPath}' '${builtCommand}' `);
-    execFileSync('sh', ['-ec', script], { cwd: first.root, stdio: 'pipe' });
-    const settings = readFileSync(first.path('b/member.yaml'), 'utf8');
-    writeFileSync(first.path('b/member.yaml'), settings.replaceAll(first.paths.settings, '.'));
-    const second = new Program(['serve', '--config', 'member.yaml'], {
-      directory: first.path('b'),
-    });
-    first.services.set('second', second);
-    await second.serving;
-    // The script has put these variables into the shell.
+  test('member init and invite follow init, and the token then names all members', async (t) => {
+    const { first, options } = await startFleet(t);
+    assert.deepEqual(((await first.memberInit(options.address)).json as { files: [] }).files, []);
+    const [second, address] = [new SetUpHost(t, 'b'), `127.0.0.1:${await freePortRun(2)}`];
+    await second.memberJoin((await first.invite(address)).invitation);
+    // The shell has read the file of the administrator.
     const env = { ...localAccess(first.paths)?.variables };
-    const endpoints = async () => decodeToken((await first.init({}, env)).token)?.endpoints;
-    await until('the token names both', async () => (await endpoints())?.length === 2);
-    const named = localAccess(first.paths)?.variables.LOCKSTEP_ENDPOINTS;
-    assert.equal(named, `127.0.0.1:${port},127.0.0.1:${ownPort}`);
+    assert.equal(env.LOCKSTEP_ENDPOINTS, `${options.address},${address}`);
+    const { token } = await first.init({}, env);
+    assert.deepEqual(decodeToken(token)?.endpoints, [options.address, address].sort());
   });
 });

@@ -29,6 +29,9 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
   [/^lockstep reboot agent (?!.*--dry-run)/, /runs for .*the store has no users/s],
 ];
 
+/** These would change the services, the store or the boot loader of the machine. Their tests give them a folder. */
+const changeTheMachine = ['member init', 'member invite', 'member join', 'reboot end-trial-boots'];
+
 /** Returns the lines under "Examples:" in the help text of each command. */
 async function examples(): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>();
@@ -129,8 +132,7 @@ describe('the examples of the help texts', () => {
         (shown.get(one) ?? []).map((line) => [one, line] as const),
       )) {
         // Some examples belong to several commands.
-        // The last one would change the boot loader of a machine that has trial boots.
-        if (typed.has(line) || verb === 'reboot end-trial-boots') continue;
+        if (typed.has(line) || changeTheMachine.includes(verb)) continue;
         typed.add(line);
         await type(verb, line);
       }

@@ -1,5 +1,13 @@
 /** X.509 certificates (RFC 5280) with ECDSA keys on P-256, signed with SHA-256. */
-import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
+import {
+  createHash,
+  createPrivateKey,
+  generateKeyPairSync,
+  type KeyObject,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from 'node:crypto';
 import { isIP } from 'node:net';
 import {
   addressBytes,
@@ -68,6 +76,19 @@ export function createAuthority(name: string, validTo: Date, validFrom = recentl
     ]),
   ]);
   return { name, privateKey, keyId, cert: pem('CERTIFICATE', cert), key: pemOfKey(privateKey) };
+}
+
+/** Returns undefined unless `createAuthority` could have made this pair. */
+export function readAuthority({ cert, key }: Issued): Authority | undefined {
+  try {
+    const [certificate, privateKey] = [new X509Certificate(cert), createPrivateKey(key)];
+    const name = /^CN=(.*)$/.exec(certificate.subject)?.[1];
+    const isOurs = privateKey.asymmetricKeyDetails?.namedCurve === 'prime256v1';
+    if (name === undefined || !isOurs || !certificate.checkPrivateKey(privateKey)) return undefined;
+    return { name, privateKey, keyId: keyIdOf(certificate.publicKey), cert, key };
+  } catch {
+    return undefined;
+  }
 }
 
 /** @throws RangeError if a host is neither a host name nor an IP address. */

@@ -3,6 +3,7 @@ import type { MemberInfo } from '@lockstep/client/protocol';
 import { type Context, group, UsageError, verb, withClient } from '../shell/index.ts';
 import { recover } from './member-recover.ts';
 import { writes } from './member-writes.ts';
+import { setUpVerbs } from './set-up/verbs.ts';
 
 const peerAddressOption = {
   '--peer-address <host:port>': {
@@ -16,6 +17,7 @@ export const member = group({
   summary: 'list and change the members of the cluster',
   description: 'Lists and changes the members of the cluster.',
   verbs: [
+    ...setUpVerbs,
     verb({
       usage: 'list',
       summary: 'print the members of the cluster',

@@ -70,7 +70,7 @@ export class Changes {
       this.onFailure(() => this.#replace({ ...file, text: was, mode: mode & 0o777 }));
     }
     await this.#replace(file);
-    this.written.push(path);
+    if (!this.written.includes(path)) this.written.push(path);
   }
 
   async #replace({ path, text, mode, owner }: PlannedFile): Promise<void> {

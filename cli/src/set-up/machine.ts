@@ -46,10 +46,29 @@ export async function requireUnit(machine: Machine, unit: string): Promise<void>
 }
 
 export function isActive(machine: Machine, unit: string): Promise<boolean> {
-  return machine.run('systemctl', 'is-active', '--quiet', unit).then(
+  return succeeds(machine.run('systemctl', 'is-active', '--quiet', unit));
+}
+
+export function isEnabled(machine: Machine, unit: string): Promise<boolean> {
+  return succeeds(machine.run('systemctl', 'is-enabled', '--quiet', unit));
+}
+
+function succeeds(run: Promise<string>): Promise<boolean> {
+  return run.then(
     () => true,
     () => false,
   );
+}
+
+/** Enables a service, and does not wait for its start, which has no timeout. */
+export async function startUnit(machine: Machine, unit: string): Promise<void> {
+  await machine.run('systemctl', 'daemon-reload');
+  await machine.run('systemctl', 'enable', '--now', '--no-block', unit);
+}
+
+export async function hasExited(machine: Machine, unit: string): Promise<boolean> {
+  const result = await machine.run('systemctl', 'show', '--property=Result', '--value', unit);
+  return result.trim() !== 'success';
 }
 
 /** Returns the last lines of a service's log, for an error message. */

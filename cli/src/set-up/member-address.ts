@@ -6,19 +6,21 @@ import { isHostName } from '../certificates/certificate.ts';
 import { UsageError } from '../shell/index.ts';
 import { listenFault } from '../shell/listen-fault.ts';
 
-/** Where the member of `init` listens, and how other hosts reach it. */
+/** Where a member listens, and how other hosts reach it. */
 export interface MemberAddress {
   readonly host: string;
+  /** The client port. The peer port is the next one. */
+  readonly port: number;
   /** `host:port` for clients and for other members. */
   readonly client: string;
   readonly peer: string;
   /** On Debian, a host's own name resolves to loopback. So a member with a name listens on all addresses. */
+  readonly bound: string;
   readonly listen: { readonly client: string; readonly peer: string };
 }
 
-/** @throws Error if the address cannot be found or used. */
-export async function memberAddress(given: string | undefined): Promise<MemberAddress> {
-  const text = given ?? (await ownAddress());
+/** @param what names the text in an error. @throws UsageError */
+export function parseMemberAddress(text: string, what: string): MemberAddress {
   const [, host = '', digits = '2379'] =
     isIP(text) !== 0 ? [text, text] : (/^\[?(.*?)\]?(?::(\d{1,5}))?$/.exec(text) ?? []);
   const port = Number(digits);
@@ -27,18 +29,17 @@ export async function memberAddress(given: string | undefined): Promise<MemberAd
     ? isHostName(host) && !/\*|^[\d.]+$/.test(host)
     : !/^(0\.0\.0\.0|::)$/.test(host);
   if (!isHost || port < 1 || port > 65_534)
-    throw new UsageError(`--address is "${text}"; use an IP address or a name of this host`);
+    throw new UsageError(`${what} is "${text}"; use an IP address or a name of the host`);
   const bound = isNamed ? '0.0.0.0' : host;
-  for (const one of [port, port + 1]) await checkPort(bound, one);
   const both = (name: string): MemberAddress['listen'] => ({
     client: formatAddress({ host: name, port }),
     peer: formatAddress({ host: name, port: port + 1 }),
   });
-  return { host, ...both(host), listen: both(bound) };
+  return { host, port, bound, ...both(host), listen: both(bound) };
 }
 
 /** Returns the only address of this host, or that of its default route. */
-async function ownAddress(): Promise<string> {
+export async function ownAddress(): Promise<string> {
   const all = Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
     addresses
       .filter(({ internal, family }) => !internal && family === 'IPv4')
@@ -52,12 +53,15 @@ async function ownAddress(): Promise<string> {
   throw new UsageError(`give the --address at which other hosts reach this one; it has ${known}`);
 }
 
-async function checkPort(host: string, port: number): Promise<void> {
-  const fault = await listenFault(host, port);
-  if (fault === undefined) return;
-  const reasons: Readonly<Record<string, string>> = {
-    EADDRINUSE: `another program uses the port ${port}: if it is a store, add the fleet to it with --endpoints; otherwise choose another port with --address HOST:PORT`,
-    EADDRNOTAVAIL: `${host} is not an address of this host: correct --address`,
-  };
-  throw new Error(reasons[fault.code ?? ''] ?? fault.message);
+/** @param ifTaken the next step if another program uses a port. @throws Error if a member could not listen. */
+export async function checkPorts({ bound, port }: MemberAddress, ifTaken: string): Promise<void> {
+  for (const one of [port, port + 1]) {
+    const fault = await listenFault(bound, one);
+    if (fault === undefined) continue;
+    const reasons: Readonly<Record<string, string>> = {
+      EADDRINUSE: `another program uses the port ${one}: ${ifTaken}`,
+      EADDRNOTAVAIL: `${bound} is not an address of this host: correct --address`,
+    };
+    throw new Error(reasons[fault.code ?? ''] ?? fault.message);
+  }
 }

@@ -1,19 +1,33 @@
 /** The member that `init` runs on its host, with the files that the manual lets a person write. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readdir, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError } from '@lockstep/client';
-import { createAuthority, issue } from '../certificates/certificate.ts';
+import { createAuthority } from '../certificates/certificate.ts';
 import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
 import { type Access, contextOf } from './access.ts';
+import { adminAccess } from './admin-file.ts';
 import { type Changes, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
-import { logOf, type Machine, memberUnit } from './machine.ts';
-import { type MemberAddress, memberAddress } from './member-address.ts';
+import { hasExited, logOf, type Machine, memberUnit, startUnit } from './machine.ts';
+import {
+  checkPorts,
+  type MemberAddress,
+  ownAddress,
+  parseMemberAddress,
+} from './member-address.ts';
+import {
+  certificateFiles,
+  hasOwnSettings,
+  memberCertificate,
+  namesIn,
+  ofMember,
+  settingsFile,
+} from './member-files.ts';
 import type { Paths } from './paths.ts';
-import { activeLines, assignment, isMarked, markOf, variablesIn } from './settings-file.ts';
+import { assignment, isMarked, markIn, markOf } from './settings-file.ts';
 
 export interface OwnMember {
   /** How root reaches the member. */
@@ -26,26 +40,38 @@ export interface OwnMember {
 /** Nothing renews the certificates, and a fleet without its store stays unpatched. */
 const certificateMs = 3_650 * 24 * 3_600_000;
 const startMsMax = 90_000;
-const packagedLines = ['data-dir: /var/lib/lockstep', 'listen: 127.0.0.1:2379'];
+const rejoin =
+  'if other members run, bring this one back with "lockstep member invite ADDRESS | lockstep member join -"';
 
-/** Changes nothing. @throws Error if the host has a store or settings that `init` has not made. */
+/**
+ * Changes nothing.
+ * @param withOtherStore the next step on a host that has a store from elsewhere.
+ * @throws Error if the host has a store or settings that `init` has not made.
+ */
 export async function planMember(
   { paths }: Machine,
   given: string | undefined,
+  withOtherStore: string,
 ): Promise<OwnMember> {
-  const [settings, admin] = [await readIfAny(paths.member), await readIfAny(paths.admin)];
+  const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
   const hasData = (await namesIn(paths.data)).length > 0;
-  const hasSettings = activeLines(settings).some((line) => !packagedLines.includes(line));
-  if (isMarked(admin) && !hasSettings) {
-    throw new Error(
-      `${paths.member} has lost the settings of an earlier init: restore it, or to begin anew, delete ${paths.settings} and ${paths.data}`,
-    );
-  }
+  const hasSettings = hasOwnSettings(settings);
   // The file of the administrator is written last.
-  if (isMarked(admin)) return { access: await accessIn(paths, admin, given), files: [], hasData };
+  if (access !== undefined) {
+    if (!hasSettings) {
+      throw new Error(
+        `${paths.member} has lost the settings of an earlier init: restore it; ${rejoin}; or to begin anew, delete ${paths.settings} and ${paths.data}`,
+      );
+    }
+    checkSameAddress(paths, access, given);
+    return { access, files: [], hasData };
+  }
+  if (markIn(settings) === 'member join')
+    throw new Error(
+      'this host has joined a store, so nothing was changed; run init on its first host',
+    );
   const refuse = (what: string): never => {
-    const next = 'to add a fleet to a store that exists, give its --endpoints';
-    throw new Error(`${what}, which init has not made, so nothing was changed; ${next}`);
+    throw new Error(`${what}, which init has not made, so nothing was changed; ${withOtherStore}`);
   };
   if (hasData) refuse(`${paths.data} holds a store`);
   if (!isMarked(settings)) {
@@ -56,62 +82,30 @@ export async function planMember(
     );
     if (foreign !== undefined) refuse(`this host has ${foreign}`);
   }
-  return { ...newMember(paths, await memberAddress(given)), hasData };
+  const address = parseMemberAddress(given ?? (await ownAddress()), '--address');
+  await checkPorts(address, `choose another port with --address HOST:PORT; ${withOtherStore}`);
+  return { ...newMember(paths, address), hasData };
 }
 
 /** Returns whether these endpoints name the member that an earlier `init` has started here. */
 export async function isOwnMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
   // A dry run may lack the right to read the file.
-  const admin = await readIfAny(paths.admin).catch(() => undefined);
-  return isMarked(admin) && variablesIn(admin).LOCKSTEP_ENDPOINTS?.split(',')[0] === endpoints[0];
+  const access = await adminAccess(paths).catch(() => undefined);
+  return access !== undefined && access.endpoints[0] === endpoints[0];
 }
 
-/** Returns the file of the administrator with all members, so that commands work without the own one. That one stays first. */
-export async function adminFileWith(
-  paths: Paths,
-  { access }: OwnMember,
-  members: readonly string[],
-): Promise<PlannedFile> {
-  const endpoints = new Set([...access.endpoints.slice(0, 1), ...members]);
-  const line = `export ${assignment('LOCKSTEP_ENDPOINTS', [...endpoints].join())}`;
-  const text = (await readIfAny(paths.admin)) ?? '';
-  const known = variablesIn(text).LOCKSTEP_ENDPOINTS === [...endpoints].join();
-  return {
-    path: paths.admin,
-    text: known ? text : text.replace(/^export LOCKSTEP_ENDPOINTS=.*$/m, () => line),
-    mode: secretMode,
-  };
-}
-
-function namesIn(folder: string): Promise<string[]> {
-  return readdir(folder).then(
-    (names) => names.filter((name) => name !== 'lost+found'),
-    (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOENT') throw error;
-      return [];
-    },
-  );
-}
-
-async function accessIn(paths: Paths, admin: string, given: string | undefined): Promise<Access> {
-  const { LOCKSTEP_ENDPOINTS = '', LOCKSTEP_USER: name = 'root', ...others } = variablesIn(admin);
-  const { LOCKSTEP_PASSWORD: password = '', LOCKSTEP_CACERT = paths.ca } = others;
-  const endpoints = LOCKSTEP_ENDPOINTS.split(',');
+function checkSameAddress(paths: Paths, { endpoints }: Access, given: string | undefined): void {
   const isGiven = (endpoint: string): boolean =>
     [endpoint, endpoint.replace(/^\[?(.*?)\]?:2379$/, '$1')].includes(given ?? endpoint);
   if (!endpoints.some(isGiven)) {
     throw new UsageError(
-      `the member of this host has the address ${LOCKSTEP_ENDPOINTS}, which init does not change; to begin anew, stop ${memberUnit}, and delete ${paths.admin} and ${paths.data}`,
+      `the member of this host has the address ${endpoints[0]}, which init does not change; to begin anew, stop ${memberUnit}, and delete ${paths.admin} and ${paths.data}`,
     );
   }
-  return { endpoints, ca: await readIfAny(LOCKSTEP_CACERT), login: { name, password } };
 }
 
 function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasData'> {
-  const validTo = new Date(Date.now() + certificateMs);
-  const ca = createAuthority('Lockstep members', validTo);
-  const hosts = [address.host];
-  const own = issue(ca, { commonName: 'member', usages: ['server', 'client'], hosts, validTo });
+  const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateMs));
   const password = randomBytes(16).toString('hex');
   const variables = {
     LOCKSTEP_ENDPOINTS: address.client,
@@ -125,37 +119,19 @@ function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasDa
     '[Service]',
     `Environment=ETCD_ROOT_PASSWORD_FILE=${paths.rootPassword}`,
   ];
-  const marked = (lines: readonly string[]): string => [markOf('init'), ...lines, ''].join('\n');
-  const ofMember = { mode: secretMode, owner: 'lockstep' };
+  const marked = (lines: readonly string[]): string =>
+    [markOf('member init'), ...lines, ''].join('\n');
   const files = [
-    { path: paths.member, text: marked(settingsLines(paths, address)), mode: publicMode },
+    settingsFile(paths, { name: hostname().split('.')[0] || 'a', address }),
     { path: paths.ca, text: ca.cert, mode: publicMode },
     { path: paths.caKey, text: ca.key, mode: secretMode },
-    { path: paths.memberCert, text: own.cert, mode: publicMode },
-    { path: paths.memberKey, text: own.key, ...ofMember },
+    ...certificateFiles(paths, memberCertificate(ca, address)),
     { path: paths.rootPassword, text: `${password}\n`, ...ofMember },
     { path: paths.dropIn, text: marked(dropIn), mode: publicMode },
     { path: paths.admin, text: marked(admin), mode: secretMode },
   ];
   const login = { name: 'root', password };
   return { access: { endpoints: [address.client], ca: ca.cert, login }, files };
-}
-
-function settingsLines(paths: Paths, { client, peer, listen }: MemberAddress): string[] {
-  const isNamed = listen.client !== client;
-  const settings = {
-    name: hostname().split('.')[0] || 'a',
-    'data-dir': paths.data,
-    listen: listen.client,
-    'peer-listen': listen.peer,
-    ...(isNamed && { advertise: client, 'peer-advertise': peer }),
-    'cert-file': paths.memberCert,
-    'key-file': paths.memberKey,
-    'peer-cert-file': paths.memberCert,
-    'peer-key-file': paths.memberKey,
-    'peer-trusted-ca-file': paths.ca,
-  };
-  return Object.entries(settings).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
 }
 
 /** Writes the files, starts the service, and resolves when the member answers. */
@@ -173,9 +149,7 @@ export async function startMember(
       for (const name of await namesIn(data)) await rm(join(data, name), { recursive: true });
     });
   }
-  await machine.run('systemctl', 'daemon-reload');
-  // The start of this unit has no timeout.
-  await machine.run('systemctl', 'enable', '--now', '--no-block', memberUnit);
+  await startUnit(machine, memberUnit);
   const end = Date.now() + startMsMax;
   for (;;) {
     try {
@@ -186,18 +160,13 @@ export async function startMember(
       return;
     } catch (error) {
       if (!(error instanceof LockstepError) || !(error.retryable || isSilence(error))) throw error;
-      if (Date.now() >= end || (await hasExited(machine))) {
+      if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
         const log = await logOf(machine, memberUnit);
         throw new Error(
-          `the member does not answer at ${access.endpoints}: ${error.message}${log}`,
+          `the member does not answer at ${access.endpoints}: ${error.message}${log}${files.length > 0 ? '' : `\n  ${rejoin}`}`,
         );
       }
       await sleep(500);
     }
   }
-}
-
-async function hasExited(machine: Machine): Promise<boolean> {
-  const result = await machine.run('systemctl', 'show', '--property=Result', '--value', memberUnit);
-  return result.trim() !== 'success';
 }

@@ -1,14 +1,21 @@
 /** Files of variables, in the form that both systemd and a shell read. */
 
-const mark = '# Written by "lockstep reboot ';
+type Writer = `${'member' | 'reboot'} ${'init' | 'join'}`;
 
 /** Returns the first line of a file, by which the commands know their own files. */
-export function markOf(verb: 'init' | 'join'): string {
-  return `${mark}${verb}".`;
+export function markOf(writer: Writer): string {
+  return `# Written by "lockstep ${writer}".`;
+}
+
+/** Returns the command that has written a file. */
+export function markIn(text = ''): Writer | undefined {
+  return /# Written by "lockstep ((?:member|reboot) (?:init|join))/.exec(text)?.[1] as
+    | Writer
+    | undefined;
 }
 
 export function isMarked(text: string | undefined): text is string {
-  return text?.includes(mark) === true;
+  return markIn(text) !== undefined;
 }
 
 /** Returns the lines that are neither empty nor comments. */

@@ -5,9 +5,22 @@ export const membersBadUse: Readonly<Record<string, readonly BadUse[]>> = {
   member: [
     ['', /^Usage: lockstep member [\s\S]*list +print the members/],
     [
-      'join x',
-      /unknown command 'join'\n {2}valid commands are list, add, update, promote, replace, remove, recover/,
+      'zap x',
+      /unknown command 'zap'\n {2}valid commands are init, invite, join, list, add, update, promote, replace, remove, recover/,
     ],
+  ],
+  'member init': [['a', 'init takes no arguments']],
+  'member invite': [
+    ['', "missing required argument 'address'"],
+    ['root@b', 'the address is "root@b"; use an IP address or a name of the host'],
+  ],
+  'member join': [
+    ['', "missing required argument 'invitation'"],
+    [
+      'secret',
+      /^lockstep: this is neither an invitation, which begins with lockstep-invitation-, nor/,
+    ],
+    ['lockstep-invitation-H4sIAAAA', /^lockstep: the invitation is cut or damaged;/],
   ],
   'member list': [
     ['extra', 'list takes no arguments'],

@@ -1,23 +1,26 @@
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { memberUnit } from '../../../cli/src/set-up/machine.ts';
 import { read, root } from '../../lint/sources.ts';
 import { builtCommand } from '../../support/built-command.ts';
+import { SetUpHost } from '../support/set-up-host.ts';
 import { Running } from './shell.ts';
 
 /** The only real programs on the path of a machine, so that a page cannot change the host of the test. */
-const programs = ['sh', 'cat', 'cp', 'echo', 'mkdir', 'install', 'openssl'];
+const programs = ['sh', 'cat', 'cp', 'echo', 'mkdir', 'install', 'openssl', 'rm', 'tar'];
 
 /** Scripts in the place of programs that need root or other hosts. */
 const standIns = {
   lockstep: `exec '${process.execPath}' '${builtCommand}' "$@"`,
   apt: `[ "$*" = "install ./lockstep_${JSON.parse(read('package.json')).version}_amd64.deb" ]
-    mkdir "$HOME/etc/lockstep"
     cp '${root}/packaging/linux/member.yaml' "$HOME/etc/lockstep"`,
   chown: 'shift; cat "$@" > /dev/null',
   scp: `for target; do :; done
     host=\${target#root@}
     while [ $# -gt 1 ]; do cp "$1" "$HOME/../\${host%%:*}\${target#*:}"; shift; done`,
+  ssh: `host=\${1#root@}; shift
+    exec $(echo "$*" | /usr/bin/sed "s|$HOME|$HOME/../$host|")`,
   systemctl: 'echo "$*" >> "$HOME/systemctl"',
 };
 
@@ -26,13 +29,17 @@ export class Machine {
   readonly folder: string;
   readonly #t: TestContext;
   readonly #firstPort: number;
-  #member: Running | undefined;
+  /** Runs the service, and the commands that set it up: they would write to the real /etc. */
+  readonly host: SetUpHost;
+  readonly address: string;
 
   /** @param address the address in the page. */
   constructor(t: TestContext, network: string, address: string, firstPort: number) {
     this.#t = t;
     this.#firstPort = firstPort;
     this.folder = join(network, this.translate(address));
+    this.host = new SetUpHost(t, address, this.folder);
+    this.address = address;
     for (const folder of ['bin', 'etc/cron.d', 'var/lib', 'usr/share/lockstep']) {
       mkdirSync(join(this.folder, folder), { recursive: true });
     }
@@ -49,7 +56,7 @@ export class Machine {
   translate(text: string): string {
     return text
       .replaceAll('10.0.0.', '127.0.0.')
-      .replaceAll(/:(2379|2380|2381)\b/g, (_, port) => `:${this.#firstPort + Number(port) - 2379}`)
+      .replaceAll(/:(2379|2380)\b/g, (_, port) => `:${this.#firstPort + Number(port) - 2379}`)
       .replaceAll('/usr/bin/lockstep', 'lockstep')
       .replaceAll(/(?<=[ [])\/(etc|srv|var|usr)\//g, `${this.folder}/$1/`);
   }
@@ -79,10 +86,9 @@ export class Machine {
     const order = readFileSync(file, 'utf8').trim();
     writeFileSync(file, '');
     if (/^(enable --now|start) lockstep$/.test(order)) {
-      const [, command] = /^ExecStart=(.*)$/m.exec(read('packaging/linux/lockstep.service')) ?? [];
-      this.#member = this.start(this.translate(`exec ${command}`));
-      await this.#member.said(/serves clients at/);
-    } else if (order === 'stop lockstep') await this.#member?.stop('SIGTERM');
+      await this.host.run('systemctl', 'enable', '--now', memberUnit);
+      await this.host.services.get(memberUnit)?.serving;
+    } else if (order === 'stop lockstep') await this.host.stop(memberUnit);
     else if (order !== '') throw new Error(`no stand-in for systemctl ${order}`);
   }
 }

@@ -1,14 +1,45 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { text } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
 import { parse } from 'yaml';
 import { freePortRun } from '../../support/ports.ts';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes.ts';
 import { blocksOf } from './blocks.ts';
 import { Machine } from './machine.ts';
 
 const blocks = blocksOf('docs/operate/production.md');
+
+/** Types a block. The commands that set up a member must be its last lines. */
+async function typeBlock(
+  machine: Machine,
+  hosts: readonly Machine[],
+  code: string,
+): Promise<string> {
+  const [before = '', ...setUp] = code.split(/^(?=lockstep member (?:init|invite))/m);
+  const addressOf = ({ address }: Machine) => machine.translate(`${address}:2379`);
+  let output = await machine.type(before);
+  for (const line of setUp.map((one) => one.trim())) {
+    if (line === 'lockstep member init') {
+      await machine.host.memberInit(addressOf(machine));
+      continue;
+    }
+    const [, address] =
+      /^lockstep member invite (\S+) \| ssh root@\1 lockstep member join -$/.exec(line) ?? [];
+    const invited = hosts.find((host) => host.address === address) ?? assert.fail(line);
+    const { invitation } = await machine.host.invite(addressOf(invited));
+    output = [(await invited.host.memberJoin(invitation)).text].flat().join('\n');
+  }
+  if (setUp.length > 0)
+    assert.equal(
+      output.split('\n').at(-1),
+      blocks.find(({ language }) => language === 'text')?.code.trim(),
+    );
+  return output;
+}
 
 /** Types each block on the machines that its first line names. Returns the output of the last block. */
 async function typePage(admin: Machine, hosts: readonly Machine[], page = blocks): Promise<string> {
@@ -26,7 +57,7 @@ async function typePage(admin: Machine, hosts: readonly Machine[], page = blocks
       Promise.all(
         machines.map((machine, at) => {
           const own = `name=${'abc'[at]} address=10.0.0.${at + 1}`;
-          return machine.type(code.replace('name=a address=10.0.0.1', own));
+          return typeBlock(machine, hosts, code.replace('name=a address=10.0.0.1', own));
         }),
       );
     // A reader repeats a look at the cluster until its members have found each other.
@@ -56,10 +87,13 @@ async function assertPrometheusFindsMembers(admin: Machine): Promise<void> {
   const config = blocks.find(({ language }) => language === 'yaml')?.code ?? '';
   const { rule_files, scrape_configs } = parse(admin.translate(config));
   assert.ok(existsSync(rule_files[0]), rule_files[0]);
-  const { targets } = scrape_configs[0].static_configs[0];
+  const [{ scheme, tls_config, static_configs }] = scrape_configs;
+  const { targets } = static_configs[0];
   assert.equal(new Set(targets).size, 3);
   for (const target of targets) {
-    assert.match((await http(target, '/metrics')).body, /^etcd_server_has_leader 1$/m);
+    const request = get(`${scheme}://${target}/metrics`, { ca: readFileSync(tls_config.ca_file) });
+    const [response] = await once(request, 'response');
+    assert.match(await text(response), /^etcd_server_has_leader 1$/m);
   }
 }
 
@@ -83,19 +117,38 @@ async function assertRestoreWorks(admin: Machine, hosts: readonly Machine[]): Pr
   assert.match(await admin.type('lockstep get shop/color --endpoints 10.0.0.3:2379'), /blue/);
 }
 
-test('the page for production leads to three members with TLS, users, backups and metrics', async (t) => {
-  const [network, firstPort] = [temporaryDirectory(), await freePortRun(3)];
+async function fourMachines(t: TestContext): Promise<{ admin: Machine; hosts: Machine[] }> {
+  const [network, firstPort] = [temporaryDirectory(), await freePortRun(2)];
   const machine = (number: number) => new Machine(t, network, `10.0.0.${number}`, firstPort);
-  const admin = machine(4);
-  const hosts = [1, 2, 3].map(machine);
-  assert.match(await typePage(admin, hosts), /shop\/color\nblue\n$/);
+  return { admin: machine(4), hosts: [1, 2, 3].map(machine) };
+}
 
-  const get = (variables: string) => admin.type(`${variables} lockstep get secret`);
-  await get('');
-  await assert.rejects(get('LOCKSTEP_CACERT='), /TLS/);
-  await assert.rejects(get('LOCKSTEP_USER= LOCKSTEP_PASSWORD='), /user name is empty/);
+test('the recipe for an own CA leads to three members with TLS and users', async (t) => {
+  const { admin, hosts } = await fourMachines(t);
+  const recipe = blocksOf('docs/operate/security.md').filter(({ code }) =>
+    code.startsWith('# On '),
+  );
+  await typePage(admin, hosts, [...blocks.slice(0, 1), ...recipe]);
+  assert.equal((await admin.type('lockstep member list')).match(/voter/g)?.length, 3);
+  await assert.rejects(admin.type('LOCKSTEP_CACERT= lockstep get a'), /TLS/);
   await assert.rejects(
-    get('LOCKSTEP_USER=shop LOCKSTEP_PASSWORD=$(cat shop.password)'),
+    admin.type('LOCKSTEP_USER= LOCKSTEP_PASSWORD= lockstep get a'),
+    /user name is empty/,
+  );
+});
+
+test('the page for production leads to three members with TLS, users, backups and metrics', async (t) => {
+  const { admin, hosts } = await fourMachines(t);
+  const backups = blocks.findIndex(({ section }) => section.endsWith('Save backups'));
+  assert.match(await typePage(admin, hosts, blocks.slice(0, backups)), /shop\/color\nblue\n$/);
+  await typePage(admin, hosts, blocks.slice(backups));
+
+  const read = (variables: string) => admin.type(`${variables} lockstep get secret`);
+  await read('');
+  await assert.rejects(read('LOCKSTEP_CACERT='), /TLS/);
+  await assert.rejects(read('LOCKSTEP_USER= LOCKSTEP_PASSWORD='), /user name is empty/);
+  await assert.rejects(
+    read('LOCKSTEP_USER=shop LOCKSTEP_PASSWORD=$(cat shop.password)'),
     /permission denied/,
   );
   await assertCronSavesBackup(admin);

@@ -327,10 +327,13 @@ describe('the manual', { concurrency: 2 }, () => {
 const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [
     /^docs\/reboots\/(set-up\.md|overview\.md: Set up a fleet)/,
-    'fleet-set-up.test.ts and the check on real kernels run these',
+    'the tests of the set-up and the check on real kernels run these',
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
-  [/^docs\/operate\/(production\.md|backup\.md: Restore)/, 'production.test.ts types them'],
+  [
+    /^docs\/operate\/(production\.md|backup\.md: Restore|security\.md: Use your own CA)/,
+    'production.test.ts types them',
+  ],
   [/^docs\/reboots\/(agent|updates)\.md/, 'needs systemd'],
   [/^docs\/extras\/kubernetes\.md/, 'needs Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],

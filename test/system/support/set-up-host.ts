@@ -1,28 +1,38 @@
 /** A host for `init` and `join`: its files are in a folder, and its services are child processes. */
-import { mkdirSync, readFileSync } from 'node:fs';
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { PassThrough } from 'node:stream';
+import { init as memberInit } from '../../../cli/src/cluster/set-up/init.ts';
+import { invite } from '../../../cli/src/cluster/set-up/invite.ts';
+import { join as memberJoin } from '../../../cli/src/cluster/set-up/join.ts';
 import { buildProgram } from '../../../cli/src/program.ts';
 import { type InitOptions, init } from '../../../cli/src/reboots/set-up/init.ts';
 import { join } from '../../../cli/src/reboots/set-up/join.ts';
 import { agentUnit, type Machine } from '../../../cli/src/set-up/machine.ts';
-import { pathsBelow } from '../../../cli/src/set-up/paths.ts';
+import { type Paths, pathsBelow } from '../../../cli/src/set-up/paths.ts';
 import { splitWords, variablesIn } from '../../../cli/src/set-up/settings-file.ts';
 import { type Answer, type Context, processIo } from '../../../cli/src/shell/index.ts';
 import { write } from '../../support/installed-package.ts';
 import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
 
+/** Node complains if it collects the open file of a command that never goes on. */
+const interrupted: unknown[] = [];
+
 export class SetUpHost implements Machine {
-  readonly root = temporaryDirectory();
-  readonly paths = pathsBelow(this.root);
+  readonly root: string;
+  readonly paths: Paths;
   readonly hasSystemd = true;
   isRoot = true;
   readonly services = new Map<string, Program>();
   readonly enabled = new Set<string>();
   /** Options that keep the agent away from the machine of the test. */
   readonly pretence: string[];
+  #interruption: { readonly step: string; readonly reached: () => void } | undefined;
 
-  constructor(t: TestLike, name: string) {
+  constructor(t: TestLike, name: string, root = temporaryDirectory()) {
+    this.root = root;
+    this.paths = pathsBelow(root);
     mkdirSync(this.paths.settings, { recursive: true });
     write(this.root, { 'boot-id': 'boot-1' });
     this.pretence = [
@@ -61,18 +71,46 @@ export class SetUpHost implements Machine {
     return join(contextWith({}, input), { token, options }, this);
   }
 
+  memberInit(address: string): Promise<Answer> {
+    return memberInit(contextWith({}), address, this);
+  }
+
+  async invite(address: string, env: Record<string, string> = {}) {
+    const answer = await invite(contextWith(env), address, this);
+    return { ...answer, invitation: String(answer.text) };
+  }
+
+  memberJoin(invitation: string): Promise<Answer> {
+    return memberJoin(contextWith({}, invitation), '-', this);
+  }
+
+  /** Runs a command until it calls this program or verb of systemctl. As after Ctrl-C, it never goes on or cleans up. */
+  interrupt(step: string, command: () => Promise<unknown>): Promise<void> {
+    return new Promise((reached, reject) => {
+      this.#interruption = { step, reached };
+      command().then(() => reject(new Error(`the command has not come to ${step}`)), reject);
+    });
+  }
+
   async run(program: string, verb = '', ...words: string[]): Promise<string> {
+    if (this.#interruption !== undefined && [program, verb].includes(this.#interruption.step)) {
+      this.#interruption.reached();
+      this.#interruption = undefined;
+      return new Promise((resume) => interrupted.push(resume));
+    }
     const unit = words.at(-1) ?? '';
     const service = this.services.get(unit);
     if (program === 'journalctl') return this.services.get(words[0] ?? '')?.stderr ?? '';
     if (program !== 'systemctl') return '';
     if (verb === 'is-active' && (service === undefined || service.exit))
       throw new Error('inactive');
+    if (verb === 'is-enabled' && !this.enabled.has(unit)) throw new Error('disabled');
     if (verb === 'show') return service?.exit === undefined ? 'success' : 'exit-code';
     if (verb === 'enable') this.enabled.add(unit);
     if (verb === 'disable') this.enabled.delete(unit);
     if (verb === 'restart' || verb === 'disable') await this.stop(unit);
-    const starts = verb === 'enable' && words.includes('--now') && service === undefined;
+    const starts =
+      verb === 'enable' && words.includes('--now') && (service === undefined || service.exit);
     if (verb === 'restart' || starts) await this.#start(unit);
     return '';
   }
@@ -87,7 +125,8 @@ export class SetUpHost implements Machine {
   async #start(unit: string): Promise<void> {
     const { agent, agentState, member, dropIn } = this.paths;
     if (unit !== agentUnit) {
-      const variables = variablesIn(readFileSync(dropIn, 'utf8').replace('Environment=', ''));
+      const text = existsSync(dropIn) ? readFileSync(dropIn, 'utf8') : '';
+      const variables = variablesIn(text.replace('Environment=', ''));
       this.services.set(unit, new Program(['serve', '--config', member], { variables }));
       return;
     }
@@ -103,6 +142,24 @@ export class SetUpHost implements Machine {
       throw new Error('the job has failed');
     }
   }
+}
+
+export function filesOf({ paths }: SetUpHost): Record<string, string> {
+  const names = readdirSync(paths.settings);
+  return Object.fromEntries(
+    names.map((name) => [name, readFileSync(`${paths.settings}/${name}`, 'utf8')]),
+  );
+}
+
+export async function assertRefused(
+  host: SetUpHost,
+  attempt: () => Promise<unknown>,
+  message: RegExp,
+) {
+  const state = () => [filesOf(host), [...host.enabled], [...host.services.keys()]];
+  const before = state();
+  await assert.rejects(attempt, message);
+  assert.deepEqual(state(), before);
 }
 
 function contextWith(env: Record<string, string>, input = ''): Context {

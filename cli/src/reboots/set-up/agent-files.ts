@@ -63,7 +63,7 @@ export async function planAgentFiles(
   );
   const files = [
     ...(token.ca ? [{ path: paths.agentCa, text: token.ca, mode: publicMode }] : []),
-    { path: paths.agent, text: [markOf('join'), ...lines, ''].join('\n'), mode: secretMode },
+    { path: paths.agent, text: [markOf('reboot join'), ...lines, ''].join('\n'), mode: secretMode },
   ];
   return {
     files,

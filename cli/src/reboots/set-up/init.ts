@@ -13,17 +13,12 @@ import {
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { isAuthEnabled } from '../../auth/auth.ts';
 import { type Access, contextOf } from '../../set-up/access.ts';
-import { Changes, readIfAny, secretMode } from '../../set-up/changes.ts';
+import { adminFile } from '../../set-up/admin-file.ts';
+import { Changes, type PlannedFile, readIfAny, secretMode } from '../../set-up/changes.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
-import {
-  adminFileWith,
-  isOwnMember,
-  type OwnMember,
-  planMember,
-  startMember,
-} from '../../set-up/own-member.ts';
+import { isOwnMember, type OwnMember, planMember, startMember } from '../../set-up/own-member.ts';
 import type { Paths } from '../../set-up/paths.ts';
-import { variablesIn } from '../../set-up/settings-file.ts';
+import { isMarked, markIn, markOf, variablesIn } from '../../set-up/settings-file.ts';
 import {
   type Answer,
   type Context,
@@ -55,6 +50,8 @@ interface Plan {
   readonly member: OwnMember | undefined;
   /** The token that an earlier `init` on this host has made for this store. */
   readonly earlier: Token | undefined;
+  /** Undefined if nothing on this host shows that the store has had a fleet. */
+  readonly past: { readonly hadLogin: boolean } | undefined;
 }
 
 /** What the store has before `init` changes it. */
@@ -108,13 +105,22 @@ export async function init(
       const webhook = newWebhook(plan, found);
       if (webhook !== undefined) await operator.setWebhooks([webhook]);
       await changes.write({ path: machine.paths.token, text: `${text}\n`, mode: secretMode });
-      if (member !== undefined)
-        await changes.write(await adminFileWith(machine.paths, member, token.endpoints));
       await setLogin(context, client, token);
+      if (member !== undefined) await changes.write(await fleetAdminFile(machine, member, token));
       const ofPages = await pageWarnings(balancers);
       return answerOf(plan, found, { token, text, written: changes.written, ofPages });
     });
   });
+}
+
+/** The mark of the file records that the store has got a fleet. */
+async function fleetAdminFile(
+  { paths }: Machine,
+  { access }: OwnMember,
+  token: Token,
+): Promise<PlannedFile> {
+  const file = await adminFile(paths, [...access.endpoints.slice(0, 1), ...token.endpoints]);
+  return { ...file, text: file.text.replace(markOf('member init'), markOf('reboot init')) };
 }
 
 async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<Plan> {
@@ -131,7 +137,13 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   if (dryRun !== true) requireRoot(machine);
   if (!hasStore && dryRun !== true) await requireUnit(machine, memberUnit);
   const { paths } = machine;
-  const member = hasStore ? undefined : await planMember(machine, address);
+  const member = hasStore
+    ? undefined
+    : await planMember(
+        machine,
+        address,
+        'to add a fleet to a store that exists, give its --endpoints',
+      );
   // A new member has a new CA, so an earlier token is of no use.
   const text = member?.files.length ? undefined : await readIfAny(paths.token);
   const earlier = decodeToken(text ?? '');
@@ -142,7 +154,20 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   }
   await refuseOtherFleet(paths, member?.access ?? storeOf(context));
   const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
-  return { options, machine, group, member, earlier };
+  const past = member?.files.length ? undefined : await pastOf(paths, { member, earlier });
+  return { options, machine, group, member, earlier, past };
+}
+
+/** The token is a secret, so a person may have deleted it. The files of the administrator and the agent tell, too. */
+async function pastOf(
+  paths: Paths,
+  { member, earlier }: Pick<Plan, 'member' | 'earlier'>,
+): Promise<Plan['past']> {
+  if (earlier !== undefined) return { hadLogin: earlier.login !== undefined };
+  if (member !== undefined && markIn(await readIfAny(paths.admin)) === 'reboot init')
+    return { hadLogin: true };
+  const agent = await readIfAny(paths.agent);
+  return isMarked(agent) ? { hadLogin: 'LOCKSTEP_USER' in variablesIn(agent) } : undefined;
 }
 
 /** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
@@ -167,13 +192,13 @@ function storeOf({ endpoints, tls }: Context): Access {
 }
 
 /** @throws Error if the agents' user exists, and this host has not made it. */
-async function inspect(client: Client, { earlier, options, group }: Plan): Promise<Found> {
+async function inspect(client: Client, { earlier, options, group, machine }: Plan): Promise<Found> {
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
   const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
   if (users.includes(userName) && earlier?.login === undefined && options.newToken !== true) {
     throw new Error(
-      `the store has the user ${userName} from an init on another host: take the token from there, or replace it with --new-token`,
+      `the store has the user ${userName} from an init on another host, or with a token that was deleted: put that token into ${machine.paths.token}, or replace it with --new-token`,
     );
   }
   const onUnreadable = (name: string, why: string): void => {
@@ -190,10 +215,10 @@ async function inspect(client: Client, { earlier, options, group }: Plan): Promi
 }
 
 /** Returns whether the store has lost the fleet of an earlier `init`, whose agents may still run. */
-function hasLostFleet({ earlier }: Plan, { groups, hasAgentsUser }: Found): boolean {
-  if (earlier === undefined) return false;
+function hasLostFleet({ past }: Plan, { groups, hasAgentsUser }: Found): boolean {
+  if (past === undefined) return false;
   // A person or a script may have declared a group since the loss, but only init makes the user.
-  return groups.length === 0 || (earlier.login !== undefined && !hasAgentsUser);
+  return groups.length === 0 || (past.hadLogin && !hasAgentsUser);
 }
 
 function pagesOf({ options: { balancer } }: Plan, { pages }: Found): readonly string[] {
@@ -208,8 +233,8 @@ function newWebhook({ options: { notify } }: Plan, { webhooks }: Found): string 
 
 /** @throws Error if nobody would be told, another webhook would be replaced, or the new one does not work. */
 async function checkWebhook(plan: Plan, found: Found): Promise<void> {
-  const { options, earlier } = plan;
-  const isNewFleet = earlier === undefined || hasLostFleet(plan, found);
+  const { options, earlier, past } = plan;
+  const isNewFleet = past === undefined || hasLostFleet(plan, found);
   if (options.notify === undefined && found.webhooks.length === 0 && isNewFleet) {
     throw new UsageError(
       'missing --notify URL: without a webhook, nobody hears of a rollout that stops; to accept that, give --no-notify',
@@ -305,7 +330,8 @@ function answerOf(plan: Plan, found: Found, { token, text, written, ofPages }: O
   const { endpoints, group, login } = token;
   const pages = pagesOf(plan, found);
   const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));
-  const isReplaced = plan.options.newToken === true && login !== undefined;
+  const isDeleted = plan.earlier === undefined && plan.past?.hadLogin === true;
+  const isReplaced = (plan.options.newToken === true || isDeleted) && login !== undefined;
   return {
     json: { endpoints, group, token: text, files: written },
     text: [

@@ -1,8 +1,9 @@
 /** Lets the verbs of `reboot` work without options on a host that `init` or `join` has set up. */
 import { existsSync, readFileSync } from 'node:fs';
 import { type Paths, pathsBelow } from '../../set-up/paths.ts';
-import { isMarked, variablesIn } from '../../set-up/settings-file.ts';
+import { markIn, variablesIn } from '../../set-up/settings-file.ts';
 import { UsageError } from '../../shell/index.ts';
+import { withKnownMembers } from '../agent/known-members.ts';
 
 export interface LocalAccess {
   readonly path: string;
@@ -18,7 +19,14 @@ export function localAccess(paths: Paths = pathsBelow('/')): LocalAccess | undef
   for (const { path, sign } of files) {
     try {
       const text = readFileSync(path, 'utf8');
-      if (isMarked(text)) return { path, variables: variablesIn(text) };
+      // The store of `member init` may have no fleet, and the agent may use another store.
+      if (markIn(text)?.startsWith('reboot') !== true) continue;
+      const variables = variablesIn(text);
+      const endpoints = withKnownMembers(
+        variables.LOCKSTEP_ENDPOINTS?.split(',') ?? [],
+        paths.agentState,
+      );
+      return { path, variables: { ...variables, LOCKSTEP_ENDPOINTS: endpoints.join() } };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EACCES' && existsSync(sign))
         throw new UsageError(

@@ -1,0 +1,62 @@
+/** What one host needs to run a member. It is valid as long as the cluster holds its place. */
+import type { Issued } from '../../certificates/certificate.ts';
+import { decodeWord, encodeWord, givenText, isLine } from '../../set-up/secret-word.ts';
+import { type Io, UsageError } from '../../shell/index.ts';
+
+export interface Invitation {
+  /** The client address of the invited member. */
+  readonly address: string;
+  /** The place in the cluster. */
+  readonly memberId: string;
+  /** The client addresses of the members. */
+  readonly endpoints: readonly string[];
+  /** In PEM. */
+  readonly ca: string;
+  /** A user without a role, who may list the members. */
+  readonly login: { readonly name: string; readonly password: string };
+  /** Missing if the member runs already. */
+  readonly certificate?: Issued | undefined;
+}
+
+const prefix = 'lockstep-invitation-';
+
+export function encodeInvitation(invitation: Invitation): string {
+  return encodeWord(prefix, invitation);
+}
+
+/** @returns undefined if the text is no whole invitation. */
+export function decodeInvitation(text: string): Invitation | undefined {
+  return decodeWord(prefix, text, isInvitation);
+}
+
+function isInvitation({
+  address,
+  memberId,
+  endpoints,
+  ca,
+  login,
+  certificate,
+}: Invitation): boolean {
+  const texts = [ca, ...(certificate === undefined ? [] : [certificate.cert, certificate.key])];
+  return (
+    endpoints.length > 0 &&
+    [address, memberId, login.name, login.password, ...endpoints].every(isLine) &&
+    texts.every((text) => typeof text === 'string')
+  );
+}
+
+/** Reads the operand of `join`. @throws UsageError, which never quotes the operand. */
+export async function givenInvitation(io: Io, operand: string): Promise<Invitation> {
+  const text = await givenText(io, operand, 'Invitation: ');
+  // A file may also hold the notes of invite, or its JSON.
+  const word = /lockstep-invitation-[\w-]+/.exec(text)?.[0] ?? '';
+  const invitation = decodeInvitation(text) ?? decodeInvitation(word);
+  if (invitation !== undefined) return invitation;
+  throw new UsageError(`${faultOf(text)}; "lockstep member invite ADDRESS" prints one`);
+}
+
+function faultOf(text: string): string {
+  if (text.trim() === '') return 'no invitation has arrived';
+  if (text.includes(prefix)) return 'the invitation is cut or damaged';
+  return `this is neither an invitation, which begins with ${prefix}, nor a file with one`;
+}

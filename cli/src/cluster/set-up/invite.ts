@@ -1,0 +1,174 @@
+/** Reserves a place in the cluster, and signs the certificate of its member. */
+import { createHmac } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  Auth,
+  type Client,
+  LockstepError,
+  Maintenance,
+  type MemberInfo,
+  Members,
+} from '@lockstep/client';
+import { type Authority, readAuthority } from '../../certificates/certificate.ts';
+import { contextOf } from '../../set-up/access.ts';
+import { adminAccess, adminFile } from '../../set-up/admin-file.ts';
+import { Changes, readIfAny } from '../../set-up/changes.ts';
+import { type Machine, requireRoot } from '../../set-up/machine.ts';
+import { type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
+import { memberCertificate } from '../../set-up/member-files.ts';
+import type { Paths } from '../../set-up/paths.ts';
+import { type Answer, type Context, isSilence, withClient } from '../../shell/index.ts';
+import { encodeInvitation, type Invitation } from './invitation.ts';
+import { statusOf } from './standing.ts';
+
+interface Place {
+  /** `taken`: its member answers. `open`: it waits for a member, and has no vote. */
+  readonly state: 'taken' | 'open';
+  readonly member: MemberInfo;
+  readonly notes: readonly string[];
+}
+
+interface Inviting {
+  readonly context: Context;
+  readonly client: Client;
+  readonly address: MemberAddress;
+}
+
+/** The members notice within this time that the link to a lost host is dead. */
+const linkMsMax = 10_000;
+
+export async function invite(given: Context, operand: string, machine: Machine): Promise<Answer> {
+  const address = parseMemberAddress(operand, 'the address');
+  requireRoot(machine);
+  const { paths } = machine;
+  const access = await adminAccess(paths);
+  if (access === undefined) throw notFirstHost(paths.admin, paths);
+  const authority = await authorityIn(paths);
+  // A kept copy of the file may name only members that are gone.
+  const named = given.endpointsFrom === undefined ? [] : given.endpoints;
+  const context = contextOf(given, {
+    ...access,
+    endpoints: [...new Set([...named, ...access.endpoints])],
+  });
+  return withClient(context, async (client) => {
+    const members = await listed(context, client);
+    const { state, member, notes } = await placeFor({ context, client, address }, members);
+    const endpoints = members.flatMap(({ clientAddress }) => clientAddress || []);
+    const all = [...endpoints, address.client];
+    const file = await adminFile(paths, [
+      ...access.endpoints.filter((one) => all.includes(one)),
+      ...all,
+    ]);
+    await Changes.make(machine, (changes) => changes.write(file));
+    const invitation = encodeInvitation({
+      address: address.client,
+      memberId: member.memberId,
+      endpoints,
+      ca: authority.cert,
+      login: await invitedLogin(client, authority),
+      certificate: state === 'open' ? memberCertificate(authority, address) : undefined,
+    });
+    return { json: { memberId: member.memberId, invitation }, text: [invitation], notes };
+  });
+}
+
+function notFirstHost(missing: string, { settings }: Paths): Error {
+  return new Error(
+    `this host has no ${missing} from "lockstep member init": invite on the host where that ran, or put your copy of its ${settings} here`,
+  );
+}
+
+async function authorityIn(paths: Paths): Promise<Authority> {
+  const [cert, key] = [await readIfAny(paths.ca), await readIfAny(paths.caKey)];
+  if (cert === undefined) throw notFirstHost(paths.ca, paths);
+  if (key === undefined) throw notFirstHost(paths.caKey, paths);
+  const authority = readAuthority({ cert, key });
+  if (authority !== undefined) return authority;
+  throw new Error(
+    `${paths.ca} and ${paths.caKey} are not the pair that init has made: restore them, or with your own CA, use "lockstep member add NAME --peer-address HOST:PORT"`,
+  );
+}
+
+function listed({ endpoints }: Context, client: Client): Promise<readonly MemberInfo[]> {
+  return new Members(client).list().catch((error: unknown) => {
+    if (!(error instanceof LockstepError) || !(isSilence(error) || error.retryable)) throw error;
+    throw new Error(
+      `no majority of the members answers at ${endpoints}: start them, or name a running one with --endpoints; if most are lost, see "lockstep member recover --help"\n  ${error.message}`,
+    );
+  });
+}
+
+/** The password follows from the key of the CA, so no file keeps it, and no invitation changes it. */
+async function invitedLogin(
+  client: Client,
+  { privateKey }: Authority,
+): Promise<Invitation['login']> {
+  const name = 'invited-hosts';
+  const key = privateKey.export({ type: 'pkcs8', format: 'der' });
+  const password = createHmac('sha256', key).update(name).digest('hex').slice(0, 32);
+  const auth = new Auth(client);
+  if (!(await auth.users()).includes(name)) await auth.addUser(name, password);
+  return { name, password };
+}
+
+async function placeFor(inviting: Inviting, members: readonly MemberInfo[]): Promise<Place> {
+  const { client, address } = inviting;
+  const here = members.filter(({ peerAddress }) => peerAddress === address.peer);
+  const started = here.filter(({ name }) => name !== '');
+  for (const member of started) {
+    if (!(await answers(inviting, member))) continue;
+    const notes = [`the member ${member.name} answers at ${address.client}, so it keeps its place`];
+    return { state: 'taken', member, notes };
+  }
+  const waiting = here.find(({ name }) => name === '');
+  if (waiting !== undefined) return open(waiting, []);
+  // A successor that has been lost before it could vote is replaced itself.
+  const lost = started.find(({ isLearner }) => isLearner) ?? started[0];
+  if (lost === undefined) return newPlace(inviting, members);
+  const { member } = await new Members(client).replace(lost.memberId, address.peer);
+  return open(member, [`the member ${lost.name} does not answer, so the invited host replaces it`]);
+}
+
+function open(member: MemberInfo, notes: readonly string[]): Place {
+  const secret = `the invitation is a secret; to withdraw it: lockstep member remove ${member.memberId}`;
+  return { state: 'open', member, notes: [...notes, secret] };
+}
+
+/** A member answers if this host reaches it, or the cluster does. */
+async function answers({ context, client }: Inviting, member: MemberInfo): Promise<boolean> {
+  if ((await statusOf(context, member)) !== undefined) return true;
+  for (const end = Date.now() + linkMsMax; Date.now() < end; await sleep(500)) {
+    if ((await unreachable(client)).includes(member.memberId)) return false;
+  }
+  return true;
+}
+
+async function unreachable(client: Client): Promise<string[]> {
+  const { unreachable = [] } = await new Maintenance(client).status();
+  return unreachable.map(({ memberId }) => memberId);
+}
+
+/** The cluster adds a member only while it reaches all that vote or are about to. */
+async function newPlace(
+  { client, address }: Inviting,
+  members: readonly MemberInfo[],
+): Promise<Place> {
+  const away = await unreachable(client);
+  const blocking = members.filter(
+    ({ memberId, isLearner, promotes, replaces }) =>
+      away.includes(memberId) && (!isLearner || (promotes === true && !replaces)),
+  );
+  const down = blocking.find(({ name }) => name !== '');
+  if (down !== undefined) {
+    throw new Error(
+      `the member ${down.name} does not answer, so the cluster adds no other: start it, or invite ${down.clientAddress} to replace it; if that address is gone, first run "lockstep member remove ${down.name}"`,
+    );
+  }
+  const changes = new Members(client);
+  for (const unused of blocking) await changes.remove(unused.memberId);
+  const { member } = await changes.add({ peerAddress: address.peer });
+  return open(
+    member,
+    blocking.map(({ peerAddress }) => `withdrew the unused place at ${peerAddress}`),
+  );
+}

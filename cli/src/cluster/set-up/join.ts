@@ -1,0 +1,167 @@
+/** Runs the invited member on this host. Everything that can be tried is tried before a file is written. */
+import { chmod } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
+import { contextOf } from '../../set-up/access.ts';
+import { Changes, publicMode } from '../../set-up/changes.ts';
+import {
+  hasExited,
+  isEnabled,
+  logOf,
+  type Machine,
+  memberUnit,
+  requireRoot,
+  requireUnit,
+  startUnit,
+} from '../../set-up/machine.ts';
+import { checkPorts, type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
+import { type Answer, type Context, isSilence, warn, withClient } from '../../shell/index.ts';
+import { listenFault } from '../../shell/listen-fault.ts';
+import { givenInvitation, type Invitation } from './invitation.ts';
+import { checkHost, planFiles } from './joined-files.ts';
+import { checkIsReached, checkReaches } from './peer-check.ts';
+import { standingOf, statusAt, statusOf } from './standing.ts';
+
+interface Joining {
+  readonly context: Context;
+  readonly machine: Machine;
+  readonly invitation: Invitation;
+  readonly address: MemberAddress;
+}
+
+/** A service that has failed before the invitation is restarted within this time. */
+const patienceMs = 10_000;
+const voteMsMax = 10 * 60_000;
+const inviteAgain = 'repeat "lockstep member invite ADDRESS" for a new one';
+
+export async function join(given: Context, operand: string, machine: Machine): Promise<Answer> {
+  const invitation = await givenInvitation(given.io, operand);
+  requireRoot(machine);
+  await requireUnit(machine, memberUnit);
+  const address = parseMemberAddress(invitation.address, 'the address of the invitation');
+  const joining = { context: contextOf(given, invitation), machine, invitation, address };
+  await checkAddress(address);
+  const host = await checkHost(machine.paths, invitation, address);
+  const members = await membersOf(joining);
+  const running = host.hasData ? await runningMember(joining, members) : undefined;
+  const written = running === undefined ? await prepare(joining, members, host.hasData) : [];
+  if (running === undefined) await startUnit(machine, memberUnit);
+  const memberId = running?.memberId ?? invitation.memberId;
+  const all = await untilVoting(joining, memberId);
+  const name = all.find((member) => member.memberId === memberId)?.name;
+  const { voters, survives, sentence, warnings } = await standingOf(joining.context, all);
+  return {
+    json: { name, memberId, address: address.client, voters, survives, files: written },
+    text: [
+      ...written.map((path) => `wrote ${path}`),
+      `The member ${name} votes, and serves at ${address.client}${running ? '; nothing was changed' : ''}.`,
+      sentence,
+    ],
+    warnings,
+  };
+}
+
+/** A name passes, because only the members can tell where it leads. */
+async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
+  if ((await listenFault(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
+  throw new Error(
+    `the invitation is for ${host}, which is not an address of this host: use it there, or invite this host's address`,
+  );
+}
+
+function membersOf({ context, invitation }: Joining): Promise<readonly MemberInfo[]> {
+  return withClient(context, (client) => new Members(client).list()).catch((error: unknown) => {
+    if (!(error instanceof LockstepError)) throw error;
+    if (error.code === 'auth_failed') {
+      throw new Error(
+        `the store refuses the login of the invitation: delete the user ${invitation.login.name} if it exists, and ${inviteAgain}`,
+      );
+    }
+    if (!isSilence(error) && !error.retryable) throw error;
+    throw new Error(
+      `cannot reach the store at ${context.endpoints}: check that it runs, and that firewalls let this host reach that port\n  ${error.message}`,
+    );
+  });
+}
+
+/** Returns the member of the cluster that answers on this host. It may have returned since the invitation. */
+async function runningMember(
+  { context, address }: Joining,
+  members: readonly MemberInfo[],
+): Promise<MemberInfo | undefined> {
+  const status = await statusAt(context, address.client);
+  // A member with data from before a restore may still have the id of a present member.
+  if (status === undefined || status.leaderId === null) return undefined;
+  return members.find(({ memberId }) => memberId === status.header.memberId);
+}
+
+/** Writes the files of a new member, and returns their paths. @throws Error if the member could not join. */
+async function prepare(
+  { context, machine, invitation, address }: Joining,
+  members: readonly MemberInfo[],
+  hasData: boolean,
+): Promise<readonly string[]> {
+  const { paths } = machine;
+  const { certificate, ca } = invitation;
+  const place = members.find(({ memberId }) => memberId === invitation.memberId);
+  if (place === undefined)
+    throw new Error(
+      `the invitation has ended, because its place was withdrawn or replaced: ${inviteAgain}`,
+    );
+  if (place.name !== '' || certificate === undefined) {
+    if (hasData) return [];
+    throw new Error(
+      `the place of this invitation has been taken: if that member is lost, ${inviteAgain}`,
+    );
+  }
+  const tls = { ...certificate, ca };
+  const files = await planFiles(paths, { address, members, tls });
+  await Promise.all(
+    members.map(async (member) => {
+      if (member.peerAddress === address.peer || !(await statusOf(context, member))) return;
+      await checkReaches(member.peerAddress, tls);
+    }),
+  );
+  // An enabled member may hold its ports: its join was interrupted, or it has lost its data and starts again and again.
+  if (!(await isEnabled(machine, memberUnit))) {
+    await checkPorts(
+      address,
+      'stop that program, or invite this host with another port, as HOST:PORT',
+    );
+    await checkIsReached(address, tls);
+  }
+  return Changes.make(machine, async (changes) => {
+    for (const file of files) await changes.write(file);
+    // A kept copy may have come back for root alone.
+    await chmod(paths.ca, publicMode);
+    return changes.written;
+  });
+}
+
+/** Returns the members. Takes nothing back after a failure, because the member may get its vote at any moment. */
+async function untilVoting(joining: Joining, memberId: string): Promise<readonly MemberInfo[]> {
+  const { context, machine, address } = joining;
+  const began = Date.now();
+  let isAnnounced = false;
+  for (; ; await sleep(250)) {
+    const status = await statusAt(context, address.client);
+    if (status?.header.memberId === memberId && !status.isLearner) {
+      const members = await membersOf(joining);
+      const own = members.find((member) => member.memberId === memberId);
+      if (own?.isLearner === false && own.name !== '') return members;
+    }
+    const waitedMs = Date.now() - began;
+    if (waitedMs < patienceMs) continue;
+    const state =
+      status === undefined
+        ? 'it does not answer'
+        : status.errors.join('; ') || 'it has not caught up';
+    if (waitedMs >= voteMsMax || (await hasExited(machine, memberUnit))) {
+      throw new Error(
+        `the member does not vote (${state}), but its service keeps trying: correct the cause, and repeat invite and join${await logOf(machine, memberUnit)}`,
+      );
+    }
+    if (!isAnnounced) warn(context.io, `waiting until the member votes (${state})`);
+    isAnnounced = true;
+  }
+}

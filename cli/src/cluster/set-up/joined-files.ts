@@ -1,0 +1,95 @@
+/** The files of a host that joins a cluster. */
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import type { MemberInfo } from '@lockstep/client';
+import { adminAccess, adminFile } from '../../set-up/admin-file.ts';
+import { type PlannedFile, publicMode, readIfAny } from '../../set-up/changes.ts';
+import { memberUnit } from '../../set-up/machine.ts';
+import type { MemberAddress } from '../../set-up/member-address.ts';
+import {
+  certificateFiles,
+  hasOwnSettings,
+  isAtAddress,
+  namesIn,
+  settingsFile,
+} from '../../set-up/member-files.ts';
+import type { Paths } from '../../set-up/paths.ts';
+import { isMarked } from '../../set-up/settings-file.ts';
+import type { Invitation } from './invitation.ts';
+import type { PeerTls } from './peer-check.ts';
+
+/** Changes nothing. @throws Error if the host has files of another store, or of another member. */
+export async function checkHost(
+  paths: Paths,
+  invitation: Invitation,
+  address: MemberAddress,
+): Promise<{ readonly hasData: boolean }> {
+  const settings = await readIfAny(paths.member);
+  const hasData = (await namesIn(paths.data)).length > 0;
+  if ((await readIfAny(paths.ca)) !== invitation.ca) {
+    const { ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn } = paths;
+    const found = [
+      ...(hasOwnSettings(settings) ? [paths.member] : []),
+      ...[ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn].filter(existsSync),
+      ...(hasData ? [paths.data] : []),
+    ];
+    if (found.length === 0) return { hasData };
+    throw new Error(
+      `this host has another store, so nothing was changed; to give up that store, stop ${memberUnit}, and move these away: ${found.join(' ')}`,
+    );
+  }
+  if (hasData && isMarked(settings) && !isAtAddress(settings, address)) {
+    throw new Error(
+      `this host has a member at another address than ${address.client}: invite the address in ${paths.member}`,
+    );
+  }
+  return { hasData };
+}
+
+interface Joined {
+  readonly address: MemberAddress;
+  readonly members: readonly MemberInfo[];
+  readonly tls: PeerTls;
+}
+
+/** Changes nothing. @throws Error if a person has written the settings. */
+export async function planFiles(
+  paths: Paths,
+  { address, members, tls }: Joined,
+): Promise<PlannedFile[]> {
+  const earlier = await readIfAny(paths.member);
+  if (hasOwnSettings(earlier) && !isMarked(earlier)) {
+    throw new Error(
+      `${paths.member} has settings that join has not written, so nothing was changed; to replace them, move that file away`,
+    );
+  }
+  const others = members.filter(
+    ({ name, peerAddress }) => name !== '' && peerAddress !== address.peer,
+  );
+  const join = others.map(({ peerAddress }) => peerAddress);
+  const name = nameFor(address, members);
+  const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
+  return [
+    // By this file, a repeated command knows the others as its own.
+    { path: paths.ca, text: tls.ca, mode: publicMode },
+    ...certificateFiles(paths, tls),
+    settingsFile(paths, { name, address, join }, earlier),
+    // The host takes the place of the first one.
+    ...((await adminAccess(paths)) === undefined ? [] : [await adminFile(paths, endpoints)]),
+  ];
+}
+
+/** A successor keeps the name. Hosts from one image may share their host name. */
+function nameFor({ peer, client }: MemberAddress, members: readonly MemberInfo[]): string {
+  const before = members.find(({ name, peerAddress }) => name !== '' && peerAddress === peer);
+  if (before !== undefined) return before.name;
+  const [own = ''] = hostname().split('.');
+  const isFree = own !== '' && members.every(({ name }) => name !== own);
+  return isFree
+    ? own
+    : client
+        .replace(/:2379$/, '')
+        .replace(/[^\w.]+/g, '-')
+        .replace(/^[-_]+|-$/g, '')
+        .slice(-64);
+}

@@ -1,0 +1,55 @@
+/** Tries the peer ports in both directions, before a member starts. */
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { connect, createServer } from 'node:tls';
+import { systemClock } from '@lockstep/client/internal';
+import { LinkedController, messageOf, parseAddress } from '@lockstep/client/internal/base';
+import type { Issued } from '../../certificates/certificate.ts';
+import type { MemberAddress } from '../../set-up/member-address.ts';
+
+export interface PeerTls extends Issued {
+  readonly ca: string;
+}
+
+const connectMsMax = 5_000;
+/** The members dial an open place every second, but an attempt that a firewall has dropped takes longer. */
+const dialMsMax = 12_000;
+
+/** @throws Error with the next step. */
+export async function checkReaches(peerAddress: string, tls: PeerTls): Promise<void> {
+  const socket = connect({ ...parseAddress(peerAddress), ...tls }).on('error', () => {});
+  const limit = new LinkedController().abortAfter(systemClock, connectMsMax);
+  const { signal } = limit;
+  try {
+    await once(socket, 'secureConnect', { signal });
+  } catch (error) {
+    throw new Error(
+      `this host cannot reach the member at ${peerAddress} (${signal.aborted ? 'no answer' : messageOf(error)}): open that port between the members, and repeat the command`,
+    );
+  } finally {
+    limit.unlink();
+    socket.destroy();
+  }
+}
+
+/** Listens in the place of the member until another member has dialed. @throws Error with the next step. */
+export async function checkIsReached({ peer, listen }: MemberAddress, tls: PeerTls): Promise<void> {
+  const sockets: Socket[] = [];
+  const server = createServer({ ...tls, requestCert: true });
+  server.on('connection', (socket: Socket) => sockets.push(socket));
+  server.on('secureConnection', (socket) => socket.on('error', () => {}));
+  const limit = new LinkedController().abortAfter(systemClock, dialMsMax);
+  const { signal } = limit;
+  try {
+    await once(server.listen(parseAddress(listen.peer)), 'secureConnection', { signal });
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw new Error(
+      `no member reaches this host at ${peer}: check that this is its address, open that port between the members, and repeat the command`,
+    );
+  } finally {
+    limit.unlink();
+    for (const socket of sockets) socket.destroy();
+    await new Promise((closed) => server.close(closed));
+  }
+}

@@ -1,0 +1,58 @@
+/** Asks the members how they are. These calls need no login. */
+import { LockstepError, Maintenance, type MemberInfo, type StatusResult } from '@lockstep/client';
+import { type Context, counted, withClient } from '../../shell/index.ts';
+
+const answerMsMax = 3_000;
+
+/** Returns undefined if nothing answers at this client address, or something that the CA has not signed. */
+export function statusAt(context: Context, address: string): Promise<StatusResult | undefined> {
+  const brief = { ...context, endpoints: [address], auth: undefined, timeoutMs: answerMsMax };
+  return withClient(brief, (client) => new Maintenance(client).status()).catch((error: unknown) => {
+    if (!(error instanceof LockstepError)) throw error;
+    return undefined;
+  });
+}
+
+/** Returns undefined unless this very member answers at its client address. */
+export async function statusOf(
+  context: Context,
+  { memberId, clientAddress }: MemberInfo,
+): Promise<StatusResult | undefined> {
+  const status = clientAddress === '' ? undefined : await statusAt(context, clientAddress);
+  return status?.header.memberId === memberId ? status : undefined;
+}
+
+export interface Standing {
+  readonly voters: number;
+  /** How many more voters may fail. */
+  readonly survives: number;
+  readonly sentence: string;
+  readonly warnings: readonly string[];
+}
+
+/** Says what the cluster survives. A voter that does not answer counts as lost. */
+export async function standingOf(
+  context: Context,
+  members: readonly MemberInfo[],
+): Promise<Standing> {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter)));
+  const silent = voters.filter((_, at) => statuses[at] === undefined);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const survives = Math.max(0, voters.length - silent.length - quorum);
+  const has = `The cluster has ${counted(voters.length, 'voter')}`;
+  const lacking = voters.length < 3 ? `: add ${counted(3 - voters.length, 'more host')}` : '';
+  const fate =
+    survives === 0
+      ? `does not survive the loss of a host${lacking}`
+      : `survives the loss of ${counted(survives, 'host')}`;
+  return {
+    voters: voters.length,
+    survives,
+    sentence: `${has}, and ${fate}.`,
+    warnings: silent.map(
+      ({ name, clientAddress }) =>
+        `the member ${name} does not answer at ${clientAddress}: start it, or open that port`,
+    ),
+  };
+}

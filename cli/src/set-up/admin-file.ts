@@ -1,0 +1,28 @@
+/** The file of variables with which root logs in on the first host. */
+import type { Access } from './access.ts';
+import { type PlannedFile, readIfAny, secretMode } from './changes.ts';
+import type { Paths } from './paths.ts';
+import { assignment, isMarked, variablesIn } from './settings-file.ts';
+
+/** Returns undefined if no `init` has written the file. The host's own member is the first endpoint. */
+export async function adminAccess(paths: Paths): Promise<Access | undefined> {
+  const text = await readIfAny(paths.admin);
+  if (!isMarked(text)) return undefined;
+  const { LOCKSTEP_ENDPOINTS = '', LOCKSTEP_USER: name = 'root', ...others } = variablesIn(text);
+  const { LOCKSTEP_PASSWORD: password = '', LOCKSTEP_CACERT = paths.ca } = others;
+  const endpoints = LOCKSTEP_ENDPOINTS.split(',');
+  return { endpoints, ca: await readIfAny(LOCKSTEP_CACERT), login: { name, password } };
+}
+
+/** Returns the file with these endpoints. With all members in it, commands work without the host's own. */
+export async function adminFile(paths: Paths, endpoints: readonly string[]): Promise<PlannedFile> {
+  const list = [...new Set(endpoints)].join();
+  const line = `export ${assignment('LOCKSTEP_ENDPOINTS', list)}`;
+  const text = (await readIfAny(paths.admin)) ?? '';
+  const known = variablesIn(text).LOCKSTEP_ENDPOINTS === list;
+  return {
+    path: paths.admin,
+    text: known ? text : text.replace(/^export LOCKSTEP_ENDPOINTS=.*$/m, () => line),
+    mode: secretMode,
+  };
+}
