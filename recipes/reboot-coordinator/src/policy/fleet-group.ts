@@ -8,6 +8,14 @@ import { breakAfterOf } from './records/settings.ts';
 import { areTooMany } from './records/stops.ts';
 import { Usage } from './usage.ts';
 
+/** Whether a group tries updates first. This decides whether a failure with a version stops the version or the group. */
+export type CanaryRole =
+  | { readonly kind: 'none' }
+  /** One failure stops the version. */
+  | { readonly kind: 'strict'; readonly stoppedVersions: ReadonlySet<string> }
+  /** The user lets several hosts fail before the version stops. */
+  | { readonly kind: 'tolerant' };
+
 /** A group of hosts. `policy` is undefined while hosts name the group but no operator has declared it. */
 export class FleetGroup {
   readonly name: string;
@@ -20,10 +28,7 @@ export class FleetGroup {
   /** The record of the open breaker. */
   breaker: Stop | undefined;
   readonly failures = new Map<string, FailureRecord>();
-  /** For a canary group: the stopped versions. */
-  stoppedForIt: ReadonlySet<string> | undefined;
-  /** True for a canary whose user lets several hosts fail before a version stops. */
-  toleratesFailures = false;
+  canaryRole: CanaryRole = { kind: 'none' };
   readonly hosts = new Map<string, FleetHost>();
   readonly holders = new Map<string, FleetHost>();
   readonly usage = new Usage();
@@ -117,8 +122,7 @@ export class FleetGroup {
   /** Returns false for a failure that the stop of its update answers. The group then goes on with newer updates. */
   countsForBreaker({ isFallback, version }: FailureRecord): boolean {
     if (isFallback === true) return false;
-    const isAnswered =
-      version !== undefined && (this.toleratesFailures || this.stoppedForIt?.has(version) === true);
+    const isAnswered = version !== undefined && answersFailureOn(this.canaryRole, version);
     if (!isAnswered || this.policy?.breakAfter !== undefined) return true;
     // No stop holds back a host that cannot tell its next version.
     return [...this.hosts.values()].some(({ alive, record }) =>
@@ -145,4 +149,8 @@ export class FleetGroup {
     const isHeld = this.isBroken || this.paused !== undefined || this.unmet !== undefined;
     return !this.isNamed && !isHeld && !isPaced;
   }
+}
+
+function answersFailureOn(role: CanaryRole, version: string): boolean {
+  return role.kind === 'strict' ? role.stoppedVersions.has(version) : role.kind === 'tolerant';
 }

@@ -340,8 +340,10 @@ export class Fleet {
     const canaries = this.#canaries();
     const next = this.versions.stopped({ breakAfter, canaries });
     for (const group of this.groups.values()) {
-      group.stoppedForIt = canaries.has(group.name) ? next : undefined;
-      group.toleratesFailures = (canaries.get(group.name) ?? 1) > 1;
+      const failures = canaries.get(group.name);
+      if (failures === undefined) group.canaryRole = { kind: 'none' };
+      else if (failures > 1) group.canaryRole = { kind: 'tolerant' };
+      else group.canaryRole = { kind: 'strict', stoppedVersions: next };
     }
     const changed = new Set([...next].filter((version) => !this.blockedVersions.has(version)));
     for (const version of this.blockedVersions) if (!next.has(version)) changed.add(version);
