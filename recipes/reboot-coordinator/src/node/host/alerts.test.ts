@@ -31,6 +31,8 @@ async function result(text: string): Promise<string> {
 
 const alert = (alertname: string, state = 'firing') => ({ labels: { alertname }, state });
 const listed = (...alerts: object[]) => JSON.stringify({ status: 'success', data: { alerts } });
+const listedRules = (rules: object[]) =>
+  JSON.stringify({ data: { groups: [{ interval: 60, rules }] } });
 
 test('an alerts check is green while no alert fires that counts', async (t) => {
   const some = listed(
@@ -39,7 +41,8 @@ test('an alerts check is green while no alert fires that counts', async (t) => {
     alert('DiskFull'),
     alert('Slow', 'pending'),
   );
-  const url = `${await startAlerts(t, some)}/prometheus/`;
+  const rules = listedRules(['Watchdog', 'DiskFull', 'Slow'].map((name) => rule(name)));
+  const url = `${await startAlerts(t, some, { 'api/v1/rules': rules })}/prometheus/`;
   assert.equal(await result(url), 'firing: DiskFull, Watchdog');
   assert.equal(await result(`${url}?ignore=Watchdog|Disk`), 'firing: DiskFull');
   assert.equal(await result(`${url}?ignore=Watchdog|Disk.*`), 'green');
@@ -136,8 +139,7 @@ async function resultOfRules(
   query = '',
   others: Record<string, string | number> = runtimeInfo(1),
 ): Promise<string> {
-  const groups = JSON.stringify({ data: { groups: [{ interval: 60, rules }] } });
-  const url = await startAlerts(t, listed(), { 'api/v1/rules': groups, ...others });
+  const url = await startAlerts(t, listed(), { 'api/v1/rules': listedRules(rules), ...others });
   return result(`${url}/prometheus${query}`);
 }
 
@@ -194,8 +196,22 @@ test('an alerts check cannot tell after a restart, until the alerts could fire a
   }
 });
 
-test('an alerts check does without a route that is missing, but not without one that fails', async (t) => {
-  for (const route of ['api/v1/rules', 'api/v1/status/runtimeinfo', 'metrics']) {
+test('an alerts check cannot tell without the list of rules', async (t) => {
+  const resultFor = (answer: string | number) =>
+    resultOfRules(t, [], '', { 'api/v1/rules': answer });
+  for (const status of [302, 401, 403, 404, 429, 500, 501]) {
+    assert.equal(
+      await resultFor(status),
+      `cannot tell: /prometheus/api/v1/rules answers ${status}`,
+    );
+  }
+  assert.equal(await resultFor('<html>'), 'cannot tell: /prometheus/api/v1/rules lists no rules');
+  const partial = JSON.stringify({ data: { groups: [] }, warnings: ['a ruler is down'] });
+  assert.match(await resultFor(partial), /has warnings/);
+});
+
+test('an alerts check does without a start time that is missing, but not with a route that fails', async (t) => {
+  for (const route of ['api/v1/status/runtimeinfo', 'metrics']) {
     const resultFor = (answer: string | number) =>
       resultOfRules(t, [rule('Ceph')], '', { [route]: answer });
     for (const answer of [302, 400, 403, 404, 501, '<html>']) {
@@ -205,6 +221,4 @@ test('an alerts check does without a route that is missing, but not without one 
       assert.equal(await resultFor(status), `cannot tell: /prometheus/${route} answers ${status}`);
     }
   }
-  const partial = JSON.stringify({ data: { groups: [] }, warnings: ['a ruler is down'] });
-  assert.match(await resultOfRules(t, [], '', { 'api/v1/rules': partial }), /has warnings/);
 });

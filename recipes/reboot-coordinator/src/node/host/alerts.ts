@@ -83,7 +83,6 @@ export async function alertsCheck(
   const listed = await resultOfList(url, counts, signal);
   if (!listed.isGreen) return listed;
   const all = await readRules(url, signal);
-  if (all === undefined) return green;
   if (all.length === 0) {
     return cannotTell('the server has no alerting rule; use the server that evaluates your rules');
   }

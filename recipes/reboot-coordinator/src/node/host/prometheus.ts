@@ -51,15 +51,18 @@ export const hasWarnings = 'the response has warnings';
 /** The longest time that Prometheus is expected to need for reading its data at a start. */
 const replayMsMax = 3_600_000;
 
-/** Returns the alerting rules, or undefined if the server does not list its rules. */
-export async function readRules(
-  alertsUrl: string,
-  signal: AbortSignal,
-): Promise<Rule[] | undefined> {
-  const text = await optionalText(new URL('rules?type=alert', alertsUrl), signal);
+/** Returns the alerting rules. @throws Error if the server does not list its rules. */
+export async function readRules(alertsUrl: string, signal: AbortSignal): Promise<Rule[]> {
+  const url = new URL('rules?type=alert', alertsUrl);
+  const response = await httpRequest(url, { signal });
+  if (!isSuccess(response)) {
+    response.destroy();
+    throw new Error(`${url.pathname} answers ${response.statusCode}`);
+  }
+  const text = await textOf(response, answerMebibytesMax);
   const { data, warnings } = answerIn<{ groups?: readonly ListedGroup[] }>(text);
   if (warnings?.length) throw new Error(hasWarnings);
-  if (!Array.isArray(data?.groups)) return undefined;
+  if (!Array.isArray(data?.groups)) throw new Error(`${url.pathname} lists no rules`);
   return data.groups.flatMap(({ interval = 0, rules }: ListedGroup) =>
     (rules ?? []).filter(({ type }) => type !== 'recording').map((rule) => ruleOf(rule, interval)),
   );
