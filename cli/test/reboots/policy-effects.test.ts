@@ -61,6 +61,20 @@ describe('changes of policies that let more hosts go down', () => {
     await member.at('reboot', 'groups', 'set', 'db', '--limit', '1');
   });
 
+  test('a percentage that leaves no host up waits 5 minutes, and a number until it is confirmed', async () => {
+    const set = ['reboot', 'groups', 'set', 'db', '--limit'];
+    const percentage = await member.at(...set, '100%');
+    assert.match(percentage.stderr, /4 of 4 hosts .* for the next 5m, only one host more/s);
+    const { past, ...policy } = await limitOf('db');
+    assert.deepEqual(
+      [policy, past?.limit],
+      [{ limit: { percent: 100 }, soakMs: 60_000 }, { count: 1 }],
+    );
+    await member.at(...set, '1');
+    assert.match((await member.at(...set, '100')).stderr, /the limit counts as 1 until/);
+    await member.at(...set, '1');
+  });
+
   test('groups set asks whether a new group is misspelt', async () => {
     const { stderr, exitCode } = await answered('\n', 'groups', 'set', 'bd', '--limit', '1');
     assert.match(stderr, /the group is new and has no hosts; did you mean "db"\?/);

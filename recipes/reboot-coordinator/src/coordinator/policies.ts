@@ -33,7 +33,7 @@ export interface PolicyOptions extends CallOptions {
    * If the change lets more hosts go down than before, only one more goes down during this time, so that the change can be
    * taken back. 0 also ends the wait after an earlier change. Default 0 for a change of limits.
    *
-   * With more than 0, a new limit of a group is not confirmed: it counts as 1 while it would leave no agent up. 0 confirms it.
+   * With more than 0, a new count of a group is not confirmed: it counts as 1 while it would leave no agent up. 0 confirms it.
    */
   readonly holdBackMs?: number | undefined;
 }
