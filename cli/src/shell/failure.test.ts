@@ -92,3 +92,9 @@ test('describeFailure mentions LOCKSTEP_ENDPOINTS if the endpoints are from ther
     /no member answers at 127\.0\.0\.1:2379 \(from LOCKSTEP_ENDPOINTS\): start/,
   );
 });
+
+test('describeFailure advises no new member on a host that init or join has set up', async () => {
+  const origin = { ...at, endpointsFrom: '/etc/lockstep/reboot-agent.env' };
+  const { message } = describeFailure(await errorAfter({ reason: 'connection refused' }), origin);
+  assert.match(message, /reboot-agent\.env\): its host may be rebooting; otherwise look at/);
+});
