@@ -61,7 +61,9 @@ export const modules: readonly ModuleRule[] = [
   // The only part of the service that uses Node.
   {
     name: 'schema thread',
-    files: ['schema-thread.ts', 'judge.ts'].map((name) => `server/src/service/schemas/${name}`),
+    files: ['schema-thread.ts', 'judge.ts', 'cpu-budget.ts'].map(
+      (name) => `server/src/service/schemas/${name}`,
+    ),
     modules: ['protocol', 'editing', 'service', 'io'],
     node: ['*'],
   },

@@ -1,6 +1,4 @@
 /** Compiles schemas and checks keys, with limits of CPU time. It blocks its thread. */
-import { readFileSync } from 'node:fs';
-import { createContext, Script } from 'node:vm';
 import { arrayFromBytes, type ByteString, bytesFromText, limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
 import {
@@ -11,26 +9,29 @@ import {
   Schema,
   SchemaError,
 } from '@lockstep/editing/schema';
+import { CpuBudget, type Outcome, ThisThread } from './cpu-budget.ts';
 import { type SchemaJob, type Verdict, valuesAfter } from './schema-job.ts';
 
 /** The length of all schemas that stay compiled. Each counts as a kibibyte more. */
 const compiledBytesMax = 4 * 1024 * 1024;
-const callWork = new Script('work()');
+/** Most checks end within this time. The others begin again, for as long as their CPU time lasts. */
+const firstCheckMs = 250;
 
 class BusyError extends Error {}
 
 export class Judge {
   readonly #compiled = new Map<string, Schema>();
   #compiledBytes = 0;
-  readonly #context = createContext({});
+  readonly #thread = new ThisThread();
 
   verdict(job: SchemaJob): Verdict {
     const name = printableText(job.prefix);
     try {
       const schema = this.#compiled.get(job.schema) ?? this.#compile(job, name);
+      const budget = new CpuBudget(this.#thread, limits.schemaCheckMsMax);
       const check: Check = (values, reading) =>
-        this.#inTime(
-          () => schema.problems(job.prefix, values, reading),
+        resultOf(
+          budget.run(() => schema.problems(job.prefix, values, reading), firstCheckMs),
           limits.schemaCheckMsMax,
           `the check of ${name}`,
         );
@@ -51,8 +52,10 @@ export class Judge {
   }
 
   #compile({ schema: text, prefix }: SchemaJob, name: string): Schema {
-    const schema = this.#inTime(
-      () => new Schema(arrayFromBytes(text), prefix),
+    const budget = new CpuBudget(this.#thread, limits.schemaCompileMsMax);
+    // No short first attempt: an interruption can leave the validators of the drafts half compiled.
+    const schema = resultOf(
+      budget.run(() => new Schema(arrayFromBytes(text), prefix), 1.25 * limits.schemaCompileMsMax),
       limits.schemaCompileMsMax,
       `compiling the schema of ${name}`,
     );
@@ -64,29 +67,16 @@ export class Judge {
     this.#compiledBytes += text.length + 1024;
     return schema;
   }
+}
 
-  /** Only wall time can interrupt a function, so one that got too little CPU time runs again, for longer. */
-  #inTime<Result>(work: () => Result, cpuMsMax: number, what: string): Result {
-    this.#context.work = work;
-    try {
-      for (const timeout of [1.25 * cpuMsMax, 5 * cpuMsMax]) {
-        const since = cpuMs();
-        try {
-          return callWork.runInContext(this.#context, { timeout });
-        } catch (error) {
-          if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-        }
-        if (cpuMs() - since >= cpuMsMax) {
-          throw new SchemaError(
-            `${what} took more than ${cpuMsMax} ms of CPU time: simplify the schema, above all patterns with nested repeats, such as (a+)+`,
-          );
-        }
-      }
-      throw new BusyError(`${what} did not end in time, because the machine is busy`);
-    } finally {
-      this.#context.work = undefined;
-    }
-  }
+/** @throws SchemaError if the CPU time is used up; BusyError. */
+function resultOf<Result>(outcome: Outcome<Result>, cpuMsMax: number, what: string): Result {
+  if (outcome.kind === 'done') return outcome.result;
+  if (outcome.kind === 'busy')
+    throw new BusyError(`${what} did not end in time, because the machine is busy`);
+  throw new SchemaError(
+    `${what} took more than ${cpuMsMax} ms of CPU time: simplify the schema, above all patterns with nested repeats, such as (a+)+`,
+  );
 }
 
 type Check = (values: SchemaJob['values'], reading?: Reading) => Problem[];
@@ -119,15 +109,4 @@ function worse(
     written.get(bytesFromText(subject) as ByteString) !== undefined;
   const known = new Set(problems.every(isWritten) ? [] : check(values).map((one) => one.sentence));
   return problems.filter((one) => isWritten(one) || !known.has(one.sentence));
-}
-
-/** Returns the CPU time of this thread where the system tells it, and else that of the process. */
-function cpuMs(): number {
-  try {
-    const fields = readFileSync('/proc/thread-self/stat', 'latin1').split(') ').at(-1)?.split(' ');
-    return 10 * (Number(fields?.[11]) + Number(fields?.[12]));
-  } catch {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / 1_000;
-  }
 }

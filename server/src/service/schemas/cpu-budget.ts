@@ -1,0 +1,86 @@
+/** Limits the CPU time of functions that only wall time can interrupt. */
+import { readFileSync } from 'node:fs';
+import { createContext, Script } from 'node:vm';
+
+export type Attempt<Result> =
+  | { readonly kind: 'done'; readonly result: Result }
+  | { readonly kind: 'interrupted' };
+
+export type Outcome<Result> =
+  | { readonly kind: 'done'; readonly result: Result }
+  /** `busy`: the machine did not give the function its CPU time. */
+  | { readonly kind: 'usedUp' | 'busy' };
+
+export interface Processor {
+  cpuMs(): number;
+  attempt<Result>(work: () => Result, wallMsMax: number): Attempt<Result>;
+}
+
+const attemptsMax = 3;
+/** Allows for a machine that gets a little busier. */
+const margin = 1.2;
+/** An attempt takes at most this many times the whole budget. */
+const slownessMax = 5;
+
+/** The CPU time that several functions share. */
+export class CpuBudget {
+  readonly #processor: Processor;
+  readonly #wallMsMax: number;
+  #leftMs: number;
+
+  constructor(processor: Processor, cpuMsMax: number) {
+    this.#processor = processor;
+    this.#wallMsMax = slownessMax * cpuMsMax;
+    this.#leftMs = cpuMsMax;
+  }
+
+  /**
+   * An interrupted attempt shows which share of a CPU the function gets. The next attempt runs for as
+   * long as the rest of the budget lasts at that share.
+   */
+  run<Result>(work: () => Result, firstWallMs: number): Outcome<Result> {
+    let wallMs = firstWallMs;
+    for (let count = 0; count < attemptsMax && this.#leftMs > 0; count++) {
+      const since = this.#processor.cpuMs();
+      const attempt = this.#processor.attempt(work, Math.ceil(wallMs));
+      const spentMs = this.#processor.cpuMs() - since;
+      if (attempt.kind === 'done' || spentMs >= this.#leftMs) this.#leftMs -= spentMs;
+      if (attempt.kind === 'done') return attempt;
+      if (wallMs >= this.#wallMsMax) break;
+      wallMs = Math.min(this.#wallMsMax, (margin * this.#leftMs * wallMs) / spentMs);
+    }
+    return { kind: this.#leftMs > 0 ? 'busy' : 'usedUp' };
+  }
+}
+
+const callWork = new Script('work()');
+
+export class ThisThread implements Processor {
+  readonly #context = createContext({});
+
+  /** Returns the CPU time of this thread where the system tells it, and else that of the process. */
+  cpuMs(): number {
+    try {
+      const fields = readFileSync('/proc/thread-self/stat', 'latin1')
+        .split(') ')
+        .at(-1)
+        ?.split(' ');
+      return 10 * (Number(fields?.[11]) + Number(fields?.[12]));
+    } catch {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1_000;
+    }
+  }
+
+  attempt<Result>(work: () => Result, wallMsMax: number): Attempt<Result> {
+    this.#context.work = work;
+    try {
+      return { kind: 'done', result: callWork.runInContext(this.#context, { timeout: wallMsMax }) };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+      return { kind: 'interrupted' };
+    } finally {
+      this.#context.work = undefined;
+    }
+  }
+}
