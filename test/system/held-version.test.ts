@@ -41,9 +41,9 @@ test('one member with --cluster-version-max keeps the cluster version, so that m
   free.start();
   t.after(() => free.kill());
   await free.ready();
-  await until('the cluster version is 6', async () => (await b.status()).clusterVersion === 6);
+  await until('the cluster version is 7', async () => (await b.status()).clusterVersion === 7);
   await free.stop();
   held.start();
   assert.equal((await held.program.ended()).code, 1);
-  assert.match(held.describe(), /version 6, .* without a lower --cluster-version-max/);
+  assert.match(held.describe(), /version 7, .* without a lower --cluster-version-max/);
 });

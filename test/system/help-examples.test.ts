@@ -162,7 +162,7 @@ describe('the examples of the help texts', () => {
       return assert.equal(exitCode, 0);
     }
     // Earlier examples have written keys outside the prefix.
-    if (verb === 'migrate' && line.includes('--from')) {
+    if (verb === 'migrate' && line.includes('--to')) {
       assert.match(stderr, /^lockstep: the keys outside the prefix lose their history.*\n$/);
       return assert.equal(exitCode, 0);
     }

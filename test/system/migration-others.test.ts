@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Client } from '@lockstep/client';
+import { type Client, KeyHistory, Maintenance } from '@lockstep/client';
 import { Lease } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { Leases } from '../../server/src/etcd/migration/leases.ts';
 import { WatchFeed } from '../../server/src/etcd/migration/watch-feed.ts';
@@ -334,17 +334,47 @@ test('lockstep migrate cuts over on Ctrl-C and stops on SIGTERM', async (t) => {
   assert.match(ended.stdout.toString(), /Done: both sides have the same 1 key,/);
 });
 
-test('lockstep migrate asks before keys outside the prefix lose their history', async (t) => {
+for (const [title, flag, clusterVersionMax] of [
+  ['an etcd', '--to', undefined],
+  ['a cluster with members of version 1.2', '--from', 6],
+] as const) {
+  test(`lockstep migrate asks before other keys of ${title} lose their history`, async (t) => {
+    const [source, target] = await Promise.all([
+      MigrationSide.start(t),
+      MigrationSide.start(t, { clusterVersionMax }),
+    ]);
+    const [etcd, own] = flag === '--to' ? [target, source] : [source, target];
+    const { revision } = (await target.client.put('other', 'old')).header;
+    await target.client.put('other', 'new');
+    const words = [
+      ...['migrate', flag, etcd.proxy.address, '--prefix', 'app/', '--until-caught-up'],
+      ...['--endpoints', own.proxy.address],
+    ];
+    assert.equal((await lockstep(words, { inputIsTerminal: true, input: 'n\n' })).exitCode, 1);
+    assert.equal((await target.client.get('other', { revision }))?.value, 'old');
+    const inScript = await lockstep(words);
+    assert.equal(inScript.exitCode, 0);
+    assert.match(inScript.stderr, /lose their history too; --lower-revision keeps it/);
+  });
+}
+
+test('lockstep migrate --from keeps the history of all keys', async (t) => {
   const [source, target] = await sides(t);
-  const { revision } = (await target.client.put('other', 'old')).header;
-  await target.client.put('other', 'new');
+  const { client } = target;
+  while ((await new Maintenance(client).status()).clusterVersion < 7);
+  const values = async () =>
+    (await new KeyHistory(client).changes('web/k')).events.map(({ kv }) => kv.value).sort();
   const words = [
-    ...['migrate', '--from', source.proxy.address, '--prefix', 'app/', '--until-caught-up'],
+    ...['migrate', '--from', source.proxy.address, '--until-caught-up'],
     ...['--endpoints', target.proxy.address],
   ];
-  assert.equal((await lockstep(words, { inputIsTerminal: true, input: 'n\n' })).exitCode, 1);
-  assert.equal((await target.client.get('other', { revision }))?.value, 'old');
-  const inScript = await lockstep(words);
-  assert.equal(inScript.exitCode, 0);
-  assert.match(inScript.stderr, /lose their history too; --lower-revision keeps it/);
+  await client.put('web/k', '1');
+  // The second migration finds an archive, and a gap in the revisions.
+  for (const value of ['2', '3']) {
+    const { revision } = (await client.put('web/k', value)).header;
+    const done = await lockstep([...words, '--prefix', `app${value}/`], { inputIsTerminal: true });
+    assert.deepEqual([done.exitCode, done.stderr], [0, '']);
+    await assert.rejects(client.get('web/k', { revision: revision - 1 }), { code: 'compacted' });
+  }
+  assert.deepEqual(await values(), ['1', '2', '3']);
 });

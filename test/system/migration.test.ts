@@ -187,7 +187,7 @@ describe('a migration', { skip }, () => {
     assert.match(refused.stderr, /the source refuses: etcdserver: authentication failed/);
     const done = await type('reader:theirs');
     assert.equal(done.code, 0);
-    assert.match(done.stderr, /^lockstep: the keys outside the prefix lose their history.*\n$/);
+    assert.equal(done.stderr, '');
     assert.match(done.stdout, /Done: both sides have the same 1 key,/);
   });
 });

@@ -37,7 +37,7 @@ export const migrate = verb({
     'cluster (see --endpoints) or back, and then copies changes. When no client writes to ' +
     'the source any more, press Ctrl-C: the command compares source and target, and exits ' +
     'with 0 if they are equal and clients can switch. To resume after an interruption, run ' +
-    'it again. Without --lower-revision, the target loses the history of all its keys.',
+    'it again. With --to and without --lower-revision, the etcd loses the history of all its keys.',
   options: migrateOptions,
   examples: `
 # copy from the etcd cluster at port 4379, and exit

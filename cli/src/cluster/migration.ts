@@ -1,12 +1,12 @@
-import { DeniedError } from '@lockstep/client';
-import { bytesFromText, errorTable } from '@lockstep/client/protocol';
+import { Maintenance } from '@lockstep/client';
+import { type ByteString, bytesFromText, errorTable } from '@lockstep/client/protocol';
 import {
   type EtcdClientOptions,
+  hasOtherKeys,
   type LockHandling,
   Migration,
   type MigrationEvent,
   type MigrationResult,
-  markerPrefix,
   SideError,
   type SideName,
   SilentError,
@@ -38,6 +38,8 @@ interface MigrationPlan {
 
 /** Timeout for raising the revision of the target; long enough for a leader election. */
 const advanceMsMax = 60_000;
+/** The cluster version from which members keep the history when their revision is raised. */
+const keepsHistorySince = 7;
 
 /** Copies keys between this cluster and an etcd cluster until Ctrl-C, or until both are equal. */
 export async function runMigration(
@@ -56,13 +58,16 @@ export async function runMigration(
     callTimeoutMs: context.timeoutMs,
     user: auth,
   };
-  if (isImport && !lowerRevision && (await mayHaveOtherKeys({ ...context, auth }, plan.prefix))) {
+  const [source, target] = isImport ? [etcd, own] : [own, etcd];
+  const discards = !lowerRevision && !(isImport && (await keepsHistory({ ...context, auth })));
+  if (discards && (await mayHaveOtherKeys(target, prefix))) {
     warn(io, 'the keys outside the prefix lose their history too; --lower-revision keeps it');
     if (io.stdin.isTTY === true && !(await isAffirmed(io, 'Discard that history for good?')))
       return exitCodes.refused;
   }
   const migration = new Migration({
-    ...(isImport ? { source: etcd, target: own } : { source: own, target: etcd }),
+    source,
+    target,
     prefix,
     locks,
     overwrite,
@@ -97,16 +102,22 @@ export async function runMigration(
   }
 }
 
-async function mayHaveOtherKeys(context: Context, migrated: string): Promise<boolean> {
+async function keepsHistory(context: Context): Promise<boolean> {
+  const status = withClient(context, (client) => new Maintenance(client).status());
+  return status.then(
+    ({ clusterVersion }) => clusterVersion >= keepsHistorySince,
+    () => false,
+  );
+}
+
+async function mayHaveOtherKeys(target: EtcdClientOptions, prefix: ByteString): Promise<boolean> {
   try {
-    return await withClient(context, async (client) => {
-      const count = async (prefix: string): Promise<number> =>
-        (await client.range({ prefix }, { countOnly: true })).count;
-      return (await count('')) > (await count(migrated)) + (await count(markerPrefix));
-    });
+    return await hasOtherKeys(target, prefix);
   } catch (error) {
-    // Such a user may not discard history either, and the migration explains that.
-    return !(error instanceof DeniedError);
+    // A refused login ends the migration too, which explains it. A user who may not read may still compact an etcd.
+    return (
+      !(error instanceof SideError) || error.message.endsWith(errorTable.permission_denied.text)
+    );
   }
 }
 

@@ -5,6 +5,7 @@ import { crc32c } from './base/crc32c.ts';
 import { finish, type Steps } from './base/steps.ts';
 import { AlarmTable } from './cluster/alarm-table.ts';
 import {
+  advanceArchivesSince,
   archiveSince,
   type Build,
   checkSupported,
@@ -205,6 +206,8 @@ export class Machine {
         const refused = yield* this.archive.run(this.store, command, pace);
         return { reply: this.#doneUnless(refused), events: nothing };
       }
+      case 'advance':
+        return { reply: yield* this.#advance(command.revision, envelope, pace), events: nothing };
       case 'expireArchive':
         yield* this.archive.expire(command.time, pace);
         return { reply: { type: 'done' }, events: nothing };
@@ -275,6 +278,16 @@ export class Machine {
     return this.#doneUnless(refused);
   }
 
+  *#advance(revision: number, { proposedAt }: Envelope, pace: Pace): Steps<Reply> {
+    const { store, archive } = this;
+    if (this.#clusterVersion < advanceArchivesSince)
+      return this.#discarded(store.advance(revision), proposedAt);
+    if (revision <= store.compactRevision) return this.#refusal('compacted');
+    const past = Math.min(revision, store.revision);
+    yield* archive.run(store, { revision: past, stepsMax: Infinity, bytesMax: Infinity }, pace);
+    return this.#doneUnless(revision > past ? store.advance(revision) : undefined);
+  }
+
   /** Compacts all history, and continues at a higher revision. Only for a new cluster with the data of another one. */
   continueAt(revision: number): void {
     const { store, archive } = this;
@@ -326,6 +339,7 @@ export class Machine {
           | 'leaseRevoke'
           | 'leaseExpire'
           | 'archive'
+          | 'advance'
           | 'expireArchive'
           | 'erase';
       }
@@ -336,8 +350,6 @@ export class Machine {
     switch (command.type) {
       case 'compact':
         return this.#discarded(this.store.compact(command.revision), proposedAt);
-      case 'advance':
-        return this.#discarded(this.store.advance(command.revision), proposedAt);
       case 'leaseGrant': {
         const id = command.id === noLease ? this.#freeLeaseId(origin) : command.id;
         const user = this.#clusterVersion >= leaseUserSince ? (authInfo?.user ?? '') : '';

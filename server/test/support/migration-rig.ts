@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client, type KeyValue } from '@lockstep/client';
 import { bytesFromText } from '@lockstep/client/protocol';
-import { startMember } from '@lockstep/server';
+import { type StartOptions, startMember } from '@lockstep/server';
 import {
   Migration,
   type MigrationEvent,
@@ -27,9 +27,9 @@ export class MigrationSide {
     this.proxy = proxy;
   }
 
-  static async start(t: TestContext): Promise<MigrationSide> {
+  static async start(t: TestContext, settings: StartOptions = {}): Promise<MigrationSide> {
     const dataDir = mkdtempSync(join(tmpdir(), 'lockstep-migration-'));
-    const options = { dataDir, walSegmentBytes: 1024 * 1024 };
+    const options = { dataDir, walSegmentBytes: 1024 * 1024, ...settings };
     const member = await startMember({ ...options, listen: '127.0.0.1:0' });
     const client = new Client({ endpoints: member.clientAddress });
     const proxy = await TcpProxy.start(member.clientAddress);

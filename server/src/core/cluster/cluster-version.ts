@@ -60,8 +60,11 @@ export const erasureSince = 6;
 /** Introduced chunks of snapshots of up to 16 MiB. */
 export const largeValuesSince = 6;
 
+/** Introduced that the history is archived, and not discarded, when the revision is advanced. */
+export const advanceArchivesSince = 7;
+
 export const thisBuild: Build = {
-  versions: { lowest: 1, highest: erasureSince },
+  versions: { lowest: 1, highest: advanceArchivesSince },
   firstVersionOf: (command) => {
     const { type } = command;
     if (type === 'txn') return versionOf({ type, request: command });

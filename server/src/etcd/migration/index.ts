@@ -9,4 +9,5 @@ export {
 } from './events.ts';
 export { markerPrefix } from './marker.ts';
 export { type LockHandling, Migration, type MigrationOptions } from './migration.ts';
+export { hasOtherKeys } from './other-keys.ts';
 export { SideError, SilentError } from './side.ts';
