@@ -1,5 +1,6 @@
 /** Defines the global options, and lists the verbs. */
 
+import { endpointsIn, inDns } from '@lockstep/client/internal/base';
 import { Command, Option } from 'commander';
 import { auth } from './auth/auth.ts';
 import { role } from './auth/role.ts';
@@ -129,16 +130,14 @@ function givenEndpoints(
   env: Io['env'],
 ): GivenEndpoints {
   const name = discoverySrvName ?? env.LOCKSTEP_DISCOVERY_SRV_NAME;
-  const inDns = (domain: string): string => `srv://${domain}${name ? `/${name}` : ''}`;
   if (endpoints !== undefined) {
     if (discoverySrv === undefined) return { given: endpoints, from: '--endpoints' };
     throw new UsageError('--endpoints and --discovery-srv exclude each other');
   }
-  if (discoverySrv !== undefined) return { given: inDns(discoverySrv), from: '--discovery-srv' };
-  const { LOCKSTEP_ENDPOINTS: variable, LOCKSTEP_DISCOVERY_SRV: domain } = env;
-  if (variable) return { given: variable, from: 'LOCKSTEP_ENDPOINTS' };
-  if (domain) return { given: inDns(domain), from: 'LOCKSTEP_DISCOVERY_SRV' };
-  return { given: defaultEndpoint };
+  if (discoverySrv !== undefined)
+    return { given: inDns(discoverySrv, name), from: '--discovery-srv' };
+  const variable = endpointsIn(env, name);
+  return variable ? { given: variable.value, from: variable.from } : { given: defaultEndpoint };
 }
 
 /** Returns undefined if the command line or the environment has any setting for a connection. */

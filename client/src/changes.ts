@@ -1,8 +1,9 @@
 /** Conditional writes of a single key, each in one transaction. */
 import type { CallOptions } from './calls/call.ts';
 import { ConflictError, invalid, KeyExistsError, quoted } from './errors.ts';
+import { checkKeyOptions } from './key-options.ts';
 import { type Bytes, KeyValue, type Selector, toWireBytes } from './key-value.ts';
-import type { HeaderReply, PutOptions } from './options.ts';
+import type { DeleteOptions, DeleteReply, HeaderReply, PutOptions, PutReply } from './options.ts';
 import { refuseCondition } from './params.ts';
 import { compare, type Operation, op } from './txn.ts';
 import type { TxnBuilder } from './txn-builder.ts';
@@ -34,16 +35,37 @@ export function create(
   if (ifRevision !== 0) refuseCondition({ ifRevision });
   const exists: Conflict = (name, modRevision) =>
     new KeyExistsError(`${name} exists, since revision ${modRevision}`, modRevision);
-  return writeIf(client, key, 0, op.put(key, value, options), options, exists).then(written);
+  return putIf(client, key, value, { ...options, ifRevision }, exists).then(written);
 }
 
 export function update(
   client: TxnClient,
   key: Bytes,
   value: Bytes,
-  { ifRevision, ...options }: UpdateOptions,
+  options: UpdateOptions,
 ): Promise<WrittenReply> {
-  return writeIf(client, key, ifRevision, op.put(key, value, options), options).then(written);
+  return putIf(client, key, value, options).then(written);
+}
+
+export function putIf(
+  client: TxnClient,
+  key: Bytes,
+  value: Bytes,
+  options: PutOptions & { readonly ignoreValue?: boolean | undefined },
+  conflict?: Conflict,
+): Promise<PutReply> {
+  const { lease, prevKv, ignoreLease, ignoreValue } = options;
+  const step = { lease, prevKv, ignoreLease, ignoreValue };
+  return writeIf(client, key, op.put(key, value, step), options, conflict);
+}
+
+export function deleteIf(
+  client: TxnClient,
+  selector: Selector,
+  options: DeleteOptions,
+): Promise<DeleteReply> {
+  const key = singleKey(selector);
+  return writeIf(client, key, op.delete(key, { prevKv: options.prevKv }), options);
 }
 
 function written({ header }: HeaderReply): WrittenReply {
@@ -58,20 +80,20 @@ const changed: Conflict = (name, modRevision, ifRevision) => {
 };
 
 /** Runs `write` if the key's modRevision is `ifRevision`, 0 for a missing key; otherwise throws the result of `conflict`. */
-export async function writeIf<Outcome extends { readonly revision: number }>(
+async function writeIf<Outcome extends { readonly revision: number }>(
   client: TxnClient,
   key: Bytes,
-  ifRevision: number,
   write: Operation<Outcome>,
-  options: CallOptions,
+  { ifRevision, timeoutMs, signal }: DeleteOptions,
   conflict = changed,
 ): Promise<Omit<Outcome, 'revision'> & HeaderReply> {
+  if (ifRevision === undefined) throw invalid('update() needs the option ifRevision');
   const reply = await client
     .txn()
     .if(compare.modRevision(key, '=', ifRevision))
     .do(write)
     .else(op.get(key, { keysOnly: true }))
-    .commit(options);
+    .commit({ timeoutMs, signal });
   if (!reply.succeeded)
     throw conflict(quoted(toWireBytes(key)), reply.results[0].kv?.modRevision ?? 0, ifRevision);
   const { revision, ...outcome } = reply.results[0];
@@ -79,7 +101,7 @@ export async function writeIf<Outcome extends { readonly revision: number }>(
 }
 
 /** Returns the key of a selector. @throws InvalidError if it selects a range. */
-export function singleKey(selector: Selector): Bytes {
+function singleKey(selector: Selector): Bytes {
   if (typeof selector === 'string' || selector instanceof Uint8Array) return selector;
   if ('key' in selector && selector.rangeEnd === undefined) return selector.key;
   throw invalid('ifRevision needs a single key; for a range, use txn().if(...)');
@@ -95,7 +117,9 @@ export async function modify(
   options: CallOptions & { readonly lease?: string | undefined },
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
   refuseCondition(options);
-  const { lease, ...call } = options;
+  checkKeyOptions('modify()', options);
+  const { lease, timeoutMs, signal } = options;
+  const call = { timeoutMs, signal };
   for (;;) {
     const current = await client.get(key, call);
     const next = await change(current);

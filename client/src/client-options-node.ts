@@ -11,7 +11,6 @@ import {
   type OptionRules,
   rule,
 } from './option-rules.ts';
-import { checkOptionNames } from './option-warnings.ts';
 import type { ClientOptions, CloseOptions } from './options.ts';
 import type { WatchOptions } from './watch/watch.ts';
 
@@ -120,13 +119,6 @@ const paramRules: OptionRules = {
 /** Checks the options that become parameters of a request. */
 export function checkParams(options: object): void {
   checkedValues('a request', options, paramRules);
-}
-
-const txnFields = { compare: true, success: true, failure: true, large: true };
-
-/** Warns of unknown fields. */
-export function checkTxnRequest(request: object): void {
-  checkOptionNames('txn()', request, txnFields);
 }
 
 const watchRules: OptionRules<Omit<WatchOptions, 'prevKv' | 'noPut' | 'noDelete' | 'keysOnly'>> = {

@@ -1,4 +1,9 @@
-import { checkedClientOptions, checkedCloseOptions, checkedReadyOptions } from '#platform';
+import {
+  checkedClientOptions,
+  checkedCloseOptions,
+  checkedReadyOptions,
+  withVariables,
+} from '#platform';
 import { isObject } from './base/is-object.ts';
 import type { CallOptions } from './calls/call.ts';
 import * as changes from './changes.ts';
@@ -7,6 +12,7 @@ import type { ConnectionStatus } from './connection/connection-status.ts';
 import { unavailable } from './connection/failures.ts';
 import { bindWire, Wire } from './connection/wire.ts';
 import { ClosedError, invalid } from './errors.ts';
+import { checkKeyOptions } from './key-options.ts';
 import { type Bytes, type KeyValue, type Selector, wireSelector } from './key-value.ts';
 import { Leases } from './leases.ts';
 import type {
@@ -35,14 +41,7 @@ import {
   refuseCondition,
 } from './params.ts';
 import { Scan } from './scan.ts';
-import {
-  type Operations,
-  op,
-  type TxnReply,
-  type TxnRequest,
-  txnOutcome,
-  txnParams,
-} from './txn.ts';
+import { type Operations, type TxnReply, type TxnRequest, txnOutcome, txnParams } from './txn.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { type skipped, Watch, type WatchEvent, type WatchRequest } from './watch/watch.ts';
 
@@ -59,6 +58,18 @@ import { type skipped, Watch, type WatchEvent, type WatchRequest } from './watch
 export class Client implements AsyncDisposable {
   readonly leases: Leases;
   readonly #wire: Wire;
+
+  /**
+   * Returns a client of the cluster that the `lockstep` command reaches. It reads the same variables:
+   * `LOCKSTEP_ENDPOINTS`, `LOCKSTEP_CACERT`, `LOCKSTEP_CERT`, `LOCKSTEP_KEY`, `LOCKSTEP_USER`,
+   * `LOCKSTEP_PASSWORD` and the others of `lockstep help environment`. Without them, it connects to
+   * 127.0.0.1:2379. Each connection reads the TLS files again. Node only.
+   * @param options take precedence over the variables.
+   * @throws InvalidError if a variable is incomplete, or its file cannot be read.
+   */
+  static fromEnv(options: ClientOptions = {}): Client {
+    return new Client(withVariables(options));
+  }
 
   /** @throws InvalidError if an option or an endpoint is invalid. */
   constructor(options: ClientOptions = {}) {
@@ -144,11 +155,9 @@ export class Client implements AsyncDisposable {
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutReply>;
   put(key: Bytes, value: undefined, options: KeepValueOptions): Promise<PutReply>;
   async put(key: Bytes, value: Bytes | undefined, options: PutOptions = {}): Promise<PutReply> {
-    if (options.ifRevision !== undefined) {
-      const { ifRevision, ...how } = options;
-      // The overloads ensure that only `ignoreValue` comes without a value.
-      return changes.writeIf(this, key, ifRevision, op.put(key, value as Bytes, how), how);
-    }
+    checkKeyOptions('put()', options);
+    // The overloads ensure that only `ignoreValue` comes without a value.
+    if (options.ifRevision !== undefined) return changes.putIf(this, key, value as Bytes, options);
     const params = putParams(key, value, options);
     const result = await this.#wire.requests.call('kv.put', params, options);
     return putReply(result);
@@ -156,6 +165,7 @@ export class Client implements AsyncDisposable {
 
   /** Creates a key. @throws KeyExistsError if the key exists; otherwise as {@link put}. */
   async create(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<changes.WrittenReply> {
+    checkKeyOptions('create()', options);
     return changes.create(this, key, value, options);
   }
 
@@ -168,6 +178,7 @@ export class Client implements AsyncDisposable {
     value: Bytes,
     options: changes.UpdateOptions,
   ): Promise<changes.WrittenReply> {
+    checkKeyOptions('update()', options);
     return changes.update(this, key, value, options);
   }
 
@@ -187,7 +198,8 @@ export class Client implements AsyncDisposable {
 
   /** Returns a key-value pair, or undefined if the key does not exist. Linearizable unless `serializable`. */
   async get(key: Bytes, options: ReadOptions = {}): Promise<KeyValue | undefined> {
-    return (await this.range(key, options)).kvs[0];
+    checkKeyOptions('get()', options);
+    return (await this.#range(key, options)).kvs[0];
   }
 
   /**
@@ -196,6 +208,11 @@ export class Client implements AsyncDisposable {
    * @throws CompactedError if `revision` is compacted.
    */
   async range(selector: Selector, options: RangeOptions = {}): Promise<RangeReply> {
+    checkKeyOptions('range()', options, selector);
+    return this.#range(selector, options);
+  }
+
+  async #range(selector: Selector, options: RangeOptions): Promise<RangeReply> {
     const { revision = 0, serializable = false } = options;
     // Only serializable reads can return older revisions than this client has already seen.
     const minRevision = serializable && revision === 0 ? this.seenRevision : 0;
@@ -207,6 +224,7 @@ export class Client implements AsyncDisposable {
 
   /** Reads a range of any size in chunks; see {@link Scan}. `timeoutMs` applies to each chunk. */
   scan(selector: Selector, options: ScanOptions = {}): Scan {
+    checkKeyOptions('scan()', options, selector);
     const { timeoutMs } = options;
     return new Scan(
       wireSelector(selector),
@@ -218,11 +236,8 @@ export class Client implements AsyncDisposable {
 
   /** Deletes keys and returns their number. @throws ConflictError and AmbiguousError as {@link put}. */
   async delete(selector: Selector, options: DeleteOptions = {}): Promise<DeleteReply> {
-    if (options.ifRevision !== undefined) {
-      const { ifRevision, ...how } = options;
-      const key = changes.singleKey(selector);
-      return changes.writeIf(this, key, ifRevision, op.delete(key, how), how);
-    }
+    checkKeyOptions('delete()', options, selector);
+    if (options.ifRevision !== undefined) return changes.deleteIf(this, selector, options);
     const params = deleteParams(selector, options);
     const result = await this.#wire.requests.call('kv.deleteRange', params, options);
     return deleteReply(result);
@@ -254,6 +269,7 @@ export class Client implements AsyncDisposable {
     options: CallOptions,
   ): Promise<TxnReply<Success, Failure>> {
     refuseCondition(options);
+    checkKeyOptions('txn()', options);
     const { params, changes: writes } = txnParams(request);
     const result = await this.#wire.requests.call('kv.txn', params, options, writes);
     return { header: result.header, ...txnOutcome(request, result) };
@@ -269,11 +285,13 @@ export class Client implements AsyncDisposable {
     request: WatchRequest,
     shape: (event: WatchEvent) => Event | typeof skipped,
   ): Watch<Event> {
+    checkKeyOptions('watch()', request);
     return new Watch(this.#wire.watch(rangesOf(request), request), shape);
   }
 
   /** Discards the key versions before a revision. @throws CompactedError, InvalidError. */
   async compact(revision: number, options: CompactOptions = {}): Promise<HeaderReply> {
+    checkKeyOptions('compact()', options);
     const params = { revision, ...given(options, ['physical', 'advance']) };
     const { header } = await this.#wire.requests.call('kv.compact', params, options);
     return { header };

@@ -15,19 +15,28 @@ export function warnOnce(id: string, text: string): void {
   warn(text);
 }
 
-/** Emits one warning for each unknown option, or for options that are no object. */
-export function checkOptionNames(what: string, options: object, known: object): void {
+/**
+ * Emits one warning for each unknown option, or for options that are no object.
+ * @param hints the right way, for names that users of other stores expect.
+ */
+export function checkOptionNames(
+  what: string,
+  options: object,
+  known: object,
+  hints: Readonly<Record<string, string>> = {},
+): void {
   if (typeof options !== 'object') {
     const names = Object.keys(known).join(', ');
     const text = `${what} ignores a ${typeof options} in the place of its options; pass an object with ${names}`;
     warnOnce(what, text);
     return;
   }
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || Object.hasOwn(known, name)) continue;
+  for (const name of Object.keys(options)) {
+    if (Object.hasOwn(known, name) || options[name as keyof object] === undefined) continue;
     const names = Object.keys(known);
     const match = nearest(name, names);
-    const hint = match === undefined ? `it has ${names.join(', ')}` : `did you mean ${match}?`;
+    const guess = match === undefined ? `it has ${names.join(', ')}` : `did you mean ${match}?`;
+    const hint = Object.hasOwn(hints, name) ? hints[name] : guess;
     warnOnce(`${what} ${name}`, `${what} has no option ${JSON.stringify(name)}; ${hint}`);
   }
 }

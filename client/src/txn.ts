@@ -8,8 +8,8 @@ import type {
   TxnResult,
   Compare as WireCompare,
 } from '@lockstep/client/protocol';
-import { checkTxnRequest } from '#platform';
 import { invalid, LockstepError } from './errors.ts';
+import { checkKeyOptions } from './key-options.ts';
 import {
   type Bytes,
   type KeyValue,
@@ -17,6 +17,7 @@ import {
   toWireBytes,
   wireSelector,
 } from './key-value.ts';
+import { checkOptionNames } from './option-warnings.ts';
 import type {
   DeleteOptions,
   DeleteReply,
@@ -128,14 +129,17 @@ function put(
   value: Bytes | undefined,
   options: Step<PutOptions> = {},
 ): Operation<PutOutcome> {
-  return new Operation(
-    { put: putParams(key, value, options) },
-    true,
-    ({ put: result }) => result && putReply(result),
-  );
+  const wire = { put: putParams(key, value, options) };
+  checkKeyOptions('op.put()', options);
+  return new Operation(wire, true, ({ put: result }) => result && putReply(result));
 }
 
 function range(selector: Selector, options: Step<RangeOptions> = {}): Operation<RangeOutcome> {
+  checkKeyOptions('op.range()', options, selector);
+  return read(selector, options);
+}
+
+function read(selector: Selector, options: Step<RangeOptions>): Operation<RangeOutcome> {
   return new Operation(
     { range: rangeParams(selector, options) },
     false,
@@ -147,11 +151,13 @@ function get(
   key: Bytes,
   options: Step<ReadOptions> & { readonly keysOnly?: boolean | undefined } = {},
 ): Operation<GetOutcome> {
-  return range(key, options).map(({ kvs, revision }) => ({ kv: kvs[0], revision }));
+  checkKeyOptions('op.get()', options);
+  return read(key, options).map(({ kvs, revision }) => ({ kv: kvs[0], revision }));
 }
 
 function remove(selector: Selector, options: Step<DeleteOptions> = {}): Operation<DeleteOutcome> {
   const wire = { deleteRange: deleteParams(selector, options) };
+  checkKeyOptions('op.delete()', options, selector);
   return new Operation(wire, true, ({ deleteRange: result }) => result && deleteReply(result));
 }
 
@@ -207,12 +213,8 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
   readonly params: TxnParams;
   readonly changes: boolean;
 } {
-  const { compare: conditions = [], success = [], failure = [], ...others } = request;
-  refuseCondition(others);
-  for (const [name, value] of Object.entries(others))
-    if ([value].flat().some((one: unknown) => one instanceof Compare))
-      throw invalid(`a transaction takes its conditions in "compare", not in "${name}"`);
-  checkTxnRequest(request);
+  const { compare: conditions = [], success = [], failure = [] } = request;
+  for (const name in request) if (!Object.hasOwn(requestFields, name)) checkField(request, name);
   const wireOf = <Wire>(list: readonly { readonly wire: Wire }[]): Wire[] | undefined =>
     list.length > 0 ? list.map(({ wire }) => wire) : undefined;
   const params = {
@@ -222,6 +224,16 @@ export function txnParams(request: TxnRequest<Operations, Operations>): {
     large: request.large || undefined,
   };
   return { params, changes: [...success, ...failure].some(({ changes }) => changes) };
+}
+
+const requestFields = { compare: 1, success: 1, failure: 1, large: 1 };
+
+/** Warns of an unknown field. @throws InvalidError if it holds a condition. */
+function checkField(request: object, name: string): void {
+  refuseCondition(request);
+  if ([request[name as keyof object]].flat().some((one: unknown) => one instanceof Compare))
+    throw invalid(`a transaction takes its conditions in "compare", not in "${name}"`);
+  checkOptionNames('txn()', request, requestFields);
 }
 
 export function txnOutcome<Success extends Operations, Failure extends Operations>(

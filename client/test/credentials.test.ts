@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import {
   Client,
@@ -10,6 +13,7 @@ import {
 } from '@lockstep/client';
 import { type OpenApis, openApis } from '../../test/support/apis.ts';
 import { connect, startMember } from '../../test/support/clients.ts';
+import { lockstep } from '../../test/support/command.ts';
 import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
 
 function clientOf(t: TestContext, { apis }: OpenApis, options: ClientOptions): Client {
@@ -84,4 +88,60 @@ test('the error of a call names a function that fails, returns nothing or does n
     await assert.rejects(client.get('a'), message);
   }
   assert.equal(member.connectionsMade, 0);
+});
+
+function fromEnv(t: TestContext, env: Record<string, string>, options?: ClientOptions): Client {
+  const before = process.env;
+  process.env = env;
+  try {
+    const client = Client.fromEnv(options);
+    t.after(() => client.close({ drainMs: 0 }));
+    return client;
+  } finally {
+    process.env = before;
+  }
+}
+
+test('Client.fromEnv() reaches what the command reaches with the same variables', async (t) => {
+  const { apis, authority, certificate } = await openSecuredApis(t);
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-variables-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [ca, cert, key] = [authority.ca, certificate.cert, certificate.key].map((text, at) => {
+    writeFileSync(join(folder, `${at}.pem`), text);
+    return join(folder, `${at}.pem`);
+  });
+  for (const [at, variables] of [
+    { LOCKSTEP_CACERT: ca, LOCKSTEP_CERT: cert, LOCKSTEP_KEY: key, LOCKSTEP_USER: 'root:root' },
+    {
+      ETCDCTL_CACERT: ca,
+      ETCDCTL_CERT: cert,
+      ETCDCTL_KEY: key,
+      LOCKSTEP_CACERT: '',
+      LOCKSTEP_USER: 'root',
+      LOCKSTEP_PASSWORD: 'root',
+    },
+    {
+      LOCKSTEP_CACERT: ca,
+      LOCKSTEP_CERT: cert,
+      LOCKSTEP_TLS_KEY: key,
+      LOCKSTEP_KEY: 'a',
+      LOCKSTEP_EVENT_KEY: 'a',
+      LOCKSTEP_USER: 'root:root',
+    },
+  ].entries()) {
+    const env = { LOCKSTEP_ENDPOINTS: apis.address, ...variables };
+    await fromEnv(t, env, { learnEndpoints: false }).put('a', `${at}`);
+    assert.equal(`${(await lockstep(['get', 'a'], { env })).stdout}`, `a\n${at}\n`);
+  }
+});
+
+test('Client.fromEnv() prefers its options, and refuses incomplete variables at once', async (t) => {
+  const { address } = await startMember(t);
+  await fromEnv(t, { LOCKSTEP_ENDPOINTS: 'no:such:address' }, { endpoints: address }).put('a', '1');
+  for (const [env, message] of [
+    [{ LOCKSTEP_USER: 'ada' }, /password of ada is missing: set LOCKSTEP_PASSWORD/],
+    [{ LOCKSTEP_CERT: 'a.pem' }, /LOCKSTEP_CERT requires LOCKSTEP_KEY/],
+    [{ LOCKSTEP_CACERT: '/missing/ca.pem' }, /cannot read \/missing\/ca.pem \(LOCKSTEP_CACERT\)/],
+  ] as const)
+    assert.throws(() => fromEnv(t, env), { code: 'invalid_params', message });
 });

@@ -131,7 +131,7 @@ export function parseStep(line: string): Step {
   );
   addOptions(command.command('del <key> [range_end]'), delOptions).action(
     (key: ByteString, end: ByteString | undefined, options: DelOptions) => {
-      const operation = op.delete(selectionOf(key, end, options), options);
+      const operation = op.delete(selectionOf(key, end, options), { prevKv: options.prevKv });
       step = { name: 'deleteRange', operation };
     },
   );

@@ -1,4 +1,5 @@
 import type { ClientAuth } from '@lockstep/client';
+import { loginIn } from '@lockstep/client/internal/base';
 import { UsageError } from './failure.ts';
 import type { Io } from './io.ts';
 
@@ -25,13 +26,9 @@ export function authOf(
     if (user === undefined) return { token };
     throw new UsageError('--token and --user cannot be used together');
   }
-  const given = user ?? (env.LOCKSTEP_USER || undefined);
-  if (given === undefined) return undefined;
-  const colon = given.indexOf(':');
-  const name = colon < 0 ? given : given.slice(0, colon);
-  if (name === '') throw new UsageError('--user has no name; use --user NAME');
-  if (colon >= 0) return { name, password: given.slice(colon + 1) };
-  return { name, password: env.LOCKSTEP_PASSWORD || undefined };
+  const login = loginIn(env, user);
+  if (login?.name === '') throw new UsageError('--user has no name; use --user NAME');
+  return login;
 }
 
 /** Prompts for a missing password. @throws UsageError if standard input is not a terminal. */

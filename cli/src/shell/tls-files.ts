@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { ClientTls } from '@lockstep/client';
-import { messageOf } from '@lockstep/client/internal/base';
+import { type Given, messageOf, type TlsFileName, tlsFileIn } from '@lockstep/client/internal/base';
 import { UsageError } from './failure.ts';
 import type { Io } from './io.ts';
 
@@ -41,34 +41,17 @@ export function readTlsFiles(
   };
 }
 
-interface NamedFile {
-  readonly file: string;
-  readonly from: string;
-}
-
 function fileOf(
-  name: (typeof names)[number],
+  name: TlsFileName,
   options: TlsFiles,
   { env, before }: { readonly env: Io['env']; readonly before: string },
-): NamedFile | undefined {
-  if (before !== '') {
-    const file = options[name];
-    return file ? { file, from: `--${before}${name}` } : undefined;
-  }
-  const upper = name.toUpperCase();
-  // In a command of `lockstep watch`, LOCKSTEP_KEY is the key of the event.
-  const isOfEvent = name === 'key' && env.LOCKSTEP_KEY === env.LOCKSTEP_EVENT_KEY;
-  const sources = [
-    [`--${name}`, options[name]],
-    [`LOCKSTEP_${upper}`, isOfEvent ? undefined : env[`LOCKSTEP_${upper}`]],
-    [`LOCKSTEP_TLS_${upper}`, name === 'key' ? env.LOCKSTEP_TLS_KEY : undefined],
-    [`ETCDCTL_${upper}`, env[`ETCDCTL_${upper}`]],
-  ] as const;
-  for (const [from, file] of sources) if (file) return { file, from };
-  return undefined;
+): Given | undefined {
+  const value = options[name];
+  if (value) return { value, from: `--${before}${name}` };
+  return before === '' ? tlsFileIn(env, name) : undefined;
 }
 
-function read({ file, from }: NamedFile): string {
+function read({ value: file, from }: Given): string {
   try {
     const text = readFileSync(file, 'utf8');
     // Node would take it for no file, and trust its default authorities.

@@ -9,3 +9,11 @@ export { noLeaderProblem } from './no-leader-problem.ts';
 export { whenAborted } from './shared-listener.ts';
 export { shellQuoted } from './shell-quoted.ts';
 export { backoffMs, parseDuration } from './time-spans.ts';
+export {
+  endpointsIn,
+  type Given,
+  inDns,
+  loginIn,
+  type TlsFileName,
+  tlsFileIn,
+} from './variables.ts';

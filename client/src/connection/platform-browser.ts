@@ -7,7 +7,6 @@ export { httpGet } from './transport-browser.ts';
 
 // Bundlers remove calls of empty functions, and of those that return their argument.
 export function checkParams(): void {}
-export function checkTxnRequest(): void {}
 export function checkLeaseRequest(): void {}
 export function callFault(): undefined {}
 export function lookUpDomain(): void {}
@@ -31,6 +30,10 @@ export function processName(): string {
 
 export function checkDomain(endpoint: string): void {
   throw invalid(`"${endpoint}" works only in Node; list the members instead`);
+}
+
+export function withVariables(): never {
+  throw invalid('Client.fromEnv() works only in Node');
 }
 
 /** See `platform-node.ts`. */

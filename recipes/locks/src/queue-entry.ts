@@ -250,7 +250,7 @@ export class QueueEntry {
 
   async #newest(
     limit: number,
-    { also = [], maxCreateRevision, ...call }: QueuesRequest,
+    { also = [], maxCreateRevision, signal, timeoutMs }: QueuesRequest,
   ): Promise<Queues> {
     const newest = {
       maxCreateRevision,
@@ -262,7 +262,7 @@ export class QueueEntry {
       op.range({ prefix: this.rules.scope }, newest),
       ...also.map((key) => op.range(key)),
     ];
-    const { header, results } = await this.session.client.txn({ success }, call);
+    const { header, results } = await this.session.client.txn({ success }, { signal, timeoutMs });
     const [kvs = [], ...singles] = results.map((result) => result.kvs);
     return { kvs: kvs.toReversed(), also: singles.map(([kv]) => kv), revision: header.revision };
   }

@@ -11,7 +11,7 @@ import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
-import { FleetStore, orInvalid, type PoliciesOptions } from '../store/fleet-store.ts';
+import { callOf, FleetStore, orInvalid, type PoliciesOptions } from '../store/fleet-store.ts';
 import { followHistory, type HistoryOptions, readHistory } from '../store/history.ts';
 import { asksForMember, memberFaultOf } from '../store/member-health.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
@@ -221,7 +221,7 @@ export class Operator {
    * @throws InvalidError when the group is not declared, or has no such host.
    */
   async nowInGroup(group: string, reason = '', options: PauseOptions = {}): Promise<string[]> {
-    const { forMs, ...call } = options;
+    const call = callOf(options);
     await this.#sync(call);
     const { policy, hosts } = (await this.#read(call)).group(group);
     const ids = [...hosts.values()]

@@ -18,7 +18,7 @@ import { readFailure, readOrder, readVersionHold } from '../policy/records/store
 import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';
 import { forgiven, requested } from '../policy/steps/requests.ts';
 import { released } from '../policy/steps/slots.ts';
-import { type FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { callOf, type FleetStore, orInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
 import { type FleetAt, writeVersionStop } from './write-stops.ts';
 
@@ -228,8 +228,10 @@ export class Orders {
   async nowInGroup(
     group: string,
     hosts: readonly string[],
-    { reason, forMs, ...call }: PauseOptions & { readonly reason: string },
+    options: PauseOptions & { readonly reason: string },
   ): Promise<void> {
+    const { reason, forMs } = options;
+    const call = callOf(options);
     checkLength(forMs);
     await this.#requireTarget({ group }, call);
     const { client, clock, keys } = this.#store;

@@ -22,7 +22,7 @@ import { decide } from '../policy/rules/decision.ts';
 import { downMax, type Limits, type Raise, raisesBetween } from '../policy/rules/raise.ts';
 import { type FleetStatus, statusOf } from '../policy/status.ts';
 import type { Usage } from '../policy/usage.ts';
-import { type FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { callOf, type FleetStore, orInvalid } from '../store/fleet-store.ts';
 import { earlierCandidates } from './coordinate.ts';
 
 /** The fields to change. A field that is set to undefined is reset to its default. */
@@ -90,7 +90,7 @@ export class Policies {
     change: Change<GroupPolicy>,
     options: PolicyOptions,
   ): Promise<GroupPolicy> {
-    return this.#set(await this.#groupSubject(name, change, options), options);
+    return this.#set(await this.#groupSubject(name, change, callOf(options)), options);
   }
 
   setFleet(change: Change<FleetPolicy>, options: PolicyOptions): Promise<FleetPolicy> {

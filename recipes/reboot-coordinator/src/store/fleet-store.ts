@@ -238,7 +238,8 @@ export function hostIn(kv: KeyValue, id: string): RegisteredHost {
   return decodeHost(orInvalid(() => readHostOf(id, recordText(kv))));
 }
 
-function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
+/** Returns only the options that the client knows. */
+export function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
   return { signal, timeoutMs };
 }
 

@@ -1,0 +1,52 @@
+/** The variables that tell the command and `Client.fromEnv` how to reach a cluster. An empty variable is not set. */
+
+export type Variables = Readonly<Record<string, string | undefined>>;
+
+export interface Given {
+  readonly value: string;
+  /** The name of the variable or option. */
+  readonly from: string;
+}
+
+export type TlsFileName = 'cacert' | 'cert' | 'key';
+
+export function inDns(domain: string, clusterName: string | undefined): string {
+  return `srv://${domain}${clusterName ? `/${clusterName}` : ''}`;
+}
+
+/** Endpoints take precedence over a domain. */
+export function endpointsIn(
+  env: Variables,
+  clusterName = env.LOCKSTEP_DISCOVERY_SRV_NAME,
+): Given | undefined {
+  const domain = firstSet(env, ['LOCKSTEP_DISCOVERY_SRV']);
+  return (
+    firstSet(env, ['LOCKSTEP_ENDPOINTS']) ??
+    (domain && { ...domain, value: inDns(domain.value, clusterName) })
+  );
+}
+
+/** LOCKSTEP_ variables take precedence over ETCDCTL_ variables. */
+export function tlsFileIn(env: Variables, name: TlsFileName): Given | undefined {
+  const upper = name.toUpperCase();
+  if (name !== 'key') return firstSet(env, [`LOCKSTEP_${upper}`, `ETCDCTL_${upper}`]);
+  // In a command of `lockstep watch`, LOCKSTEP_KEY is the key of the event.
+  const own = env.LOCKSTEP_KEY === env.LOCKSTEP_EVENT_KEY ? [] : ['LOCKSTEP_KEY'];
+  return firstSet(env, [...own, 'LOCKSTEP_TLS_KEY', 'ETCDCTL_KEY']);
+}
+
+/** @param user NAME or NAME:PASSWORD. */
+export function loginIn(
+  env: Variables,
+  user = env.LOCKSTEP_USER || undefined,
+): { readonly name: string; readonly password: string | undefined } | undefined {
+  if (user === undefined) return undefined;
+  const colon = user.indexOf(':');
+  if (colon < 0) return { name: user, password: env.LOCKSTEP_PASSWORD || undefined };
+  return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+}
+
+function firstSet(env: Variables, names: readonly string[]): Given | undefined {
+  const from = names.find((name) => env[name]);
+  return from === undefined ? undefined : { value: env[from] ?? '', from };
+}

@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { codecs, InvalidError, LiveCache, op, Space } from '@lockstep/client';
+import { createTestCluster } from '@lockstep/server/testing';
+import fc from 'fast-check';
+
+const calls = {
+  put: (client, options) => client.put('a', '1', options),
+  'conditional put': (client, options) => client.put('a', '1', { ifRevision: 0, ...options }),
+  create: (client, options) => client.create('a', '1', options),
+  update: (client, options) => client.update('a', '1', { ifRevision: 0, ...options }),
+  modify: (client, options) => client.modify('a', () => '1', options),
+  get: (client, options) => client.get('a', options),
+  range: (client, options) => client.range({ prefix: 'a' }, options),
+  'selector of a range': (client, options) => client.range({ prefix: 'a', ...options }),
+  scan: (client, options) => client.scan({ prefix: 'a' }, options),
+  delete: (client, options) => client.delete('a', options),
+  'conditional delete': (client, options) => client.delete('a', { ifRevision: 0, ...options }),
+  txn: (client, options) => client.txn({ success: [op.get('a')] }, options),
+  commit: (client, options) => client.txn().do(op.get('a')).commit(options),
+  watch: (client, options) => client.watch({ prefix: 'a', ...options }).close(),
+  cache: async (client, options) =>
+    (await LiveCache.open(client, { prefix: 'a' }, options)).close(),
+  'put of a space': (client, options) => new Space(client, '', codecs.text).put('a', '1', options),
+  'list of a space': (client, options) =>
+    new Space(client, '', codecs.text).list(undefined, options),
+  'put in a transaction': (_, options) => op.put('a', '1', options),
+  'get in a transaction': (_, options) => op.get('a', options),
+  'delete in a transaction': (_, options) => op.delete('a', options),
+};
+
+async function start(t) {
+  const cluster = await createTestCluster();
+  t.after(() => cluster.close());
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  const warningsOf = async (call) => {
+    mock.resetCalls();
+    await call();
+    return mock.calls.map(({ arguments: [text] }) => String(text));
+  };
+  return { client: cluster.client(), warningsOf };
+}
+
+test('each call on keys warns once of an option that it ignores, and of no other', async (t) => {
+  const { client, warningsOf } = await start(t);
+  let count = 0;
+  const property = fc.asyncProperty(
+    fc.stringMatching(/^[a-zA-Z]{1,8}$/),
+    fc.jsonValue(),
+    async (word, value) => {
+      for (const [what, call] of Object.entries(calls)) {
+        const name = `${word}${++count}`;
+        const run = async (options) => {
+          await client.delete('a');
+          await call(client, options);
+        };
+        assert.deepEqual(await warningsOf(() => run({ [name]: undefined })), [], what);
+        const warnings = await warningsOf(() => run({ [name]: value }));
+        assert.equal(warnings.length, 1, `${what}: ${warnings}`);
+        assert.match(warnings[0], new RegExp(`has no option "${name}"`));
+        assert.deepEqual(await warningsOf(() => run({ [name]: value })), [], what);
+      }
+    },
+  );
+  await fc.assert(property, { seed: 1, numRuns: 5 });
+});
+
+test('calls that pass their options on cause no warning', async (t) => {
+  const { client, warningsOf } = await start(t);
+  const { id: lease } = await client.leases.grant({ ttl: 60 });
+  const options = { lease, timeoutMs: 1_000, signal: new AbortController().signal };
+  for (const what of ['put', 'conditional put', 'create', 'update', 'modify', 'put of a space']) {
+    await client.delete('a');
+    assert.deepEqual(await warningsOf(() => calls[what](client, options)), [], what);
+    assert.equal((await client.get('a'))?.lease, lease, what);
+  }
+});
+
+test('the warnings for ttl and prefix show the right way', async (t) => {
+  const { client, warningsOf } = await start(t);
+  assert.match(`${await warningsOf(() => client.put('a', '1', { ttl: 2 }))}`, /leases\.grant/);
+  for (const call of [calls.get, calls.delete])
+    assert.match(
+      `${await warningsOf(() => call(client, { prefix: true }))}`,
+      /\{ prefix: 'a\/' \}/,
+    );
+});
+
+test('a condition in a selector is refused', async (t) => {
+  const { client } = await start(t);
+  await client.put('a', '1');
+  await assert.rejects(client.delete({ key: 'a', ifRevision: 1 }), InvalidError);
+  assert.equal((await client.get('a'))?.value, '1');
+});
