@@ -212,6 +212,7 @@ test('files stay if the store has lost its data, and are deleted with the last k
     const { exitCode, stderr } = await run(...args, '--endpoints', empty.address);
     assert.deepEqual([exitCode, stderr], [0, 'lockstep: no key begins with "config/"\n']);
   }
+  assert.equal((await run(home, '--once')).exitCode, 0);
   member.delete({ key: 'config/a' });
   assert.equal((await run(home, '--once')).stdout.toString(), 'deleted a\n');
 });
@@ -234,6 +235,47 @@ test('files stay if a store with another history has passed their revision, or h
   assert.equal((await run(home, '--once', '--endpoints', empty.address)).exitCode, 1);
   assert.equal(read(home, 'host'), 'a');
 });
+
+for (const { how, ids, seesEmpty } of [
+  { how: 'that was seen empty', ids: [], seesEmpty: true },
+  { how: 'with another history', ids: ['1', '2'], seesEmpty: false },
+]) {
+  test(`in a store ${how}, the first put deletes no file and no name`, async (t) => {
+    const { member, home, run } = await start(t);
+    const empty = await FakeMember.start();
+    t.after(() => empty.stop());
+    [member.historyId, empty.historyId] = ids;
+    const [directory, file] = [join(home, 'd'), join(home, 'a.json')];
+    const update = async ({ address }) => [
+      await run(directory, '--once', '--endpoints', address),
+      await run(file, '--format=json', '--nested', '--once', '--endpoints', address),
+    ];
+    const written = () => [
+      read(directory, 'version'),
+      read(directory, 'db/host'),
+      JSON.parse(read(home, 'a.json')),
+    ];
+    member.put('config/version', '6');
+    member.put('config/db/host', 'a');
+    await update(member);
+    if (seesEmpty) await update(empty);
+    for (const value of ['5', '6', '7']) empty.put('config/version', value);
+    for (const { stderr } of await update(empty))
+      assert.match(stderr, /lost its data.*: db\/host\n$/);
+    await update(empty);
+    assert.deepEqual(written(), ['7', 'a', { db: { host: 'a' }, version: 6 }]);
+    empty.put('config/db/host', 'b');
+    for (const { stderr, exitCode } of await update(empty))
+      assert.deepEqual([stderr, exitCode], ['', 0]);
+    assert.deepEqual(written(), ['7', 'b', { db: { host: 'b' }, version: 7 }]);
+    empty.delete({ key: 'config/db/host' });
+    await update(empty);
+    assert.deepEqual(
+      [existsSync(join(directory, 'db')), JSON.parse(read(home, 'a.json'))],
+      [false, { version: 7 }],
+    );
+  });
+}
 
 test('a file that was equal from the start is deleted with its key', async (t) => {
   const { member, home, run } = await start(t);
@@ -324,16 +366,25 @@ test('after the store has lost its data, the own values do not replace a file wi
   await running.done;
 });
 
-test('a file with --format has no entry of a lock, and stays if only the types are left', async (t) => {
+test('a file with --format has no entry of a lock, and loses its last key as any other', async (t) => {
   const { member, home, run } = await start(t);
   await using client = new Client({ endpoints: member.address });
   const json = [join(home, 'a.json'), '--format', 'json', '--once'];
   member.put('config/a', 'x');
   await new Mutex(client, 'config/deploy').run(() => run(...json));
+  assert.deepEqual(JSON.parse(read(home, 'a.json')), { a: 'x' });
   member.delete({ key: 'config/a' });
   member.put('config/.lockstep-document', '{"indent":"  ","shape":{"a":1}}');
-  assert.equal((await run(...json)).exitCode, 1);
-  assert.deepEqual(JSON.parse(read(home, 'a.json')), { a: 'x' });
+  writeFileSync(join(home, 'foreign.json'), '{"b": 1}');
+  assert.equal((await run(join(home, 'foreign.json'), ...json.slice(1))).exitCode, 1);
+  assert.equal((await run(...json)).exitCode, 0);
+  assert.deepEqual([read(home, 'a.json'), read(home, 'foreign.json')], ['{}\n', '{"b": 1}']);
+  assert.deepEqual(
+    readdirSync(home)
+      .filter((name) => name.endsWith('.json'))
+      .sort(),
+    ['a.json', 'foreign.json'],
+  );
 });
 
 test('a directory has the address of a service, but no entry of a lock', async (t) => {
@@ -367,7 +418,10 @@ test('a file with --format keeps the last value of a key that it cannot hold, un
   const { exitCode, stderr } = await run(file, ...env, '--once');
   assert.equal(exitCode, 1);
   assert.match(stderr, /cannot write config\/bad-name to the file: "bad-name" is not a variable/);
-  assert.deepEqual([readdirSync(home), read(home, 'app.env')], [['app.env'], 'color=blue\n']);
+  assert.deepEqual(
+    [readdirSync(home), read(home, 'app.env')],
+    [['.lockstep-app.env.record', 'app.env'], 'color=blue\n'],
+  );
   const running = follow(file, ...env);
   await running.said('bad-name');
   member.put('config/color', 'red');

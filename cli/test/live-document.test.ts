@@ -84,6 +84,42 @@ test('defaults fill in what the folder lacks, with their own types', async (t) =
   await assert.rejects(LiveDocument.open(client, { prefix: 'web/' }), /needs a folder/);
 });
 
+test('digits that override a text default stay text if a number would change them', async (t) => {
+  const { client, load, settled } = await start(t);
+  const own = { version: '1.20', account: '12345678901234567890', size: '1e3', port: '80' };
+  await load('common', { version: '1.10', account: 'x', size: 'small', port: 'http', ratio: 1.5 });
+  for (const [name, value] of Object.entries({ ...own, ratio: '2.50' }))
+    await client.put(`web/${name}`, value);
+  await using live = await LiveDocument.open(client, 'web', { defaults: 'common' });
+  assert.deepEqual(await settled(live), { ...own, port: 80, ratio: 2.5 });
+});
+
+for (const [older, newer, expected] of [
+  ['db/host', 'db', { db: { host: 'first' } }],
+  ['db', 'db/host', { db: 'first' }],
+  ['a/b/c/d', 'a/b', { a: { b: { c: { d: 'first' } } } }],
+] as const) {
+  test(`${older} keeps its place beside a later ${newer}, in a program, an export and a file`, async (t) => {
+    const { client, env, settled } = await start(t);
+    const warned = t.mock.method(process, 'emitWarning', () => {});
+    const folder = mkdtempSync(join(tmpdir(), 'lockstep-live-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    await client.put(`shop/${older}`, 'first');
+    await using live = await LiveDocument.open(client, 'shop');
+    await client.put(`shop/${newer}`, 'slip');
+    assert.deepEqual([await settled(live), live.omitted], [expected, [`shop/${newer}`]]);
+    assert.match(warned.mock.calls[0].arguments[0], new RegExp(`leaves out shop/${newer}:`));
+    const path = join(folder, 'shop.json');
+    const files = await lockstep(['files', 'shop', path, '--format=json', '--nested', '--once'], {
+      env,
+    });
+    const exported = await lockstep(['export', 'shop'], { env });
+    assert.deepEqual([files.exitCode, exported.exitCode], [1, 1]);
+    for (const text of [readFileSync(path), exported.stdout])
+      assert.deepEqual(JSON.parse(`${text}`), expected);
+  });
+}
+
 test('files and programs read the same document, also with defaults and after a change of only a type', async (t) => {
   const { client, env, load, settled } = await start(t);
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-live-'));
@@ -146,7 +182,7 @@ describe('with users', () => {
     const doubt =
       /whether c\/app\/a and other values are text, .* may not read c\/.lockstep-document/;
     assert.match(warned.mock.calls[0].arguments[0], doubt);
-    assert.match(warned.mock.calls[0].arguments[0], /after the grant, start this program again/);
+    assert.match(warned.mock.calls[1].arguments[0], /leaves out c\/app\/a\/b: an older key/);
     assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
 
@@ -161,7 +197,6 @@ describe('with users', () => {
     await files.seen('wrote');
     await member.at('put', 'c/app/late/tag', '1.10', '--user', 'root:secret');
     await files.said('cannot tell whether c/app/late/tag');
-    await files.said('after the grant, start this program again');
     files.stop('SIGINT');
     await files.done;
   });

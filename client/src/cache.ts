@@ -3,7 +3,7 @@ import type { Client } from './client.ts';
 import type { Clock } from './clock.ts';
 import { describeFailures, unavailable } from './connection/failures.ts';
 import { wireOf } from './connection/wire.ts';
-import { ClosedError } from './errors.ts';
+import { ClosedError, DeadlineError, type LockstepError } from './errors.ts';
 import {
   type Bytes,
   type KeyValue,
@@ -12,14 +12,16 @@ import {
   toWireBytes,
   wireSelector,
 } from './key-value.ts';
-import { checkedValues, type OptionRules, rule } from './option-rules.ts';
+import { checkedOptions, checkedValues, type OptionRules, rule } from './option-rules.ts';
+import { warn } from './option-warnings.ts';
 import { type DecodeOptions, decoded, isKeyOfTypes, type SpaceRange } from './space-keys.ts';
 import { CopyCheck } from './watch/copy-check.ts';
 import { type DefaultsOption, type DefaultValues, defaultValues } from './watch/default-values.ts';
-import { wholeRevisions } from './watch/follow.ts';
+import { type KeyChanges, wholeRevisions } from './watch/follow.ts';
 import { type LockFilterOption, lockFilter } from './watch/lock-filter.ts';
 import { RevisionWaiters } from './watch/revision-waiters.ts';
 import { Watch, type WatchEvent } from './watch/watch.ts';
+import type { OpenWatch } from './watch/watcher.ts';
 
 export interface CacheOptions extends CallOptions, LockFilterOption, DefaultsOption {
   readonly keysOnly?: boolean | undefined;
@@ -68,13 +70,24 @@ export interface CacheSource<Entry> {
   ignores?(event: WatchEvent): boolean;
   readonly withDefaults?: DefaultValues | undefined;
   readonly copy?: CopyCheck | undefined;
+  /** Called while the cache still has the entries from before these changes. */
+  beforeChanges?(changes: KeyChanges): void;
   describe(): string;
 }
+
+type State =
+  | { readonly kind: 'current' }
+  /** Without a refusal, the client waits for a member. */
+  | { readonly kind: 'stale'; readonly since: number; readonly refusal?: LockstepError | undefined }
+  | { readonly kind: 'closed'; readonly since: number; readonly reason: unknown };
 
 /**
  * An in-memory copy of a range, kept up to date by a watch, also after lost connections and compactions. All entries
  * are from one revision, {@link revision}, which decreases only if the store was replaced by a backup or has lost its data.
  * The key in which an import keeps types is left out.
+ *
+ * Only its program ends a cache: with `close`, by closing the client, by aborting the `signal` of
+ * `open`, or by an error in `onDecodeError`. After the last two, reads throw that reason.
  */
 export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #source: CacheSource<Entry>;
@@ -83,14 +96,13 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #listeners = new Set<() => void>();
   readonly #waiters: RevisionWaiters;
   #revision = 0;
-  #staleSince: number | undefined;
+  #state: State;
   #checking: AbortController | undefined;
-  #ended: { readonly reason: unknown } | undefined;
 
   /**
    * Resolves when the whole range has been read. For a space, the entries are decoded, but `get` and `has` still take
    * the full key: `space.key(name)`.
-   * @throws UnavailableError at the deadline; the signal's reason.
+   * @throws UnavailableError at the deadline; DeniedError; the signal's reason.
    */
   static open(client: Client, range: Selector, options?: CacheOptions): Promise<LiveCache>;
   static open<Shaped>(
@@ -103,18 +115,20 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     range: Selector & SpaceRange,
     given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
-    const options = checkedValues('LiveCache.open()', given, optionRules);
-    if (!('shape' in of)) return openCache(of, [range], options, (kv) => kv, isKeyOfTypes);
+    const options = checkedOptions('LiveCache.open()', given, optionRules);
+    const leavesOut = isKeyOfTypes;
+    if (!('shape' in of))
+      return startCache(of, [range], options, { shape: (kv) => kv, leavesOut }).opened;
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
     const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
-    return openCache(of.client, [of.selector(range)], options, shape, isKeyOfTypes);
+    return startCache(of.client, [of.selector(range)], options, { shape, leavesOut }).opened;
   }
 
   constructor(source: CacheSource<Entry>) {
     this.#source = source;
     this.#waiters = new RevisionWaiters(source.clock);
-    this.#staleSince = source.clock.now();
+    this.#state = { kind: 'stale', since: source.clock.now() };
   }
 
   get size(): number {
@@ -126,38 +140,39 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * True while no member serves the watch, for example after a lost connection. The entries may then be outdated. A
-   * silent connection is treated as lost after five seconds.
+   * True while no member serves the watch: after a lost connection, or while the store refuses the
+   * password or the right to read. The cache keeps its entries, and catches up by itself. A silent
+   * connection is treated as lost after five seconds. A refusal causes one warning.
    */
   get isStale(): boolean {
-    return this.#ended !== undefined || this.#staleSince !== undefined;
+    return this.#state.kind !== 'current';
   }
 
   /** Time since the cache became stale, in milliseconds; 0 if it is up to date. */
   get staleMs(): number {
-    return this.#staleSince === undefined ? 0 : this.#source.clock.now() - this.#staleSince;
+    return this.#state.kind === 'current' ? 0 : this.#source.clock.now() - this.#state.since;
   }
 
-  /** Returns the entry of a key. @throws the error of the watch, if it failed. */
+  /** Returns the entry of a key. */
   get(key: Bytes): Entry | undefined {
-    this.#throwIfFailed();
+    this.#throwIfAborted();
     return this.#slots.get(keyId(toWireBytes(key)))?.entry;
   }
 
   has(key: Bytes): boolean {
-    this.#throwIfFailed();
+    this.#throwIfAborted();
     return this.#slots.has(keyId(toWireBytes(key)));
   }
 
-  /** Iterates over all entries in no particular order. @throws as {@link get}. */
+  /** Iterates over all entries in no particular order. */
   *entries(): Generator<Entry, void, undefined> {
-    this.#throwIfFailed();
+    this.#throwIfAborted();
     for (const { entry } of this.#slots.values()) yield entry;
   }
 
   /**
    * Resolves when the cache has reached `revision`, for example to read your own write.
-   * @throws DeadlineError; the error of the watch; the signal's reason.
+   * @throws at the deadline, the store's refusal or else a DeadlineError; ClosedError; the signal's reason.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     const { signal, timeoutMs = this.#source.timeoutMs } = checkedValues(
@@ -166,7 +181,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
       optionRules,
     );
     signal?.throwIfAborted();
-    if (this.#ended !== undefined) throw this.#ended.reason;
+    if (this.#state.kind === 'closed') throw this.#state.reason;
     if (revision <= this.#revision) return;
     const late = (): string => {
       const why = this.isStale ? `; it is stale (${this.#source.describe()})` : '';
@@ -174,13 +189,15 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     };
     const waited = this.#waiters.wait(revision, { signal, timeoutMs, late });
     this.#askProgress();
-    await waited;
+    await waited.catch((error: unknown) => {
+      throw (error instanceof DeadlineError && this.#refusal) || error;
+    });
   }
 
   /**
    * Yields all entries, then each changed key with its latest entry, until the cache is closed. Several changes of a
    * key between two steps are merged into one.
-   * @throws the error of the watch; the signal's reason.
+   * @throws the signal's reason.
    */
   async *changes(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -199,8 +216,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
           const [id, kv] = next;
           dirty.delete(id);
           yield { kv, entry: this.#slots.get(id)?.entry };
-        } else if (this.#ended !== undefined) {
-          this.#throwIfFailed();
+        } else if (this.#state.kind === 'closed') {
+          this.#throwIfAborted();
           return;
         } else {
           await new Promise<void>((resolve) => {
@@ -255,8 +272,10 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
    */
   async follow(synced: () => void): Promise<void> {
     try {
-      for await (const { revision, events, isFirst } of wholeRevisions(this.#source.watch)) {
-        this.#source.copy?.apply({ revision, events, isFirst });
+      for await (const changes of wholeRevisions(this.#source.watch)) {
+        const { revision, events, isFirst } = changes;
+        this.#source.copy?.apply(changes);
+        this.#source.beforeChanges?.(changes);
         for (const event of events) this.#apply(event);
         if (isFirst) this.#revision = 0;
         this.#reached(revision);
@@ -284,9 +303,22 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
       });
   }
 
+  /** Called when the store refuses the watch. Returns true for the first refusal since the cache was current. */
+  refused(refusal: LockstepError): boolean {
+    if (this.#state.kind !== 'stale') return false;
+    const isFirst = this.#state.refusal === undefined;
+    this.#state = { ...this.#state, refusal };
+    return isFirst;
+  }
+
+  get #refusal(): LockstepError | undefined {
+    return this.#state.kind === 'stale' ? this.#state.refusal : undefined;
+  }
+
   #served(isRunning: boolean): void {
-    if (isRunning) this.#staleSince = undefined;
-    else this.#staleSince ??= this.#source.clock.now();
+    if (this.#state.kind === 'closed') return;
+    if (isRunning) this.#state = { kind: 'current' };
+    else if (!this.isStale) this.#state = { kind: 'stale', since: this.#source.clock.now() };
     if (isRunning) this.#askProgress();
     this.#notify();
   }
@@ -320,84 +352,103 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   #finish(reason: unknown): void {
-    if (this.#ended !== undefined) return;
-    this.#ended = { reason };
-    this.#staleSince ??= this.#source.clock.now();
+    if (this.#state.kind === 'closed') return;
+    this.#state = { kind: 'closed', since: this.#source.clock.now() - this.staleMs, reason };
     this.#waiters.fail(reason);
     for (const reader of this.#readers) reader.wake?.();
     this.#notify();
   }
 
-  #throwIfFailed(): void {
-    const reason = this.#ended?.reason;
-    if (reason !== undefined && !(reason instanceof ClosedError)) throw reason;
+  #throwIfAborted(): void {
+    const state = this.#state;
+    if (state.kind === 'closed' && !(state.reason instanceof ClosedError)) throw state.reason;
   }
 }
 
-/** Opens a cache of several ranges. The defaults are those of the first. */
-export async function openCache<Shaped>(
+/** What the owner of a cache decides. */
+export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges'> {
+  leavesOut?(kv: KeyValue): boolean;
+  /** Resolves with true if the owner has selected other ranges, which the store will serve. Never rejects. */
+  avoidRefusal?(): Promise<boolean>;
+  /** Tells a person why the cache is stale. By default, with a warning of the process. */
+  report?(refusal: LockstepError): void;
+}
+
+export interface StartedCache<Shaped> {
+  readonly cache: LiveCache<Shaped>;
+  readonly watch: OpenWatch;
+  /** Settles as {@link LiveCache.open} does. */
+  readonly opened: Promise<LiveCache<Shaped>>;
+}
+
+/** Starts a cache of several ranges. The defaults are those of the first. */
+export function startCache<Shaped>(
   client: Client,
   selectors: readonly [Selector, ...Selector[]],
   options: CacheOptions,
-  shape: (kv: KeyValue) => Shaped | undefined,
-  leavesOut?: (kv: KeyValue) => boolean,
-): Promise<LiveCache<Shaped>> {
+  owner: CacheOwner<Shaped>,
+): StartedCache<Shaped> {
+  const { shape, beforeChanges, leavesOut, avoidRefusal, report = warnOfRefusal } = owner;
   const wire = wireOf(client);
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
   const withDefaults = defaults === undefined ? undefined : defaultValues(selectors[0], defaults);
-  let cache: LiveCache<Shaped> | undefined;
-  let isRead = false;
-  let resolveIfOpen = (): void => {};
   const ranges = [...selectors, ...(defaults === undefined ? [] : [{ prefix: defaults }])];
-  const source = wire.watch(
+  let phase: 'reading' | 'read' | 'open' = 'reading';
+  let resolveIfOpen = (): void => {};
+  let giveUp = (_reason: unknown): void => {};
+  const watch = wire.watch(
     ranges.map((one) => wireSelector(one)),
+    { initial: true, onCompaction: 'relist', progressNotify: true, keysOnly, signal },
     {
-      initial: true,
-      onCompaction: 'relist',
-      progressNotify: true,
-      keysOnly,
-      signal,
+      running(isRunning) {
+        cache.running(isRunning);
+        resolveIfOpen();
+      },
+      async refused(error) {
+        if (await avoidRefusal?.()) return;
+        if (phase !== 'open') giveUp(error);
+        else if (cache.refused(error)) report(error);
+      },
     },
-    (isRunning) => {
-      cache?.running(isRunning);
-      resolveIfOpen();
-    },
-    // A cache that was read is stale until its program has got the new password.
-    ({ code }) => code === 'auth_failed' && isRead && typeof wire.options.auth === 'function',
   );
   const isOfLock = lockFilter(options);
-  const made = new LiveCache<Shaped>({
-    watch: new Watch(source, (event) => event),
+  const cache: LiveCache<Shaped> = new LiveCache({
+    watch: new Watch(watch, (event) => event),
     clock: wire.clock,
     timeoutMs,
     shape,
     ignores: (event) => isOfLock(event) || leavesOut?.(event.kv) === true,
     withDefaults,
-    copy: new CopyCheck(client, ranges, keysOnly),
+    copy: new CopyCheck(client, () => watch.ranges, keysOnly),
+    beforeChanges: (changes) => beforeChanges?.(changes),
     describe: () => describeFailures(wire.failures()),
   });
-  cache = made;
-  return new Promise((resolve, reject) => {
-    const cancel = wire.clock.after(timeoutMs, () => {
-      made.close();
-      reject(unavailable(`the range was not read within ${timeoutMs} ms`, wire.failures()));
-    });
+  const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
+    const cancel = wire.clock.after(timeoutMs, () =>
+      giveUp(unavailable(`the range was not read within ${timeoutMs} ms`, wire.failures())),
+    );
+    giveUp = (reason) => {
+      cancel();
+      cache.close();
+      reject(reason);
+    };
     // Resolve only while a member serves the watch, so that a new cache is not stale.
     resolveIfOpen = () => {
-      if (!isRead || !source.isRunning) return;
+      if (phase !== 'read' || !watch.isRunning) return;
+      phase = 'open';
       cancel();
-      resolve(made);
+      resolve(cache);
     };
-    const following = made.follow(() => {
-      isRead = true;
+    const following = cache.follow(() => {
+      if (phase === 'reading') phase = 'read';
       resolveIfOpen();
     });
     // If the watch has already ended, `waitFor` rejects with the reason.
-    following
-      .then(() => made.waitFor(Number.MAX_SAFE_INTEGER))
-      .then(undefined, (reason: unknown) => {
-        cancel();
-        reject(reason);
-      });
+    following.then(() => cache.waitFor(Number.MAX_SAFE_INTEGER)).catch(giveUp);
   });
+  return { cache, watch, opened };
+}
+
+function warnOfRefusal({ message }: LockstepError): void {
+  warn(`a LiveCache is stale, and keeps its values until the store serves it again: ${message}`);
 }

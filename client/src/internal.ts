@@ -4,6 +4,7 @@ export { limitsOf } from './calls/limits-of.ts';
 export type { Failures } from './connection/failures.ts';
 export * from './documents/document.ts';
 export * from './documents/document-keys.ts';
+export * from './documents/followed-folders.ts';
 export * from './documents/layers.ts';
 export * from './documents/records.ts';
 export * from './documents/shape.ts';

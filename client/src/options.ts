@@ -57,9 +57,6 @@ export interface ClientOptions {
   /**
    * Credentials, sent on each connection and again when the token expires. A function is called each time, so that it can
    * return a new password or token.
-   *
-   * While the store refuses the password from a function, a `LiveCache` or `LiveDocument` is stale.
-   * With a fixed password, or after a permission is revoked, their reads throw the error instead.
    */
   readonly auth?: OptionValue<ClientAuth> | undefined;
   /** On Node, called when a member ignores `auth` because authentication is not enabled: all clients have all permissions. */

@@ -190,7 +190,7 @@ test('changes() yields all entries, then each changed key with its latest entry'
   assert.equal(cache.isStale, true);
 });
 
-test('the methods of a cache throw the error of its watch', async (t) => {
+test('the methods of a cache throw the reason of the signal that has ended it', async (t) => {
   noUnhandledRejections(t);
   const member = await startMember(t);
   const abort = new AbortController();

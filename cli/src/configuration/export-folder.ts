@@ -14,13 +14,14 @@ import {
   warn,
   withClient,
 } from '../shell/index.ts';
+import type { EnvChoices } from './env-options.ts';
 
 /** Writes the document that the keys of a folder make up. */
 export async function exportFolder(
   context: Context,
   given: string,
   file: string | undefined,
-  { format, upcase }: { readonly format: DocumentFormat; readonly upcase: boolean },
+  { format, ...choices }: EnvChoices & { readonly format: DocumentFormat },
 ): Promise<number> {
   const { io } = context;
   const before = file === undefined ? undefined : statSync(file, { throwIfNoEntry: false });
@@ -34,7 +35,7 @@ export async function exportFolder(
     throw new UsageError(
       `no key begins with "${printableText(prefix)}", except perhaps keys of running programs`,
     );
-  const { files, problems } = renderedFile('', values, { format, upcase, nested: true, outer });
+  const { files, problems } = renderedFile('', values, { format, ...choices, nested: true, outer });
   const content = files.get('') ?? new Uint8Array();
   if (file === undefined) await print(io, content);
   else if (before !== undefined && problems.length > 0) warn(io, `${file} stays as it is`);

@@ -1,5 +1,6 @@
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
 import { UsageError, verb } from '../shell/index.ts';
+import { envChoices, envOptions } from './env-options.ts';
 
 export const exportVerb = verb({
   usage: 'export <prefix> [file]',
@@ -13,7 +14,7 @@ export const exportVerb = verb({
       help: 'json, yaml or env (by the name of the file, or json)',
       choices: documentFormats,
     },
-    '--upcase': 'with --format env, write the key db/host as DB_HOST',
+    ...envOptions,
   },
   help: `
 In an env file, a value that has only the characters A-Za-z0-9_./:@- gets no quotes, because Docker
@@ -32,13 +33,13 @@ lockstep export app/ app.yaml`,
   },
   async run(context, { prefix, file: path, ...options }) {
     const file = path === '-' ? undefined : path;
-    const { format = file === undefined ? 'json' : formatOf(file), upcase = false } = options;
+    const { format = file === undefined ? 'json' : formatOf(file) } = options;
     if (format === undefined)
       throw new UsageError(
         `the name of ${file} does not tell its format: set --format to json, yaml or env`,
       );
-    if (upcase && format !== 'env') throw new UsageError('--upcase requires --format env');
+    const choices = envChoices(format, options);
     const { exportFolder } = await import('./export-folder.ts');
-    return exportFolder(context, prefix, file, { format, upcase });
+    return exportFolder(context, prefix, file, { format, ...choices });
   },
 });

@@ -16,6 +16,15 @@ export function isOtherHistory(before: Source, now: Source): boolean {
   return before.history.some((id, at) => id !== now.history[at]);
 }
 
+/** A restore keeps the id of the history. A store without such ids shows its loss by an empty folder. */
+export function hasLostData(
+  before: { readonly source: Source | undefined; readonly wasEmptied: boolean },
+  now: Source,
+): boolean {
+  const [was, is] = [before.source?.history[1], now.history[1]];
+  return was === undefined || is === undefined ? before.wasEmptied : was !== is;
+}
+
 /** Returns a folder that has less than before. An unknown folder counts as one that had keys. */
 export function emptiedFolder(before: Source | undefined, now: Source): string | undefined {
   return Object.entries(now.folders).find(

@@ -1,4 +1,4 @@
-import { readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from '../shell/index.ts';
@@ -16,9 +16,11 @@ interface Content {
   readonly revision: number;
   /** Undefined before the first update, and in the records of version 1.1. */
   readonly source?: Source | undefined;
+  /** Whether a folder of the source was found empty since, in a store that had been replaced. */
+  readonly wasEmptied?: true | undefined;
 }
 
-/** A file that tells the next start which files belong to the command. It exists only while it says something. */
+/** A file that tells the next start which files belong to the command, and from which store they are. */
 export class FileRecord {
   readonly #path: string;
   #content: Content;
@@ -70,6 +72,10 @@ export class FileRecord {
     return this.#content.source;
   }
 
+  get wasEmptied(): boolean {
+    return this.#content.wasEmptied === true;
+  }
+
   /** Notes a successful run. If the disk is full, only a restart runs the command once more. */
   async ran(): Promise<void> {
     try {
@@ -83,32 +89,31 @@ export class FileRecord {
   async change(changes: Partial<Content>): Promise<void> {
     const next = { ...this.#content, ...changes };
     if (JSON.stringify(next) === JSON.stringify(this.#content)) return;
-    // With defaults, a single file does not show whether its prefix had keys.
-    const hasDefaults = Object.keys(next.source?.folders ?? {}).length > 1;
-    if (next.files.length === 0 && !next.needsRun && !hasDefaults)
-      await rm(this.#path, { force: true });
-    else {
-      const attributes = { before: undefined, mode: 0o600 };
-      await replaceSharedFile(
-        this.#path,
-        Buffer.from(`${JSON.stringify(next)}\n`),
-        attributes,
-      ).catch((error: unknown) => {
+    const content = Buffer.from(`${JSON.stringify(next)}\n`);
+    await replaceSharedFile(this.#path, content, { before: undefined, mode: 0o600 }).catch(
+      (error: unknown) => {
         throw new Error(`cannot write ${this.#path}: ${messageOf(error)}`);
-      });
-    }
+      },
+    );
     this.#content = next;
   }
 }
 
 function parsed(text: string): Content | undefined {
   try {
-    const { prefix, files, needsRun, revision, source } = JSON.parse(text);
+    const { prefix, files, needsRun, revision, source, wasEmptied } = JSON.parse(text);
     const isName = (name: unknown) => typeof name === 'string' && nameFault(name) === undefined;
     const areNames = Array.isArray(files) && files.every(isName);
     const areFlags = typeof needsRun === 'boolean' && typeof revision === 'number';
     if (typeof prefix !== 'string' || !areNames || !areFlags) return undefined;
-    return { prefix, files, needsRun, revision, source: isSource(source) ? source : undefined };
+    return {
+      prefix,
+      files,
+      needsRun,
+      revision,
+      source: isSource(source) ? source : undefined,
+      wasEmptied: wasEmptied === true || undefined,
+    };
   } catch {
     return undefined;
   }

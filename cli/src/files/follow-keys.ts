@@ -1,27 +1,25 @@
+import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type Client, type KeyValue, type LiveCache, LockstepError } from '@lockstep/client';
+import { type Client, type KeyValue, LockstepError } from '@lockstep/client';
 import {
   doubtOfTypes,
-  type FollowedFolders,
+  FollowedFolders,
   folderPrefix,
-  followFolders,
   historyOf,
   messageOf,
-  outerIn,
   reservedStart,
-  settingsIn,
 } from '@lockstep/client/internal';
 import { isQueueKeyOf, kindInQueueKey, noLease } from '@lockstep/client/protocol';
 import {
   isValue,
   type Layout,
   layeredValues,
+  listed,
   type NamedValue,
   namedValue,
 } from '@lockstep/editing';
-import type { DocumentFormat } from '@lockstep/editing/formats';
-import type { Shape } from '@lockstep/editing/write';
+import type { FileOptions, Shape } from '@lockstep/editing/write';
 import { HookCommand } from '../hook/hook-command.ts';
 import type { HookPolicy } from '../hook/hook-options.ts';
 import { type Run, RunQueue } from '../hook/run-queue.ts';
@@ -38,7 +36,13 @@ import {
   untilStopped,
   warn,
 } from '../shell/index.ts';
-import { emptiedFolder, type Filling, isOtherHistory, type Source } from './data-loss.ts';
+import {
+  emptiedFolder,
+  type Filling,
+  hasLostData,
+  isOtherHistory,
+  type Source,
+} from './data-loss.ts';
 import { filePerKey } from './file-names.ts';
 import { FileRecord } from './file-record.ts';
 import { WrittenFiles } from './written-files.ts';
@@ -48,7 +52,7 @@ interface FilesRequest {
   readonly defaults: string | undefined;
   readonly path: string;
   /** How to write all keys to one file. Without it, each key has a file. */
-  readonly document: { format: DocumentFormat; upcase: boolean; nested: boolean } | undefined;
+  readonly document: Pick<FileOptions, 'format' | 'upcase' | 'nested' | 'permitted'> | undefined;
   readonly mode: number | undefined;
   readonly once: boolean;
   /** The command to run after changes. */
@@ -70,6 +74,8 @@ interface Job {
   /** Whether the files have types. */
   readonly withShapes: boolean;
   layout(own: Folder, defaults: Folder | undefined, present: Buffer): Layout;
+  /** Returns the names that are written now, and that a layout lacks. */
+  lacking(layout: Layout, present: Buffer): readonly string[];
 }
 
 interface Folder {
@@ -109,6 +115,10 @@ export async function keepFiles(context: Context, request: FilesRequest): Promis
       }
       return rendering.singleFile(file, values, { ...document, outer, defaults }, present);
     },
+    lacking: ({ files }, present) =>
+      format === undefined || rendering === undefined
+        ? record.files.filter((name) => !files.has(name))
+        : rendering.lackingNames(present, Buffer.concat([...files.values()]), format),
   };
   let stoppedBy: StopSignal | undefined;
   const exitCode = await untilStopped(
@@ -144,7 +154,13 @@ async function filePlace(path: string): Promise<FilesPlace> {
     throw new UsageError(`${path} is a directory; --format requires the name of a file`);
   const real = await realpath(path).catch(() => resolve(path));
   const file = basename(real);
-  return { directory: dirname(real), file, recordName: `${reservedStart}${file}.json` };
+  const directory = dirname(real);
+  // Programs that read all `*.json` of a directory must not take the record. Version 1.2 named it so.
+  const earlier = `${reservedStart}${file}.json`;
+  const recordName = existsSync(join(directory, earlier))
+    ? earlier
+    : `${reservedStart}${file}.record`;
+  return { directory, file, recordName };
 }
 
 async function follow(
@@ -153,7 +169,8 @@ async function follow(
   job: Job,
   signal: AbortSignal,
 ): Promise<number> {
-  const { cache, hidden } = await openCache(context, client, job, signal);
+  const followed = await openFolders(context, client, job, signal);
+  const { cache } = followed;
   const queue = new RunQueue<undefined>({ ...job.policy, retries: true });
   const stop = (): void => queue.end();
   signal.addEventListener('abort', stop, { once: true });
@@ -170,7 +187,7 @@ async function follow(
     for (; run !== undefined; run = await queue.take()) {
       const { exitCode, failures, canRetry } = await update(
         context,
-        { client, cache, hidden },
+        { client, followed },
         job,
         progress,
       );
@@ -191,7 +208,7 @@ async function follow(
 }
 
 /** Waits for a member, except with --once. */
-async function openCache(
+async function openFolders(
   context: Context,
   client: Client,
   { prefix, once, defaults, withShapes, file }: Job,
@@ -199,8 +216,16 @@ async function openCache(
 ): Promise<FollowedFolders> {
   for (let hasReported = false; ; hasReported = true) {
     try {
-      const withoutLocks = file !== undefined;
-      return await followFolders(client, [prefix, defaults], { signal, withShapes, withoutLocks });
+      return await FollowedFolders.open(client, [prefix, defaults], {
+        signal,
+        withShapes,
+        withoutLocks: file !== undefined,
+        report: ({ message }) =>
+          warn(
+            context.io,
+            `${printableText(message)}\n  the files stay as they are until the store serves the keys again`,
+          ),
+      });
     } catch (error) {
       const isAway = error instanceof LockstepError && error.code === 'unavailable';
       if (signal.aborted || !isAway) throw error;
@@ -216,12 +241,12 @@ async function openCache(
   }
 }
 
-function folderIn(cache: LiveCache, prefix: string): Folder {
-  const own = settingsIn(cache, prefix).filter((kv) => !isOfLock(kv));
+function folderIn(followed: FollowedFolders, prefix: string): Folder {
+  const own = followed.settingsIn(prefix).filter((kv) => !isOfLock(kv));
   const values = own.map((kv) => namedValue(kv, prefix));
   const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
   const filling = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
-  return { prefix, filling, values, outer: outerIn(cache, prefix) };
+  return { prefix, filling, values, outer: followed.outerOf(prefix) };
 }
 
 /** Returns false for a candidate, and for an entry without a kind: both may hold an address. */
@@ -247,8 +272,7 @@ function warningsOf(
     if (hidden.length === 0) return [];
     const texts = new Map(values.map(({ name = '', value }) => [name, textOf(value) ?? '']));
     const doubt = doubtOfTypes(prefix, { values: texts, outer }, hidden);
-    if (doubt === undefined) return [];
-    return `${printableText(doubt)}\n  after the grant, start this program again`;
+    return doubt === undefined ? [] : printableText(doubt);
   });
 }
 
@@ -265,7 +289,7 @@ interface Progress {
 
 /** Returns a folder whose keys are gone although nobody has deleted them. */
 function lostFolder(
-  { client, cache }: Followed,
+  { client, followed: { cache } }: Store,
   now: Source,
   { record }: Job,
   { written }: Progress,
@@ -278,7 +302,7 @@ function lostFolder(
   return isReplaced ? emptiedFolder(source, now) : undefined;
 }
 
-/** Returns the prefix if it is empty beside a filled file, so that it may be lost or mistyped. */
+/** Returns the prefix if it is empty beside a filled file that it has not written, so that it may be lost or mistyped. */
 function doubtedFolder(
   { folders }: Source,
   { record, prefix }: Job,
@@ -288,12 +312,12 @@ function doubtedFolder(
   const [next = present] = files.values();
   if (['', '{}'].includes(`${present}`.trim()) || present.equals(next)) return undefined;
   if (folders[prefix] !== 'nothing') return undefined;
-  const hasDefaults = Object.values(folders).some((one) => one !== 'nothing');
-  return hasDefaults && record.source?.folders[prefix] !== undefined ? undefined : prefix;
+  return record.source?.folders[prefix] === undefined ? prefix : undefined;
 }
 
-interface Followed extends FollowedFolders {
+interface Store {
   readonly client: Client;
+  readonly followed: FollowedFolders;
 }
 
 interface Outcome {
@@ -305,17 +329,18 @@ interface Outcome {
 /** Writes the files, and runs the command if files have changed since its last success. */
 async function update(
   context: Context,
-  followed: Followed,
+  store: Store,
   job: Job,
   progress: Progress,
 ): Promise<Outcome> {
   const { io } = context;
+  const { followed } = store;
   const { cache, hidden } = followed;
   const { prefix, record, command, policy, file } = job;
   const none = Buffer.alloc(0);
   const present = file === undefined ? none : await readFile(file).catch(() => none);
-  const own = folderIn(cache, prefix);
-  const defaults = job.defaults === undefined ? undefined : folderIn(cache, job.defaults);
+  const own = folderIn(followed, prefix);
+  const defaults = job.defaults === undefined ? undefined : folderIn(followed, job.defaults);
   const folders = defaults === undefined ? [own] : [own, defaults];
   const source: Source = {
     history: [progress.read?.clusterId, progress.read?.historyId].flatMap((id) => id ?? []),
@@ -324,31 +349,38 @@ async function update(
   const isFirst = progress.written === undefined;
   const layout = job.layout(own, defaults, present);
   const { files, problems } = layout;
-  const lost =
-    (file === undefined || present.length > 0
-      ? lostFolder(followed, source, job, progress)
-      : undefined) ?? (isFirst ? doubtedFolder(source, job, present, layout) : undefined);
-  const warnings =
-    lost === undefined
-      ? [...warningsOf(folders, hidden, isFirst), ...problems]
-      : [
-          `no key begins with "${lost}"; the files stay as they are until it has settings again${file === undefined ? '' : `, or you delete ${file} and start again`}`,
-        ];
+  const emptied =
+    file === undefined || present.length > 0 ? lostFolder(store, source, job, progress) : undefined;
+  const empty = emptied ?? (isFirst ? doubtedFolder(source, job, present, layout) : undefined);
+  const lost = hasLostData(record, source) ? job.lacking(layout, present) : [];
+  const stays = empty !== undefined || (file !== undefined && lost.length > 0);
+  const orDelete = file === undefined ? '' : `, or you delete ${file} and start again`;
+  const names = printableText(listed(lost, ', '));
+  const ofLoss =
+    empty !== undefined
+      ? `no key begins with "${empty}"; the files stay as they are until it has settings again${orDelete}`
+      : `the store has lost its data; ${file === undefined ? 'these files stay until they' : `${file} stays as it is until these names`} have keys again${orDelete}: ${names}`;
+  const warnings = [
+    ...(stays || lost.length > 0 ? [ofLoss] : []),
+    ...(stays ? [] : [...warningsOf(folders, hidden, isFirst), ...problems]),
+  ];
   for (const warning of warnings) if (!progress.said.includes(warning)) warn(io, warning);
   progress.said = warnings;
-  if (lost !== undefined) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
+  if (emptied !== undefined)
+    await record.change({ wasEmptied: true }).catch((error: unknown) => warn(io, messageOf(error)));
+  if (stays) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
   progress.written = progress.read;
-  const {
-    written: names,
-    deleted,
-    failures,
-  } = await job.files.update(files, cache.revision, source);
+  const { written, deleted, failures } = await job.files.update(files, {
+    revision: cache.revision,
+    source,
+    lost,
+  });
   const rows = [
-    ...names.map((name) => `wrote ${name}`),
+    ...written.map((name) => `wrote ${name}`),
     ...deleted.map((name) => `deleted ${name}`),
   ];
   if (rows.length > 0)
-    await show(context, { json: { written: names, deleted }, text: rows.map(printableText) });
+    await show(context, { json: { written, deleted }, text: rows.map(printableText) });
   if (failures.length > 0) {
     if (command !== undefined)
       failures.push('the command does not run until all files are written');

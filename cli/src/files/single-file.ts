@@ -6,6 +6,7 @@ import {
   storedText,
 } from '@lockstep/client/internal';
 import type { Layout, NamedValue } from '@lockstep/editing';
+import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readDocument } from '@lockstep/editing/read';
 import { type FileOptions, renderedFile } from '@lockstep/editing/write';
 
@@ -18,7 +19,7 @@ export function singleFile(
 ): Layout {
   let old: ReadonlyMap<string, string> | undefined;
   const lastGood = (one: string): string | undefined => {
-    old ??= new Map(textsIn(documentIn(present, options), ''));
+    old ??= new Map(textsIn(documentIn(present, options.format), ''));
     return old.get(one);
   };
   const { files, problems } = renderedFile(name, values, { ...options, lastGood });
@@ -27,11 +28,20 @@ export function singleFile(
   const differsInQuotes =
     options.format === 'env' &&
     `${present}`.replace(/='([\w./:@-]+)'$/gm, '=$1') === `${next}` &&
-    jsonText(documentIn(present, options)) === jsonText(documentIn(next, options));
+    jsonText(documentIn(present, options.format)) === jsonText(documentIn(next, options.format));
   return { files: differsInQuotes ? new Map([[name, present]]) : files, problems };
 }
 
-function documentIn(file: Buffer, { format }: FileOptions): DocumentObject {
+/** Returns the names of the values that the present file has, and the next one lacks. */
+export function lackingNames(present: Buffer, next: Buffer, format: DocumentFormat): string[] {
+  const namesIn = (file: Buffer): string[] =>
+    textsIn(documentIn(file, format), '').map(([name]) => name);
+  const [before, after] = [namesIn(present), new Set(namesIn(next))];
+  // The names of a section follow its own.
+  return before.filter((name, at) => !after.has(name) && !before[at + 1]?.startsWith(`${name}/`));
+}
+
+function documentIn(file: Buffer, format: DocumentFormat): DocumentObject {
   try {
     return readDocument(file, format).value;
   } catch (error) {

@@ -21,6 +21,14 @@ export interface Destination {
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
+/** The store that has the files. */
+export interface Origin {
+  readonly revision: number;
+  readonly source: Source;
+  /** The files whose keys the store has lost. They stay, as files do that never had a key. */
+  readonly lost: readonly string[];
+}
+
 export interface Update {
   readonly written: string[];
   readonly deleted: string[];
@@ -45,16 +53,16 @@ export class WrittenFiles {
     this.#destination = destination;
   }
 
-  /** Never rejects. @param revision the revision of the store that has these files. */
-  async update(files: Files, revision: number, source: Source): Promise<Update> {
+  /** Never rejects. */
+  async update(files: Files, origin: Origin): Promise<Update> {
     const update: Update = { written: [], deleted: [], failures: [] };
-    await this.#update(files, revision, source, update).catch((error: unknown) => {
+    await this.#update(files, origin, update).catch((error: unknown) => {
       update.failures.push(messageOf(error));
     });
     return update;
   }
 
-  async #update(files: Files, revision: number, source: Source, update: Update): Promise<void> {
+  async #update(files: Files, { revision, source, lost }: Origin, update: Update): Promise<void> {
     const { record, hasCommand, directory, deletesFiles } = this.#destination;
     // It may have been deleted since the last update.
     await mkdir(directory, { recursive: true });
@@ -80,8 +88,9 @@ export class WrittenFiles {
     };
     const needsRun = record.needsRun || hasCommand;
     // Delete first, because a new directory can have the name of a deleted file.
-    const others = record.files.filter((name) => !files.has(name));
-    for (const name of others) {
+    const owned = new Set(record.files);
+    for (const name of lost) owned.delete(name);
+    for (const name of [...owned].filter((one) => !files.has(one))) {
       await attempt('delete', name, async () => {
         const place = await this.#ownPlace(name);
         if (place !== undefined) {
@@ -89,11 +98,10 @@ export class WrittenFiles {
           await this.#delete(place);
           update.deleted.push(name);
         }
-        await record.change({ files: record.files.filter((one) => one !== name) });
+        owned.delete(name);
       });
     }
     const changes: (Place & { readonly name: string; readonly content: Uint8Array })[] = [];
-    const owned = new Set(record.files);
     for (const [name, content] of files) {
       await attempt('write', name, async () => {
         const place = await this.#place(name);
@@ -101,13 +109,16 @@ export class WrittenFiles {
         if (deletesFiles) owned.add(name);
       });
     }
-    const isNew = owned.size > record.files.length || !isDeepStrictEqual(source, record.source);
+    const names = [...owned].sort();
+    const isNew =
+      record.wasEmptied || !isDeepStrictEqual([names, source], [record.files, record.source]);
     if (changes.length === 0 && !isNew && revision >= record.revision) return;
     await record.change({
-      files: [...owned].sort(),
+      files: names,
       needsRun: changes.length > 0 ? needsRun : record.needsRun,
       revision,
       source,
+      wasEmptied: undefined,
     });
     for (const { name, path, stats, content } of changes) {
       await attempt('write', name, async () => {

@@ -11,8 +11,9 @@ import { type RequestLink, Requests } from '../calls/requests.ts';
 import { type Clock, pause, systemClock } from '../clock.ts';
 import { ClosedError, invalid } from '../errors.ts';
 import type { ClientOptions } from '../options.ts';
-import type { WatchOptions, WatchSource } from '../watch/watch.ts';
-import { Watcher, type WatchLink } from '../watch/watcher.ts';
+import type { WatchOptions } from '../watch/watch.ts';
+import type { WatchObserver } from '../watch/watch-state.ts';
+import { type OpenWatch, Watcher, type WatchLink } from '../watch/watcher.ts';
 import { ConnectionMachine, connectionSettings } from './connection.ts';
 import { ConnectionStatuses } from './connection-status.ts';
 import { describeFailures, type Failures } from './failures.ts';
@@ -213,10 +214,9 @@ export class Wire {
   watch(
     ranges: readonly KeySelector[],
     options: WatchOptions,
-    onRunning?: (isRunning: boolean) => void,
-    outlasts?: (error: { readonly code: string }) => boolean,
-  ): WatchSource {
-    return this.watcher.open(ranges, checkedWatchOptions(options), onRunning, outlasts);
+    observer?: WatchObserver,
+  ): OpenWatch {
+    return this.watcher.open(ranges, checkedWatchOptions(options), observer);
   }
 
   failures(): Failures {

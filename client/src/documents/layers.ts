@@ -1,33 +1,23 @@
-/** A folder with the folder of its defaults, as programs and files follow it. */
+/** The document of a folder with the folder of its defaults. */
 
-import { bytesFromWire } from '@lockstep/client/protocol';
 import { shellQuoted } from '../base/shell-quoted.ts';
-import { type LiveCache, openCache } from '../cache.ts';
-import type { CallOptions } from '../calls/call.ts';
-import type { Client } from '../client.ts';
-import { DeniedError, invalid } from '../errors.ts';
-import type { KeyValue } from '../key-value.ts';
-import type { LockFilterOption } from '../watch/lock-filter.ts';
 import {
   type DocumentObject,
   type DocumentValue,
   describedFolder,
   foldersAbove,
   isDocumentObject,
-  isReserved,
   shapeName,
 } from './document.ts';
 import { type Assembled, documentOf, type Values, wholeShape } from './document-keys.ts';
-import { recordFilter } from './records.ts';
 import {
   changedKinds,
   joined,
   kindsIn,
-  outerShape,
   type Shape,
-  shapeOf,
   stringIn,
   textKind,
+  typeOf,
   unknownKind,
   valueIn,
 } from './shape.ts';
@@ -38,74 +28,9 @@ export interface Layer {
   readonly outer: Shape | undefined;
 }
 
-export interface FollowedFolders {
-  /** Has the keys of the folders, and the shapes above them. */
-  readonly cache: LiveCache;
-  /** The keys of the shapes that the user may not read. */
-  readonly hidden: readonly string[];
-}
-
-/** @param withShapes false if no type matters. @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
-export async function followFolders(
-  client: Client,
-  [prefix, defaults]: readonly [prefix: string, defaults?: string | undefined],
-  {
-    withShapes,
-    withoutLocks,
-    ...call
-  }: CallOptions & LockFilterOption & { readonly withShapes: boolean },
-): Promise<FollowedFolders> {
-  const others = defaults === undefined ? [] : [defaults];
-  if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
-    throw invalid(`the folder and defaults ("${defaults}") select the same keys`);
-  const above = withShapes ? new Set([prefix, ...others].flatMap(foldersAbove)) : [];
-  const shapes = [...above].map((folder) => folder + shapeName);
-  const hidden = await deniedAmong(client, shapes, call);
-  const more = [
-    ...others.map((other) => ({ prefix: other })),
-    ...shapes.filter((key) => !hidden.includes(key)),
-  ];
-  return {
-    cache: await openCache(client, [{ prefix }, ...more], { ...call, withoutLocks }, (kv) => kv),
-    hidden,
-  };
-}
-
-export async function deniedAmong<Key extends string | { readonly prefix: string }>(
-  client: Client,
-  keys: readonly Key[],
-  options: CallOptions = {},
-): Promise<Key[]> {
-  const denied = keys.map(async (key) => {
-    try {
-      await client.range(key, { ...options, countOnly: true, serializable: true });
-      return [];
-    } catch (error) {
-      if (error instanceof DeniedError) return [key];
-      throw error;
-    }
-  });
-  return (await Promise.all(denied)).flat();
-}
-
-/** Returns the keys of a folder in their order, without schemas and the records of programs. */
-export function settingsIn(cache: LiveCache, folder: string): KeyValue[] {
-  const start = bytesFromWire(folder) ?? '';
-  const isRecord = recordFilter(folder);
-  return [...cache.entries()]
-    .map((kv) => ({ kv, key: bytesFromWire(kv.wireKey) ?? '' }))
-    .filter(({ key }) => key.startsWith(start) && !isReserved(key))
-    .sort((one, other) => (one.key < other.key ? -1 : 1))
-    .flatMap(({ kv }) => (isRecord(kv.wireKey, kv.wireValue) ? [] : kv));
-}
-
-export function outerIn(cache: LiveCache, folder: string): Shape | undefined {
-  const above = foldersAbove(folder).flatMap((one) => {
-    const text = cache.get(one + shapeName)?.wireValue;
-    const shape = typeof text === 'string' ? shapeOf(text) : undefined;
-    return shape === undefined ? [] : [[one, shape] as const];
-  });
-  return outerShape(new Map(above), folder, (key) => cache.has(key));
+/** Of the value `a` and the section `a/b`, the older one keeps its place. */
+export interface AgedLayer extends Layer {
+  readonly createRevisionOf: (name: string) => number;
 }
 
 /**
@@ -148,15 +73,35 @@ export function doubtOfTypes(
 
 /** Returns the document of the own keys, in which the defaults have the names that it lacks. Each value keeps its type. */
 export function layeredDocument(
-  own: Layer,
-  defaults: Layer | undefined,
+  own: AgedLayer,
+  defaults: AgedLayer | undefined,
 ): Omit<Assembled, 'placed'> {
-  if (defaults === undefined) return documentOf(own.values, own.outer);
-  const below = documentOf(defaults.values, defaults.outer);
+  if (defaults === undefined) return documentByAge(own);
+  const below = documentByAge(defaults);
   // An own value that no shape knows has the place of its default, but the type that a schema saw.
-  const places = { ...below.shape, names: changedKinds(below.shape.names, () => unknownKind) };
-  const above = documentOf(own.values, own.outer ? joined(places, own.outer) : places);
+  // Only digits that a number would change stay text, as their default is.
+  const names = changedKinds(below.shape.names, (name, kind) =>
+    kind === textKind && isChangedAsNumber(own.values.get(name) ?? '') ? kind : unknownKind,
+  );
+  const places = { ...below.shape, names };
+  const above = documentByAge({ ...own, outer: own.outer ? joined(places, own.outer) : places });
   return { ...above, document: withDefaults(above.document, below.document) as DocumentObject };
+}
+
+function isChangedAsNumber(text: string): boolean {
+  return typeOf(valueIn(text)) === 'number' && String(Number(text)) !== text.trim();
+}
+
+function documentByAge({ values, outer, createRevisionOf }: AgedLayer): Assembled {
+  const inOrder = documentOf(values, outer);
+  if (inOrder.displaced.length === 0) return inOrder;
+  const byAge = [...values].sort(
+    ([one], [other]) => createRevisionOf(one) - createRevisionOf(other),
+  );
+  const { displaced } = documentOf(new Map(byAge), outer);
+  const placed = new Map(values);
+  for (const name of displaced) placed.delete(name);
+  return { ...documentOf(placed, outer), displaced };
 }
 
 function withDefaults(value: DocumentValue, defaults: DocumentValue | undefined): DocumentValue {

@@ -4,24 +4,19 @@ import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
-import { checkedClient } from '../for-recipes.ts';
+import { checkedClient, historyOf } from '../for-recipes.ts';
+import type { KeyValue } from '../key-value.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
 import { folderPrefix, jsonText } from './document.ts';
-import {
-  doubtOfTypes,
-  type FollowedFolders,
-  followFolders,
-  type Layer,
-  layeredDocument,
-  outerIn,
-  settingsIn,
-} from './layers.ts';
+import { FollowedFolders, settingsAmong } from './followed-folders.ts';
+import { type AgedLayer, doubtOfTypes, layeredDocument } from './layers.ts';
+import { LostKeys } from './lost-keys.ts';
 
 export interface DocumentOptions extends CallOptions {
   /**
-   * A second folder, whose document has the values that the first one lacks. A default never
-   * changes the type of a value in the first folder.
+   * A second folder, whose document has the values that the first one lacks. If a default is text,
+   * digits in the first folder that a number would change, such as `1.20`, are text too.
    */
   readonly defaults?: string | undefined;
 }
@@ -41,15 +36,18 @@ interface Content<Value> {
 /**
  * The keys of a folder as one object that stays current: what `lockstep export` prints as JSON. `Value` is not checked; a schema
  * of the folder does that.
+ *
+ * Like a {@link LiveCache}, a document is current or stale until its program ends it.
  */
 export class LiveDocument<Value = Record<string, unknown>> implements AsyncDisposable {
+  readonly #followed: FollowedFolders;
   readonly #cache: LiveCache;
+  readonly #lost: LostKeys;
   readonly #clock: Clock;
   /** The folder, and that of the defaults. */
   readonly #folders: readonly string[];
-  readonly #hidden: readonly string[];
-  /** The folders about whose types the program was warned. */
-  readonly #doubted = new Set<string>();
+  /** What the warnings of the present document are about, so that each is given once. */
+  #troubles: ReadonlySet<string> = new Set();
   #content: Content<Value> | undefined;
   #isOutdated = true;
 
@@ -68,35 +66,46 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     if (typeof folder !== 'string') throw invalid(`${what} needs a folder, such as 'config/web/'`);
     const prefix = folderPrefix(folder);
     const others = defaults === undefined ? undefined : folderPrefix(defaults);
-    const { cache, hidden } = await followFolders(client, [prefix, others], {
+    const folders = others === undefined ? [prefix] : [prefix, others];
+    const lost = new LostKeys(folders);
+    let cache: LiveCache | undefined;
+    const followed = await FollowedFolders.open(client, [prefix, others], {
       ...call,
       withShapes: true,
+      beforeChanges: (changes) =>
+        lost.apply(changes, () => cache?.entries() ?? [], historyOf(client)),
+      report: ({ message }) =>
+        warn(
+          `LiveDocument of "${prefix}" is stale, and keeps its value until the store serves it again: ${message}`,
+        ),
     });
-    const folders = others === undefined ? [prefix] : [prefix, others];
-    return new LiveDocument({ cache, hidden }, folders, client.clock);
+    cache = followed.cache;
+    return new LiveDocument(followed, lost, folders, client.clock);
   }
 
   private constructor(
-    { cache, hidden }: FollowedFolders,
+    followed: FollowedFolders,
+    lost: LostKeys,
     folders: readonly string[],
     clock: Clock,
   ) {
-    this.#clock = clock;
-    this.#cache = cache;
+    this.#followed = followed;
+    this.#cache = followed.cache;
+    this.#lost = lost;
     this.#folders = folders;
-    this.#hidden = hidden;
-    cache.subscribe(() => {
+    this.#clock = clock;
+    this.#cache.subscribe(() => {
       this.#isOutdated = true;
     });
     this.#current();
   }
 
-  /** The document of one revision. It is frozen, and stays the same object until it changes. @throws the error of the watch. */
+  /** The document of one revision. It is frozen, and stays the same object until it changes. */
   get value(): Value {
     return this.#current().value;
   }
 
-  /** The keys that have no place in the document: one that is not text, or `a/b` beside the value `a`. */
+  /** The keys that have no place in the document: one that is not text, or the newer one of `a` and `a/b`. */
   get omitted(): readonly string[] {
     return this.#current().omitted;
   }
@@ -105,9 +114,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return this.#cache.revision;
   }
 
-  /** As {@link LiveCache.isStale}. */
+  /** As {@link LiveCache.isStale}. Also true after the store has lost its data: `value` then keeps each lost key until it exists again. */
   get isStale(): boolean {
-    return this.#cache.isStale;
+    return this.#cache.isStale || this.#lost.keys.size > 0;
   }
 
   /**
@@ -159,17 +168,10 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   #current(): Content<Value> {
     if (this.#content !== undefined && !this.#isOutdated) return this.#content;
     const omitted: string[] = [];
-    const [own, defaults] = this.#folders.map((folder) => {
-      const layer = layerIn(this.#cache, folder, omitted);
-      const doubt = !this.#doubted.has(folder) && doubtOfTypes(folder, layer, this.#hidden);
-      if (doubt) {
-        this.#doubted.add(folder);
-        warn(`LiveDocument ${doubt}\n  after the grant, start this program again`);
-      }
-      return layer;
-    });
-    const { document, displaced } = layeredDocument(own as Layer, defaults);
+    const layers = this.#folders.map((folder) => this.#layerOf(folder, omitted));
+    const { document, displaced } = layeredDocument(layers[0] as AgedLayer, layers[1]);
     for (const name of displaced) omitted.push(this.#folders[0] + name);
+    this.#warnOfTroubles(layers, displaced);
     const text = jsonText(document);
     const value: Value =
       text === this.#content?.text
@@ -179,14 +181,44 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.#isOutdated = false;
     return this.#content;
   }
-}
 
-function layerIn(cache: LiveCache, folder: string, omitted: string[]): Layer {
-  const values: [string, string][] = [];
-  for (const { wireKey: key, wireValue: value, lease } of settingsIn(cache, folder)) {
-    if (typeof key !== 'string' || lease !== noLease) continue;
-    if (typeof value === 'string') values.push([key.slice(folder.length), value]);
-    else omitted.push(key);
+  #layerOf(folder: string, omitted: string[]): AgedLayer {
+    const lost = this.#lost.keys;
+    const keys = {
+      get: (key: string): KeyValue | undefined => this.#cache.get(key) ?? lost.get(key),
+    };
+    const values = new Map<string, string>();
+    for (const kv of settingsAmong([...this.#cache.entries(), ...lost.values()], folder)) {
+      const { wireKey: key, wireValue: value } = kv;
+      if (typeof key !== 'string' || kv.lease !== noLease) continue;
+      if (typeof value === 'string') values.set(key.slice(folder.length), value);
+      else omitted.push(key);
+    }
+    return {
+      values,
+      outer: this.#followed.outerOf(folder, keys),
+      // A lost key gives way to any key that exists.
+      createRevisionOf: (name) =>
+        this.#cache.get(folder + name)?.createRevision ?? Number.MAX_SAFE_INTEGER,
+    };
   }
-  return { values: new Map(values), outer: outerIn(cache, folder) };
+
+  #warnOfTroubles(layers: readonly AgedLayer[], displaced: readonly string[]): void {
+    const [prefix] = this.#folders;
+    const troubles = new Map<string, string>();
+    for (const [at, folder] of this.#folders.entries()) {
+      const doubt = doubtOfTypes(folder, layers[at] as AgedLayer, this.#followed.hidden);
+      if (doubt !== undefined) troubles.set(`types of ${folder}`, doubt);
+    }
+    if (displaced.length > 0) {
+      const why = 'an older key has its place, or it is nested too deeply';
+      troubles.set('places', `leaves out ${prefix}${displaced[0]}: ${why}`);
+    }
+    if (this.#lost.keys.size > 0) {
+      const text = `of "${prefix}" is stale: the store has lost its data, and the document keeps each value until its key exists again`;
+      troubles.set('loss', text);
+    }
+    for (const [id, text] of troubles) if (!this.#troubles.has(id)) warn(`LiveDocument ${text}`);
+    this.#troubles = new Set(troubles.keys());
+  }
 }

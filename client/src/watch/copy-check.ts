@@ -1,8 +1,10 @@
+import type { KeySelector } from '@lockstep/client/protocol';
 import type { Client } from '../client.ts';
 import { pause } from '../clock.ts';
 import type { StoreHistory } from '../connection/store-identity.ts';
 import { wireOf } from '../connection/wire.ts';
-import { type KeyValue, keyId, type Selector } from '../key-value.ts';
+import { type KeyValue, keyId } from '../key-value.ts';
+import { Scan } from '../scan.ts';
 import type { KeyChanges } from './follow.ts';
 
 const retryMs = 500;
@@ -13,7 +15,7 @@ const retryMs = 500;
  */
 export class CopyCheck {
   readonly #client: Client;
-  readonly #ranges: readonly Selector[];
+  readonly #ranges: () => readonly KeySelector[];
   readonly #keysOnly: boolean;
   readonly #keys = new Map<string, KeyValue>();
   #revision = 0;
@@ -22,7 +24,7 @@ export class CopyCheck {
   /** Stands for the connection over which the keys were read. */
   #greeting: object | undefined;
 
-  constructor(client: Client, ranges: readonly Selector[], keysOnly: boolean) {
+  constructor(client: Client, ranges: () => readonly KeySelector[], keysOnly: boolean) {
     this.#client = client;
     this.#ranges = ranges;
     this.#keysOnly = keysOnly;
@@ -73,8 +75,15 @@ export class CopyCheck {
     const copy = new Map(this.#keys);
     const options = { revision: this.#revision, keysOnly: this.#keysOnly, signal };
     const found = new Set<string>();
-    for (const range of this.#ranges) {
-      for await (const kv of this.#client.scan(range, options)) {
+    const { requests, store } = wireOf(this.#client);
+    for (const range of this.#ranges()) {
+      const scan = new Scan(
+        range,
+        options,
+        () => store.seenRevision,
+        (params, signal) => requests.call('kv.scan', params, { signal }),
+      );
+      for await (const kv of scan) {
         const id = keyId(kv.wireKey);
         const own = copy.get(id);
         if (own?.modRevision !== kv.modRevision) return false;

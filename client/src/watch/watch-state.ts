@@ -1,7 +1,7 @@
 import type { KeySelector, WatchCreateParams, WatchEndReason } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
 import type { StoreHistory } from '../connection/store-identity.ts';
-import { invalid } from '../errors.ts';
+import { invalid, type LockstepError } from '../errors.ts';
 import { given } from '../params.ts';
 import { BatchQueue } from './batch-queue.ts';
 import type { KnownKeys } from './known-keys.ts';
@@ -21,10 +21,8 @@ export const sameOnEveryMember: ReadonlySet<WatchEndReason> = new Set([
  *     stopped -> (start) [listing ->] creating -> (reply) running -> (lost, full, ended) stopped -> ...
  */
 export interface Subscription {
-  /** Returns true for an error after which the watch tries again, although the error is not retryable. */
-  outlasts?: ((error: { readonly code: string }) => boolean) | undefined;
-  readonly params: CreateParams;
-  readonly ranges: readonly KeySelector[];
+  params: CreateParams;
+  ranges: readonly KeySelector[];
   readonly options: WatchOptions;
   readonly queue: BatchQueue<WatchItem>;
   readonly started: PromiseWithResolvers<number>;
@@ -56,14 +54,22 @@ export interface Subscription {
   resumeListing: (() => void) | undefined;
   partial: PartialRevision | undefined;
   cancelRetry: (() => void) | undefined;
-  onRunning: ((isRunning: boolean) => void) | undefined;
+  readonly observer: WatchObserver | undefined;
   release: () => void;
+}
+
+/** A watch with an observer does not end if the store refuses it, but tries again. */
+export interface WatchObserver {
+  /** Called when a member starts or stops serving the watch. */
+  running(isRunning: boolean): void;
+  /** Called for each attempt that fails with an error that is not retryable, such as a missing right. */
+  refused(error: LockstepError): void;
 }
 
 export function createSubscription(
   ranges: readonly KeySelector[],
   options: WatchOptions,
-  onRunning: Subscription['onRunning'],
+  observer: WatchObserver | undefined,
   onTaken: () => void,
 ): Subscription {
   const { initial = false, bufferBytes = watchBufferBytes } = options;
@@ -87,7 +93,7 @@ export function createSubscription(
     resumeListing: undefined,
     partial: undefined,
     cancelRetry: undefined,
-    onRunning,
+    observer,
     release: () => {},
   };
   // Calling ready() is optional, and iterating the watch throws the same error.
@@ -95,12 +101,12 @@ export function createSubscription(
   return subscription;
 }
 
-/** Also notifies `onRunning` and the diagnostics channel. */
+/** Also notifies the observer and the diagnostics channel. */
 export function enterState(subscription: Subscription, state: Subscription['state']): void {
   const previous = subscription.state;
   subscription.state = state;
   const changed = (previous === 'running') !== (state === 'running');
-  if (changed) subscription.onRunning?.(state === 'running');
+  if (changed) subscription.observer?.running(state === 'running');
   if ((changed || state === 'ended') && watchChannel.hasSubscribers) {
     watchChannel.publish({ change: state, nextRevision: subscription.nextRevision });
   }
@@ -147,7 +153,7 @@ function startPosition(options: WatchOptions): {
   return { nextRevision: token.revision + 1, resumed: token };
 }
 
-function createParams(ranges: readonly KeySelector[], options: WatchOptions): CreateParams {
+export function createParams(ranges: readonly KeySelector[], options: WatchOptions): CreateParams {
   const [only] = ranges;
   if (only === undefined) throw invalid('ranges is empty; set at least one range');
   return {

@@ -31,14 +31,18 @@ import {
 } from './watch.ts';
 import { readList } from './watch-list.ts';
 import {
+  createParams,
   createSubscription,
   enterState,
   type Subscription,
   sameOnEveryMember,
+  type WatchObserver,
   watchBufferBytes,
 } from './watch-state.ts';
 
 const retryMs = 500;
+/** A person has to end a refusal, so there is no hurry. */
+const refusedRetryMs = 2_000;
 const markBytes = 128;
 
 export interface WatchLink {
@@ -47,6 +51,12 @@ export interface WatchLink {
   start(): void;
   rotate(reason: string): boolean;
   drop(reason: string): void;
+}
+
+export interface OpenWatch extends WatchSource {
+  readonly ranges: readonly KeySelector[];
+  /** Continues a watch that has `initial` with other ranges, and delivers the differences. */
+  select(ranges: readonly KeySelector[]): void;
 }
 
 export class Watcher {
@@ -75,18 +85,16 @@ export class Watcher {
     });
   }
 
-  open(
-    ranges: readonly KeySelector[],
-    options: WatchOptions,
-    onRunning?: (isRunning: boolean) => void,
-    outlasts?: Subscription['outlasts'],
-  ): WatchSource {
+  open(ranges: readonly KeySelector[], options: WatchOptions, observer?: WatchObserver): OpenWatch {
     const { signal } = options;
-    const subscription = createSubscription(ranges, options, onRunning, () =>
+    const subscription = createSubscription(ranges, options, observer, () =>
       this.#onTaken(subscription),
     );
-    subscription.outlasts = outlasts;
-    const source: WatchSource = {
+    const source: OpenWatch = {
+      get ranges() {
+        return subscription.ranges;
+      },
+      select: (others) => this.#select(subscription, others),
       queue: subscription.queue,
       started: subscription.started.promise,
       get isRunning() {
@@ -183,6 +191,18 @@ export class Watcher {
   close(): void {
     for (const { queue } of this.#all) queue.end();
     for (const subscription of this.#all) this.#fail(subscription, new ClosedError());
+  }
+
+  #select(subscription: Subscription, ranges: readonly KeySelector[]): void {
+    if (subscription.state === 'ended') return;
+    this.#stop(subscription);
+    enterState(subscription, 'stopped');
+    subscription.cancelRetry?.();
+    subscription.cancelRetry = undefined;
+    subscription.ranges = ranges;
+    subscription.params = createParams(ranges, subscription.options);
+    subscription.list ??= 'difference';
+    this.#start(subscription);
   }
 
   /** Collects the fragments of a revision and delivers them as one batch. */
@@ -367,9 +387,8 @@ export class Watcher {
     subscription.listing = undefined;
     enterState(subscription, 'stopped');
     // The next listing skips the keys in `known`, which were delivered already.
-    if (this.#mayRetry(subscription, error) || error instanceof CompactedError)
-      this.#retryLater(subscription);
-    else this.#fail(subscription, error);
+    if (this.#mayRetry(error) || error instanceof CompactedError) this.#retryLater(subscription);
+    else this.#observeOrFail(subscription, error);
   }
 
   #compacted(subscription: Subscription, error: WatchCompactedError): void {
@@ -392,24 +411,31 @@ export class Watcher {
       this.#byId.size >= requestLimits.watchesPerConnectionMax
     ) {
       // No retry helps until the program closes other watches.
-      this.#fail(subscription, error);
-    } else if (this.#mayRetry(subscription, error)) {
+      this.#observeOrFail(subscription, error);
+    } else if (this.#mayRetry(error)) {
       // The member may have started the watch despite the timeout.
       if (error.code === 'deadline_exceeded') this.#cancelAtMember(watchId);
       this.#retryLater(subscription);
-    } else this.#fail(subscription, error);
+    } else this.#observeOrFail(subscription, error);
   }
 
   /** Leaves a member whose data is corrupt, if there is another one. */
-  #mayRetry({ outlasts }: Subscription, error: unknown): error is LockstepError {
+  #mayRetry(error: unknown): error is LockstepError {
     if (!(error instanceof LockstepError)) return false;
-    if (outlasts?.(error)) return true;
     return error.retryable || (error.code === 'corrupt' && this.#link.rotate(error.message));
   }
 
-  #retryLater(subscription: Subscription): void {
+  #observeOrFail(subscription: Subscription, error: unknown): void {
+    const { observer } = subscription;
+    const isRefusal = error instanceof LockstepError && !(error instanceof ClosedError);
+    if (observer === undefined || !isRefusal) return this.#fail(subscription, error);
+    this.#retryLater(subscription, refusedRetryMs);
+    observer.refused(error);
+  }
+
+  #retryLater(subscription: Subscription, msMax = retryMs): void {
     subscription.cancelRetry?.();
-    subscription.cancelRetry = this.#clock.after(this.#clock.random() * retryMs, () => {
+    subscription.cancelRetry = this.#clock.after(this.#clock.random() * msMax, () => {
       subscription.cancelRetry = undefined;
       if (subscription.state === 'running') this.#sync(subscription, 0, 0);
       else this.#start(subscription);

@@ -1,4 +1,5 @@
 import {
+  type AgedLayer,
   emptyShape,
   isOfDocument,
   jsonText,
@@ -28,12 +29,15 @@ interface Pair {
   readonly order: Uint8Array;
   readonly name: string;
   readonly value: string;
+  readonly createRevision: number;
 }
 
 export interface FileOptions {
   readonly format: DocumentFormat;
   /** Write the name db/host as DB_HOST. */
   readonly upcase: boolean;
+  /** The variables that an env file may have although a shell or a runtime acts on them. */
+  readonly permitted?: readonly string[] | undefined;
   /** Write objects, numbers and lists, also if the keys do not come from a document. */
   readonly nested: boolean;
   /** What the shapes of the folders above say about the keys. */
@@ -75,11 +79,9 @@ export function renderedFile(
       format,
     );
   } else {
-    const valuesOf = ({ pairs }: Writable): Map<string, string> =>
-      new Map(pairs.map(({ name, value }) => [name, value]));
     const { document, shape, displaced } = layeredDocument(
-      { values: valuesOf(own), outer },
-      defaults && { values: valuesOf(below), outer: defaults.outer },
+      layerOf(own, outer),
+      defaults && layerOf(below, defaults.outer),
     );
     text =
       format === 'json'
@@ -91,22 +93,30 @@ export function renderedFile(
   return { files: new Map([[file, bytesOfText(text)]]), problems };
 }
 
+function layerOf({ pairs }: Writable, outer: Shape | undefined): AgedLayer {
+  const revisions = new Map(pairs.map(({ name, createRevision }) => [name, createRevision]));
+  return {
+    values: new Map(pairs.map(({ name, value }) => [name, value])),
+    outer,
+    createRevisionOf: (name) => revisions.get(name) ?? 0,
+  };
+}
+
 /** Of two keys with the same name in the file, the one that was created first keeps its place. */
 function writablePairs(values: readonly NamedValue[], options: FileOptions): Writable {
-  const { format, upcase } = options;
   const problems: string[] = [];
   const pairs = new Map<string, Pair>();
-  const isFlat = format === 'env';
+  const isFlat = options.format === 'env';
   for (const named of values.toSorted(byAge)) {
     try {
-      const { key, order, name, value } = textPair(named);
-      const written = isFlat ? variableName(name, upcase) : name;
-      if (isFlat) envText(value);
+      const pair = textPair(named);
+      const written = isFlat ? variableName(pair.name, options) : pair.name;
+      if (isFlat) envText(pair.value);
       const other = pairs.get(written);
       if (other !== undefined) {
         throw new FormatError(`${printable(other.key)} is written as ${written}, too`);
       }
-      pairs.set(written, { key, order, name: written, value });
+      pairs.set(written, { ...pair, name: written });
     } catch (error) {
       if (!(error instanceof FormatError)) throw error;
       const old = lastGoodPair(named, options);
@@ -121,7 +131,7 @@ function writablePairs(values: readonly NamedValue[], options: FileOptions): Wri
 }
 
 function lastGoodPair(
-  { key, name }: NamedValue,
+  { key, name, createRevision }: NamedValue,
   { format, upcase, lastGood }: FileOptions,
 ): Pair | undefined {
   if (name === undefined) return undefined;
@@ -130,14 +140,14 @@ function lastGoodPair(
   if (value === undefined) return undefined;
   // Somebody else may have written the present file.
   if (format === 'env' && !(isVariable(written) && quoted(value) !== undefined)) return undefined;
-  return { key, order: bytesOfText(name), name: written, value };
+  return { key, order: bytesOfText(name), name: written, value, createRevision };
 }
 
-function textPair({ key, name, value }: NamedValue): Pair {
+function textPair({ key, name, value, createRevision }: NamedValue): Pair {
   const text = textOf(value);
   if (name === undefined) throw new FormatError('the key is not valid UTF-8');
   if (text === undefined) throw new FormatError('the value is not valid UTF-8');
-  return { key, order: bytesOfText(name), name, value: text };
+  return { key, order: bytesOfText(name), name, value: text, createRevision };
 }
 
 function flatText(pairs: readonly Pair[], format: DocumentFormat): string {
@@ -161,11 +171,11 @@ function isVariable(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name);
 }
 
-function variableName(name: string, upcase: boolean): string {
+function variableName(name: string, { upcase, permitted }: FileOptions): string {
   const variable = upcase ? upcased(name) : name;
-  if (isInterpreted(variable))
+  if (isInterpreted(variable) && !permitted?.includes(variable))
     throw new FormatError(
-      `a shell or the loader of programs would act on ${variable}; rename the key`,
+      `a shell or the loader of programs would act on ${variable}; if you trust all who may write the key, give the command --permit-variable ${variable}`,
     );
   if (isVariable(variable)) return variable;
   const next = upcase ? '' : '; --upcase writes db/host as DB_HOST';

@@ -1,0 +1,159 @@
+/** Follows a folder and the folder of its defaults, with the shapes above them that the user may read. */
+
+import { bytesFromWire } from '@lockstep/client/protocol';
+import { type CacheOwner, type LiveCache, type StartedCache, startCache } from '../cache.ts';
+import type { CallOptions } from '../calls/call.ts';
+import type { Client } from '../client.ts';
+import { DeniedError, invalid } from '../errors.ts';
+import { type KeyValue, type Selector, wireSelector } from '../key-value.ts';
+import type { LockFilterOption } from '../watch/lock-filter.ts';
+import { foldersAbove, isReserved, shapeName } from './document.ts';
+import { recordFilter } from './records.ts';
+import { outerShape, type Shape, shapeOf } from './shape.ts';
+
+export interface FoldersOptions
+  extends CallOptions,
+    LockFilterOption,
+    Pick<CacheOwner<KeyValue>, 'report' | 'beforeChanges'> {
+  /** False if no type matters. */
+  readonly withShapes: boolean;
+}
+
+type Folders = readonly [prefix: string, defaults?: string | undefined];
+
+/** The store does not announce a grant. */
+const askAgainMs = 5_000;
+
+/** One watch has values and shapes, so that a value and its type change together. */
+export class FollowedFolders {
+  readonly #client: Client;
+  readonly #folders: readonly [{ readonly prefix: string }, ...{ readonly prefix: string }[]];
+  readonly #shapes: readonly string[];
+  readonly #started: StartedCache<KeyValue>;
+  /** The shapes that the user could read before. A narrower role must not change a value. */
+  readonly #formerShapes = new Map<string, KeyValue>();
+  #hidden: readonly string[] = [];
+  #cancelAsking: (() => void) | undefined;
+
+  /** @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
+  static async open(
+    client: Client,
+    folders: Folders,
+    options: FoldersOptions,
+  ): Promise<FollowedFolders> {
+    const followed = new FollowedFolders(client, folders, options);
+    await followed.#started.opened;
+    return followed;
+  }
+
+  private constructor(client: Client, [prefix, defaults]: Folders, options: FoldersOptions) {
+    const others = defaults === undefined ? [] : [defaults];
+    if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
+      throw invalid(`the folder and defaults ("${defaults}") select the same keys`);
+    const above = options.withShapes ? new Set([prefix, ...others].flatMap(foldersAbove)) : [];
+    this.#client = client;
+    this.#folders = [{ prefix }, ...others.map((other) => ({ prefix: other }))];
+    this.#shapes = [...above].map((folder) => folder + shapeName);
+    this.#started = startCache(client, this.#ranges, options, {
+      ...options,
+      shape: (kv) => kv,
+      avoidRefusal: () => this.#askForRights(),
+    });
+    this.cache.subscribe(() => this.#onChange());
+  }
+
+  get cache(): LiveCache {
+    return this.#started.cache;
+  }
+
+  /** The keys of the shapes that the user may not read. */
+  get hidden(): readonly string[] {
+    return this.#hidden;
+  }
+
+  /** Returns the keys of a folder in their order, without schemas and the records of programs. */
+  settingsIn(folder: string): KeyValue[] {
+    return settingsAmong(this.cache.entries(), folder);
+  }
+
+  /** Returns what the shapes of the folders above say about a folder. @param keys by default, those of the cache. */
+  outerOf(
+    folder: string,
+    keys: Pick<ReadonlyMap<string, KeyValue>, 'get'> = this.cache,
+  ): Shape | undefined {
+    const above = foldersAbove(folder).flatMap((one) => {
+      const key = one + shapeName;
+      const text = (keys.get(key) ?? this.#formerShapes.get(key))?.wireValue;
+      const shape = typeof text === 'string' ? shapeOf(text) : undefined;
+      return shape === undefined ? [] : [[one, shape] as const];
+    });
+    return outerShape(new Map(above), folder, (key) => keys.get(key) !== undefined);
+  }
+
+  get #ranges(): readonly [Selector, ...Selector[]] {
+    return [...this.#folders, ...this.#shapes.filter((key) => !this.#hidden.includes(key))];
+  }
+
+  /** Asks for a grant from time to time, but only while the cache is current: a closed cache is stale too. */
+  #onChange(): void {
+    if (this.cache.isStale) {
+      this.#cancelAsking?.();
+      this.#cancelAsking = undefined;
+      return;
+    }
+    for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.#formerShapes.delete(key);
+    if (this.#hidden.length === 0) return;
+    this.#cancelAsking ??= this.#client.clock.after(askAgainMs, async () => {
+      this.#cancelAsking = undefined;
+      await this.#askForRights();
+      this.#onChange();
+    });
+  }
+
+  /** Lets the watch follow the shapes that the user may read now. Resolves with true if these are others than before. */
+  async #askForRights(): Promise<boolean> {
+    try {
+      const denied = await deniedAmong(this.#client, [...this.#shapes, ...this.#folders]);
+      const hidden = denied.filter((key) => typeof key === 'string');
+      // Without the right to the folder, the next grant may include the shapes.
+      if (hidden.length < denied.length || `${hidden}` === `${this.#hidden}`) return false;
+      for (const key of hidden) {
+        const kv = this.cache.get(key);
+        if (kv !== undefined) this.#formerShapes.set(key, kv);
+      }
+      this.#hidden = hidden;
+      this.#started.watch.select(this.#ranges.map(wireSelector));
+      return true;
+    } catch {
+      // The watch meets the same error.
+      return false;
+    }
+  }
+}
+
+export async function deniedAmong<Key extends string | { readonly prefix: string }>(
+  client: Client,
+  keys: readonly Key[],
+  options: CallOptions = {},
+): Promise<Key[]> {
+  const denied = keys.map(async (key) => {
+    try {
+      await client.range(key, { ...options, countOnly: true, serializable: true });
+      return [];
+    } catch (error) {
+      if (error instanceof DeniedError) return [key];
+      throw error;
+    }
+  });
+  return (await Promise.all(denied)).flat();
+}
+
+export function settingsAmong(entries: Iterable<KeyValue>, folder: string): KeyValue[] {
+  const start = bytesFromWire(folder) ?? '';
+  const isRecord = recordFilter(folder);
+  return [...entries]
+    .map((kv) => ({ kv, key: bytesFromWire(kv.wireKey) ?? '' }))
+    .filter(({ key }) => key.startsWith(start) && !isReserved(key))
+    .sort((one, other) => (one.key < other.key ? -1 : 1))
+    .flatMap(({ kv }) => (isRecord(kv.wireKey, kv.wireValue) ? [] : kv));
+}
