@@ -539,21 +539,103 @@ test('a key that revert --partial leaves keeps its place', async (t) => {
   assertPrints(await run('export', 'app', '--format', 'yaml'), 'z: 1\nsecret: new\na: 1\n');
 });
 
-test('revert warns if the name of a key also selects other keys', async (t) => {
-  const { run } = await start(t);
-  const words = ['revert', 'app/port', '--rev', '1', '--dry-run'];
-  await run('put', 'app/port', '1');
-  assert.equal((await run(...words)).stderr, '');
-  await run('put', 'app/portal', '1');
-  assert.match((await run(...words)).stderr, /all keys that begin with app\/port.*--exact/);
+test('revert selects a key alone, and else the keys that begin with the name', async (t) => {
+  const { member, run } = await start(t);
+  for (const key of ['g/port', 'g/portal', 'g/pin']) member.put(key, 'old');
+  const back = ['--rev', `${member.store.revision}`, '--yes'];
+  for (const key of ['g/port', 'g/portal', 'g/port_admin', 'g/pin']) member.put(key, 'new');
+  const values = async () => `${(await run('get', 'g/', '--prefix', '--print-value-only')).stdout}`;
+  await run('revert', 'g/port', ...back);
+  assert.equal(await values(), 'new\nold\nnew\nnew\n');
+  await run('revert', 'g/po', ...back);
+  assert.equal(await values(), 'new\nold\nold\n');
 });
 
-test('the import of an export with --upcase warns that it adds other keys', async (t) => {
+test('the import of an export with --upcase is refused, because it would set nothing', async (t) => {
   const { member, run, pipe } = await start(t);
   member.put('a/db/host', 'h');
   member.put('a/PORT', '1');
+  const { revision } = member.store;
   const file = `${(await run('export', 'a', '--format', 'env', '--upcase')).stdout}`;
-  const { stderr } = await pipe('env', file, 'a', '--yes');
-  assert.match(stderr, /DB_HOST becomes a new key, and does not set a\/db\/host/);
-  assert.equal((await pipe('env', file, 'a', '--yes')).stderr, '');
+  assertEnds(
+    await pipe('env', file, 'a', '--yes'),
+    1,
+    /DB_HOST would be a new key beside a\/db\/host/,
+  );
+  assert.equal(member.store.revision, revision);
+  assert.equal((await pipe('env', file, 'b', '--yes')).exitCode, 0);
+});
+
+for (const verb of ['copy', 'rename']) {
+  test(`${verb} --exact refuses a folder as the name of the new key`, async (t) => {
+    const { member, run } = await start(t);
+    member.put('a/port', '1');
+    const { revision } = member.store;
+    assertEnds(
+      await run(verb, 'a/port', 'b/', '--exact', '--yes'),
+      1,
+      /is a folder; .* write b\/port/,
+    );
+    assert.equal(member.store.revision, revision);
+  });
+}
+
+test('an env file has a variable that can run code only if the user permits its name', async (t) => {
+  const { folder, run, pipe } = await start(t);
+  await pipe('env', 'NODE_OPTIONS=--max-old-space-size=4096\nLD_PRELOAD=x.so\n', 'n', '--yes');
+  const line = "NODE_OPTIONS='--max-old-space-size=4096'\n";
+  const permit = (...names) => ['--format=env', ...names.map((one) => `--permit-variable=${one}`)];
+  assertEnds(await run('export', 'n', ...permit()), 1, /--permit-variable NODE_OPTIONS/);
+  const path = join(folder, 'n.env');
+  const { exitCode, stderr } = await run('files', 'n', path, '--once', ...permit('NODE_OPTIONS'));
+  assert.match(stderr, /would act on LD_PRELOAD/);
+  assert.deepEqual([exitCode, readFileSync(path, 'utf8')], [1, line]);
+  assertPrints(
+    await run('export', 'n', ...permit('NODE_OPTIONS', 'LD_PRELOAD')),
+    `LD_PRELOAD=x.so\n${line}`,
+  );
+  assertEnds(await run('export', 'n', ...permit('A,B')), 1, /must be one name/);
+  assertEnds(await run('export', 'n', '--permit-variable=PATH'), 1, /requires --format env/);
+});
+
+describe('a user of one subfolder', () => {
+  const member = new CommandedMember();
+
+  test('can undo her own change, but not that of a user who may have changed the type', async () => {
+    const auth = new Auth(member.client);
+    for (const name of ['root', 'ada']) {
+      await auth.addRole(name).catch(() => {});
+      await auth.addUser(name, 'secret');
+      await auth.grantRole(name, name);
+    }
+    await auth.grantPermission('ada', 'readwrite', { prefix: 'team/a/' });
+    await auth.enable();
+    const as = (user, words, input = '') =>
+      lockstep([...words.split(' '), `--user=${user}:secret`], { env: member.env, input });
+    const change = async (user, words, input = '') => {
+      const { stdout } = await as(user, `${words} --output=json`, input);
+      const answer = JSON.parse(`${stdout}`.trim().split('\n').at(-1));
+      return (answer.header ?? answer).revision;
+    };
+    const exported = async () => JSON.parse(`${(await as('root', 'export team/')).stdout}`);
+    const first = { a: { port: 80, tag: '1.10' } };
+    await change('root', 'import - team/ --format=json --yes', JSON.stringify(first));
+    for (const [words, selection] of [
+      ['put team/a/port 81', 'team/a/port --exact'],
+      ['put team/a/tag 1.20', 'team/a/'],
+      ['del team/a/tag', 'team/a/'],
+    ]) {
+      const undone = await as(
+        'ada',
+        `revert ${selection} --yes --change=${await change('ada', words)}`,
+      );
+      assert.deepEqual([undone.exitCode, undone.stderr, await exported()], [0, '', first]);
+    }
+    const retyped = await change('root', 'import - team/ --format=json --yes', '{"a": {"tag": 2}}');
+    assertEnds(
+      await as('ada', `revert team/a/ --yes --change=${retyped}`),
+      1,
+      /cannot tell whether/,
+    );
+  });
 });

@@ -33,13 +33,14 @@ export async function revertKeys(
         until,
         isOwn,
         isPartial,
+        user: context.auth && 'name' in context.auth ? context.auth.name : undefined,
         note,
       });
       if (moment instanceof Date && !(await hadKeys(client, selector, moment))) {
         note('no such key existed at that time, so all present ones would be deleted');
       }
       return 'prefix' in selector && selector.prefix !== folderPrefix(given)
-        ? withoutFolders(comparison, given, note)
+        ? withoutFolders(comparison, given)
         : comparison;
     });
   } catch (error) {
@@ -48,7 +49,7 @@ export async function revertKeys(
   }
 }
 
-/** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the start of keys. */
+/** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the key `web`, or else the start of keys. */
 async function rangeOf(
   client: Client,
   given: string,
@@ -57,8 +58,10 @@ async function rangeOf(
 ): Promise<Range> {
   const prefix = folderPrefix(given);
   if (prefix === given) return { prefix };
-  const { count } = await client.range({ prefix }, { countOnly: true });
-  if (count === 0 && !(await hadKeys(client, { prefix }, moment))) return { prefix: given };
+  const selects = async (range: Range): Promise<boolean> =>
+    (await client.range(range, { countOnly: true })).count > 0 || hadKeys(client, range, moment);
+  if (!(await selects({ prefix })))
+    return (await selects({ key: given })) ? { key: given } : { prefix: given };
   const beside = [
     { key: given, rangeEnd: prefix },
     { key: `${given}0`, rangeEnd: `${given}\u{10ffff}` },
@@ -80,19 +83,13 @@ async function rangeOf(
   return { prefix };
 }
 
-/** Refuses to reset `web-eu/` for `web`, and warns of `webhook`. */
-function withoutFolders(comparison: Comparison, start: string, note: Note): Comparison {
+/** Refuses to reset `web-eu/` for `web`. */
+function withoutFolders(comparison: Comparison, start: string): Comparison {
   const includes: Comparison['includes'] = (difference) => {
     const isIncluded = comparison.includes(difference);
     const key = keyIn(difference);
     const rest = Buffer.from(key).subarray(Buffer.byteLength(start));
-    if (!isIncluded || rest.length === 0) return isIncluded;
-    if (!rest.includes('/')) {
-      note(
-        `this resets all keys that begin with ${printableText(start)}; to reset one key, add --exact`,
-      );
-      return true;
-    }
+    if (!isIncluded || !rest.includes('/')) return isIncluded;
     throw new Error(
       `nothing was written: ${printableText(start)}/ has no keys and had none, and ${printable(key)} is in another folder`,
     );

@@ -22,9 +22,10 @@ export const revert = verb({
 To find a revision, print the earlier changes: lockstep history PREFIX --prefix
 --at takes the times of the members' clocks, which "lockstep history" shows.
 A missing "/" at the end of PREFIX is added if that folder has keys, or had them then. Otherwise
-PREFIX is the start of key names, and selects no other folder. Keys with a lease stay as they are,
-and a deleted key that had a lease is not created again. The records of jobs, semaphores and reboots
-also stay as they are, unless you select one with --exact.
+PREFIX is the key of that name. Without such a key, it is the start of key names, and selects no
+other folder. Keys with a lease stay as they are, and a deleted key that had a lease is not created
+again. The records of jobs, semaphores and reboots also stay as they are, unless you select one with
+--exact.
 
 To reset the records of reboots, you can also name reboot/ or one of its folders. --change also
 resets a schema that the change has set or moved. If the types of that time are lost, --partial

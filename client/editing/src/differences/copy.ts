@@ -33,8 +33,8 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
   const { from, to, exact, renames, deletes, note } = request;
   if (exact && to.endsWith('/') && !from.endsWith('/')) {
     const inside = to + from.slice(from.lastIndexOf('/') + 1);
-    note(
-      printableText(`"${to}" is the name of a key here; for a key in that folder, write ${inside}`),
+    throw new Error(
+      printableText(`nothing was written: "${to}" is a folder; for a key in it, write ${inside}`),
     );
   }
   const selectorOf = (key: string): Range => (exact ? { key } : { prefix: key });

@@ -7,7 +7,15 @@ import {
   type WatchEvent,
   type WatchSelector,
 } from '@lockstep/client';
-import { deniedAmong, isAlwaysText, jobOfKey, shapeName, typeOf } from '@lockstep/client/internal';
+import {
+  cureOfDoubt,
+  deniedAmong,
+  isAlwaysText,
+  jobOfKey,
+  shapeName,
+  typeOf,
+  unknownKind,
+} from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
@@ -56,6 +64,8 @@ export interface RevertRequest {
   readonly until?: number | undefined;
   /** Selects the revisions of the change, if others lie between them. */
   readonly isOwn?: ((revision: number) => boolean) | undefined;
+  /** The name of the client's user, if it is known. */
+  readonly user?: string | undefined;
   /** Whether to reset the known keys if the store no longer knows all. */
   readonly isPartial: boolean;
   /** Called with a sentence for each key that stays as it is, and for keys that may be missing. */
@@ -117,6 +127,17 @@ export async function revertComparison(
     },
     includes: (one) => isUndone(keyIn(one)) && target.includes(one),
   };
+  const isUntyped = ({ entries, prefix }: Folder): boolean =>
+    [...entries.values()].every(
+      ({ name, kind }) => kind === unknownKind || !isUndone(bytesOfText(prefix + name)),
+    );
+  // A user cannot have changed a type that she may not read, so the old bytes are the old value.
+  if (
+    cureOfDoubt(origin.prefix, origin.hidden) !== undefined &&
+    [origin, after.folder, now.folder].every(isUntyped) &&
+    (await isChangeOfUser(client, request, isUndone))
+  )
+    return withValues(ofChange, schemas);
   const wanted = withoutChange(
     origin,
     after.folder,
@@ -225,26 +246,45 @@ function withTypes({ keys, folder }: State): Pairs {
  * Returns the keys that other clients have written between the revisions of a change.
  * @throws Error if the change has written one of them, too.
  */
-async function keysOfOthers(
-  client: Client,
-  { selector, moment, until = 0, isOwn }: RevertRequest,
-): Promise<Set<ByteString>> {
+async function keysOfOthers(client: Client, request: RevertRequest): Promise<Set<ByteString>> {
+  const { isOwn } = request;
   const [own, keys] = [new Set<ByteString>(), new Set<ByteString>()];
+  if (isOwn === undefined) return keys;
+  for await (const { revision, kv } of eventsOfChange(client, request))
+    (isOwn(revision) ? own : keys).add(bytesFromArray(kv.keyBytes));
+  refuseChangedAgain([...keys].filter((key) => own.has(key)).map(arrayFromBytes));
+  return keys;
+}
+
+/** Returns whether the client's user has written all undone keys, and none of them is a shape. */
+async function isChangeOfUser(
+  client: Client,
+  request: RevertRequest,
+  isUndone: (key: Uint8Array) => boolean,
+): Promise<boolean> {
+  let hasWritten = false;
+  for await (const { kv } of eventsOfChange(client, request)) {
+    if (!isUndone(kv.keyBytes)) continue;
+    if (kv.author === undefined || kv.author !== request.user || isOfShape({ key: kv.keyBytes }))
+      return false;
+    hasWritten = true;
+  }
+  return hasWritten;
+}
+
+/** Yields the events from the first to the last revision of a change, the latest first. */
+async function* eventsOfChange(
+  client: Client,
+  { selector, moment, until = 0 }: RevertRequest,
+): AsyncGenerator<WatchEvent, void, undefined> {
   let before: WatchEvent | undefined;
-  for (let more = isOwn !== undefined; more; ) {
-    const page = await new KeyHistory(client).changes(selector, {
-      before,
-      keysOnly: true,
-      limit: 100_000,
-    });
-    for (const { revision, kv } of page.events)
-      if (revision > Number(moment) && revision <= until)
-        (isOwn?.(revision) ? own : keys).add(bytesFromArray(kv.keyBytes));
+  for (let more = true; more; ) {
+    const options = { before, keysOnly: true, limit: 100_000 };
+    const page = await new KeyHistory(client).changes(selector, options);
+    yield* page.events.filter(({ revision }) => revision > Number(moment) && revision <= until);
     before = page.events.at(-1);
     more = page.more && (before?.revision ?? 0) > Number(moment);
   }
-  refuseChangedAgain([...keys].filter((key) => own.has(key)).map(arrayFromBytes));
-  return keys;
 }
 
 /** @throws Error unless all of the keys are shapes. */

@@ -67,9 +67,9 @@ export class DocumentFile {
     );
     const renamed = this.#format === 'env' ? upcasedIn(change.imported, now.entries) : undefined;
     if (renamed !== undefined)
-      note(
+      throw new Error(
         printableText(
-          `${upcased(renamed)} becomes a new key, and does not set ${prefix}${renamed}; to edit such keys in a file, export them as JSON or YAML`,
+          `nothing was written: ${upcased(renamed)} would be a new key beside ${prefix}${renamed}, and would not set it; to edit such keys in a file, export them as JSON or YAML`,
         ),
       );
     const pairs = [...change.imported.values()].map(({ name, text }) => {
