@@ -24,6 +24,7 @@ import { Toast } from './page/toast.ts';
 import { failureText, textPreview } from './page/wording.ts';
 import type { FleetBoard } from './reboots/fleet-board.ts';
 import { maskedText } from './values/secrets.ts';
+import { ValueTypes } from './values/value-types.ts';
 
 /** Longer than in a program, for phones and busy browsers. */
 const connectTimeoutMs = 6_000;
@@ -55,6 +56,7 @@ export class Console {
   readonly keys: KeyBrowser;
   readonly recent: RecentChanges;
   readonly writer: KeyWriter;
+  readonly types: ValueTypes;
   readonly leases: LeaseBoard;
   readonly locks: LockBoard;
   readonly cluster: ClusterBoard;
@@ -90,6 +92,7 @@ export class Console {
     this.login.name = user?.name ?? '';
     this.toast = new Toast(changed);
     this.writer = new KeyWriter(client, this.toast);
+    this.types = new ValueTypes(client, changed);
     this.recent = new RecentChanges(client, this.currentUser, changed);
     const feed = new KeyFeed({
       client,
@@ -247,7 +250,14 @@ export class Console {
   close(): void {
     this.#closing.abort();
     this.#wake();
-    for (const part of [this.#open, this.keys.feed, this.recent, this.#fleet, this.locks]) {
+    for (const part of [
+      this.#open,
+      this.keys.feed,
+      this.recent,
+      this.#fleet,
+      this.locks,
+      this.types,
+    ]) {
       part?.close();
     }
     this.#dialog?.close?.();

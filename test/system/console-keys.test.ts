@@ -103,6 +103,24 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     assert.equal((await suite.values('list/')).beta, 'theirs');
   });
 
+  test('shows the type of a value, and no switch for the text "false"', async (t) => {
+    const shape = (kind) => `{"indent":"  ","shape":{"web":{"beta":${kind},"port":0,"tag":1}}}`;
+    await suite.put({
+      'typed/.lockstep-document': shape(1),
+      'typed/web/beta': 'false',
+      'typed/web/port': '80',
+      'typed/web/tag': '1.10',
+    });
+    const page = await suite.open(t, 'keys/typed/web/');
+    await shows(page.locator('.canvas .content'), [/^false\s*text$/, '80', /^1.10\s*text$/]);
+    await row(page, 'beta').click();
+    await shows(keyPanel(page).locator('.tag.type'), ['text']);
+    assert.equal(await page.getByRole('switch').count(), 0);
+    await suite.client.put('typed/.lockstep-document', shape(0));
+    await shows(keyPanel(page).locator('.tag.type'), ['boolean']);
+    assert.equal(await page.getByRole('switch', { checked: false }).count(), 2);
+  });
+
   test('leaves the keys of locks, leases and reboots out until they are asked for', async (t) => {
     const session = await Session.open(suite.client, { ttl: 300 });
     t.after(() => session.close());

@@ -16,9 +16,15 @@ import { bytesText, countText, keyText } from '../page/wording.ts';
 import { startRestore, startTransfer } from '../transfer/start-view.ts';
 import { maskedValue } from '../values/secrets.ts';
 import { bestForm } from '../values/value-form.ts';
-import { differenceBox, flagSwitch, formChoice, valueBox } from '../values/value-view.ts';
+import {
+  differenceBox,
+  flagSwitch,
+  formChoice,
+  hasSwitch,
+  typeTag,
+  valueBox,
+} from '../values/value-view.ts';
 import { draftForm } from './draft-view.ts';
-import { flagOf } from './key-writer.ts';
 import { type OpenKey, valueIn } from './open-key.ts';
 
 const comparedLinesMax = 200;
@@ -141,7 +147,9 @@ function deleteQuestion(open: OpenKey): TemplateResult {
 
 function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult {
   const { key, form, kv, shownVersion } = open;
-  const isFlag = shown === kv && form === 'text' && flagOf(kv) !== undefined;
+  // An earlier version may have had another type.
+  const type = shown === kv ? console.types.of(kv) : undefined;
+  const isFlag = shown === kv && form === 'text' && hasSwitch(kv, type);
   const isReadOnly = !console.currentUser.mayWrite(key);
   const hiddenKey = console.hidesSecretsOf(open) ? key : undefined;
   const reveal = () => {
@@ -167,6 +175,7 @@ function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult
     <div class="value">
       <div class="bar">
         <h3>Value</h3>
+        ${typeTag(type)}
         ${formChoice('form', form, (chosen) => open.choose(chosen))}
       </div>
       ${guard([shown, form, isFlag, isReadOnly, hiddenKey], content)}

@@ -3,14 +3,13 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
-import { flagOf } from '../editor/key-writer.ts';
 import { folderOf, fragmentOf, parentOf } from '../page/address.ts';
 import { drawNow, focus, isNarrow } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
 import { readOnlyText, withEnd, written } from '../page/parts.ts';
 import { bytesOf, countOf, keyText, preview, textPreview, valuePreview } from '../page/wording.ts';
 import { maskedText, maskedValue } from '../values/secrets.ts';
-import { flagSwitch } from '../values/value-view.ts';
+import { flagSwitch, hasSwitch, isDisguisedText, typeTag } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
 import { folderName, isFolder, type Row, type Search } from './listing.ts';
 
@@ -121,7 +120,7 @@ function nameOf(row: Row, search: Search): unknown {
   });
 }
 
-function valueCell({ keys, writer, currentUser }: Console, entry: Entry): unknown {
+function valueCell({ keys, writer, currentUser, types }: Console, entry: Entry): unknown {
   const { feed, search, showsSecrets } = keys;
   const { key, kv, hasValue, name } = entry;
   const bytesCell = (value: ByteString) =>
@@ -131,9 +130,12 @@ function valueCell({ keys, writer, currentUser }: Console, entry: Entry): unknow
     return start === undefined ? '…' : bytesCell(start);
   }
   const isReadOnly = !currentUser.mayWrite(key);
-  return guard([kv, search, showsSecrets, isReadOnly], () => {
-    if (flagOf(kv) !== undefined)
-      return flagSwitch(kv, { name, tabIndex: -1, isReadOnly, flip: () => writer.flip(kv) });
+  const type = types.of(kv);
+  return guard([kv, type, search, showsSecrets, isReadOnly], () => {
+    if (hasSwitch(kv, type)) {
+      const flip = (): void => writer.flip(kv);
+      return html`${flagSwitch(kv, { name, tabIndex: -1, isReadOnly, flip })}${typeTag(type === 'text' ? type : undefined)}`;
+    }
     const { wireValue } = kv;
     if (wireValue === '') return html`<span class="quiet">empty</span>`;
     if (typeof wireValue !== 'string') return bytesCell(bytesOf(wireValue));
@@ -143,7 +145,7 @@ function valueCell({ keys, writer, currentUser }: Console, entry: Entry): unknow
     const parts = search
       .split(text)
       .map((part, at) => (at % 2 === 1 ? html`<mark>${part}</mark>` : part));
-    return html`<code class="cut">${parts}</code>`;
+    return html`<code class="cut">${parts}</code>${typeTag(isDisguisedText(kv, type) ? type : undefined)}`;
   });
 }
 
@@ -174,7 +176,8 @@ function onKey(event: KeyboardEvent, console: Console): void {
   else if (event.key === 'Enter' || event.key === 'ArrowRight') {
     if (row !== undefined) openRow(console, row);
   } else if (event.key === ' ') {
-    if (row !== undefined && !isFolder(row)) console.writer.flip(row.kv);
+    if (row !== undefined && !isFolder(row) && hasSwitch(row.kv, console.types.of(row.kv)))
+      console.writer.flip(row.kv);
   } else if ((event.key === 'ArrowLeft' || event.key === 'Backspace') && folder !== '') {
     console.go(keys.folderAddress(parentOf(folder)));
     drawNow();

@@ -1,6 +1,6 @@
 import type { ByteString, WireBytes } from '@lockstep/client/protocol';
 import { diffArrays } from 'diff';
-import { bytesOf, preview, textPreview } from '../page/wording.ts';
+import { bytesOf, preview, textPreview, valuePreview } from '../page/wording.ts';
 import { lineBreak } from './line-breaks.ts';
 import { bestForm, show } from './value-form.ts';
 
@@ -90,11 +90,11 @@ export function changedParts(
   if (typeof before === 'string' && typeof after === 'string' && before !== after) {
     const isShort = Math.max(before.length, after.length) <= 24;
     return isShort
-      ? [textPreview(before), textPreview(after)]
+      ? [valuePreview(before), valuePreview(after)]
       : [changedFields(before, after), changedFields(after, before)];
   }
   const line = (value: WireBytes | undefined) =>
-    typeof value === 'string' ? textPreview(value) : value && preview(bytesOf(value));
+    typeof value === 'string' ? valuePreview(value) : value && preview(bytesOf(value));
   return [line(before), line(after)];
 }
 

@@ -1,4 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
+import { typeOf, valueIn } from '@lockstep/client/internal';
 import type { ByteString } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
@@ -42,6 +43,22 @@ function coloured(json: string): unknown[] {
     if (at % 2 === 0 || isName) return part;
     return html`<span class=${part.startsWith('"') ? 'json-text' : 'json-literal'}>${part}</span>`;
   });
+}
+
+/** Returns true for text that a reader could take for another type, such as `false` or `1.10`. */
+export function isDisguisedText({ wireValue }: KeyValue, type: string | undefined): boolean {
+  return type === 'text' && typeof wireValue === 'string' && typeOf(valueIn(wireValue)) !== 'text';
+}
+
+/** The text "false" gets no switch, because a program that tests it finds it true. */
+export function hasSwitch(kv: KeyValue, type: string | undefined): boolean {
+  return flagOf(kv) !== undefined && !isDisguisedText(kv, type);
+}
+
+export function typeTag(type: string | undefined): TemplateResult | typeof nothing {
+  return type === undefined
+    ? nothing
+    : html`<span class="tag type" title="The type in a document, as programs and exports get it">${type}</span>`;
 }
 
 interface Switch {

@@ -1,0 +1,112 @@
+import type { Client, KeyValue } from '@lockstep/client';
+import {
+  cureOfDoubt,
+  deniedAmong,
+  describedBy,
+  foldersAbove,
+  follow,
+  isAlwaysText,
+  type Kind,
+  kindsIn,
+  pause,
+  type Shape,
+  shapeName,
+  shapeOf,
+  typeOf,
+  valueIn,
+} from '@lockstep/client/internal';
+
+const retryMs = 1_000;
+/** Beyond this number, the folders of earlier pages are forgotten. */
+const foldersMax = 500;
+
+/** The types that documents give to values. It follows the shapes of the folders that the page has asked about. */
+export class ValueTypes {
+  readonly #client: Client;
+  readonly #changed: () => void;
+  /** The folders whose shapes the next reading includes. */
+  readonly #wanted = new Set<string>();
+  #reading: AbortController | undefined;
+  /** Has each folder that was read; undefined if it has no shape that the user may read. */
+  #shapes = new Map<string, Shape | undefined>();
+  #hidden: readonly string[] = [];
+  readonly #kinds = new Map<string, ReadonlyMap<string, Kind>>();
+
+  constructor(client: Client, changed: () => void) {
+    this.#client = client;
+    this.#changed = changed;
+  }
+
+  /**
+   * Returns the type that `LiveDocument` and an export give to a value, such as `text` or `boolean`.
+   * Undefined for other bytes than text, until the shapes are read, and if the user may not read them.
+   */
+  of({ wireKey: key, wireValue: text }: KeyValue): string | undefined {
+    if (typeof key !== 'string' || typeof text !== 'string') return undefined;
+    if (isAlwaysText(text)) return 'text';
+    const folders = foldersAbove(`${key}.`);
+    const folder = folders.at(-1) ?? '';
+    if (!folders.every((one) => this.#shapes.has(one))) return this.#want(folders);
+    const kind = this.#kindsIn(folder, folders).get(key.slice(folder.length));
+    if (kind === undefined && cureOfDoubt(folder, this.#hidden) !== undefined) return undefined;
+    return typeOf(valueIn(text, kind));
+  }
+
+  close(): void {
+    this.#reading?.abort();
+  }
+
+  #kindsIn(folder: string, folders: readonly string[]): ReadonlyMap<string, Kind> {
+    const known = this.#kinds.get(folder);
+    if (known !== undefined) return known;
+    const above = folders.flatMap((one) => {
+      const shape = this.#shapes.get(one);
+      return shape === undefined ? [] : [[one, shape] as const];
+    });
+    const kinds = kindsIn(describedBy(new Map(above), folder) ?? { names: new Map() });
+    this.#kinds.set(folder, kinds);
+    return kinds;
+  }
+
+  #want(folders: readonly string[]): undefined {
+    if (folders.every((one) => this.#wanted.has(one))) return;
+    if (this.#shapes.size > foldersMax) {
+      this.#shapes.clear();
+      this.#wanted.clear();
+      this.#changed();
+    }
+    for (const one of folders) this.#wanted.add(one);
+    this.#reading?.abort();
+    const reading = new AbortController();
+    this.#reading = reading;
+    // One reading serves all rows that are drawn together.
+    queueMicrotask(() => {
+      if (!reading.signal.aborted) this.#follow(reading.signal).catch(() => {});
+    });
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const folders = [...this.#wanted];
+    const keys = folders.map((folder) => folder + shapeName);
+    const source = async (): Promise<{ readonly ranges: readonly string[] }> => {
+      this.#hidden = await deniedAmong(this.#client, keys, { signal });
+      const ranges = keys.filter((key) => !this.#hidden.includes(key));
+      // A watch needs a key, so the types stay unknown until the page asks for other folders.
+      if (ranges.length === 0) await pause(this.#client.clock, Infinity, signal);
+      return { ranges };
+    };
+    for await (const { events, isFirst } of follow(this.#client, source, {
+      signal,
+      retryAfter: () => retryMs,
+    })) {
+      if (isFirst) this.#shapes = new Map(folders.map((folder) => [folder, undefined]));
+      else if (events.length === 0) continue;
+      for (const { type, kv } of events) {
+        const text = type === 'put' && typeof kv.wireValue === 'string' ? kv.wireValue : undefined;
+        this.#shapes.set(kv.key.slice(0, -shapeName.length), shapeOf(text));
+      }
+      this.#kinds.clear();
+      this.#changed();
+    }
+  }
+}
