@@ -117,8 +117,12 @@ function reword(text: string): string {
 /** Returns the next step for an error message of commander. */
 function hintFor(text: string, command: Command): string | undefined {
   if (/unknown option '-[^-]/.test(text)) {
-    return 'Put "--" before a key or value that begins with "-".';
+    const what = command.usage().includes('command')
+      ? 'the command to run'
+      : 'a key or value that begins with "-"';
+    if (command.commands.length === 0) return `Put "--" before ${what}.`;
   }
+  if (text.includes("unknown option '--json'")) return 'For JSON, write --output json.';
   if (command.name() === 'serve' && /unknown option '--(port|host)\b/.test(text))
     return 'To choose the address: lockstep serve --listen HOST:PORT';
   const unknown = /unknown command '(.*?)'/.exec(text)?.[1];
@@ -151,6 +155,7 @@ const equivalents: Readonly<Record<string, string>> = {
   exec: 'To run a command for each event: lockstep watch KEY -- COMMAND',
   render: 'To write keys to files: lockstep files PREFIX DIRECTORY',
   template: 'To write keys to files: lockstep files PREFIX DIRECTORY',
+  version: 'To print the version: lockstep --version',
   members: 'To list the members: lockstep member list',
   leases: 'To list the leases: lockstep lease list',
 };

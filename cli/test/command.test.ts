@@ -42,6 +42,21 @@ test('get says that it found nothing only on a terminal, and exits with 0', asyn
   assertPrints(await lockstep(['get', 'a'], terminal), 'a\n1\n');
 });
 
+test('del and watch of a folder without --prefix say so, only on a terminal', async (t) => {
+  const { member } = await start(t);
+  const env = { LOCKSTEP_ENDPOINTS: member.address };
+  const terminal = { env, columns: 80, errorIsTerminal: true };
+  member.put('config/a', '1');
+  assertPrints(await lockstep(['del', 'config/'], { env }), '0\n');
+  assert.match((await lockstep(['del', 'config/'], terminal)).stderr, /add --prefix\n$/);
+  const created = member.next('watch.create');
+  const watch = startLockstep(['watch', 'config/'], terminal);
+  await created;
+  await watch.said('only the key "config/"; for the keys that begin with it, add --prefix');
+  watch.stop('SIGINT');
+  await watch.done;
+});
+
 test('put --prev-kv prints the previous key-value pair', async (t) => {
   const { at } = await start(t);
   assertPrints(await at('put', 'a', '1', '--prev-kv'), 'OK\n');
@@ -251,6 +266,9 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
       ['put', 'a', '-x'],
       /unknown option '-x'\n {2}Put "--" before a key or value that begins with "-"/,
     ],
+    [['lock', 'nightly', 'ls', '-l'], /Put "--" before the command to run/],
+    [['version'], /lockstep --version/],
+    [['get', 'a', '--json'], /--output json/],
     [['get'], /missing required argument 'key'/],
     [['get', 'a', '--rev', 'new'], /--rev is "new"; it must be a whole number/],
     [['get', 'a', '--consistency', 'x'], /Allowed choices are l, s/],

@@ -10,7 +10,7 @@ import {
 } from '../shell/index.ts';
 import { delOptions } from './key-options.ts';
 import { deleted } from './reply-lines.ts';
-import { selection } from './selection.ts';
+import { notesOfNoKeys, selection } from './selection.ts';
 
 const shownKeysMax = 20;
 
@@ -38,7 +38,8 @@ lockstep del config/ --prefix --prev-kv`,
         return exitCodes.refused;
       }
       const reply = await client.delete(selector, { prevKv });
-      return { json: reply, text: () => deleted(reply) };
+      const notes = reply.deleted === 0 ? notesOfNoKeys(io, selector) : [];
+      return { json: reply, text: () => deleted(reply), notes };
     });
   },
 });

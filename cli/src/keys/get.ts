@@ -14,7 +14,7 @@ import {
 } from '../shell/index.ts';
 import { type GetOptions, getOptions, rangeOptions } from './key-options.ts';
 import { found } from './reply-lines.ts';
-import { selection } from './selection.ts';
+import { notesOfNoKeys, selection } from './selection.ts';
 import { printEvents } from './watch.ts';
 
 export const get = verb({
@@ -92,14 +92,12 @@ async function printRange(
   const range = rangeOptions(options);
   try {
     const reply = await client.range(selector, { ...range, signal });
-    const { stdout, stderr } = context.io;
     const isEmpty = reply.count === 0 && options.countOnly !== true;
     await show(context, {
       json: reply,
       text: () => found(reply, options),
       table: () => foundTable(reply, options),
-      // Only on a terminal: as with etcdctl, scripts get no output and the exit code 0.
-      notes: isEmpty && stdout.isTTY && stderr.isTTY ? [nothingIn(selector)] : [],
+      notes: isEmpty ? notesOfNoKeys(context.io, selector) : [],
     });
     return range.revision > 0 ? range.revision : reply.header.revision;
   } catch (error) {
@@ -108,17 +106,6 @@ async function printRange(
     if (!large || !canScan(context, range)) throw error;
     return scan(context, client, selector, options, signal);
   }
-}
-
-function nothingIn(selector: WatchSelector): string {
-  if ('prefix' in selector) {
-    const { prefix } = selector;
-    return prefix === '' ? 'the store has no keys' : `no key begins with ${JSON.stringify(prefix)}`;
-  }
-  if (!('key' in selector) || 'rangeEnd' in selector) return 'the range has no keys';
-  const { key } = selector;
-  const hint = String(key).endsWith('/') ? '; for the keys that begin with it, add --prefix' : '';
-  return `the key ${JSON.stringify(key)} does not exist${hint}`;
 }
 
 /** A scan returns keys in order, and the total count only at the end. */

@@ -1,5 +1,5 @@
 import type { Bytes, WatchSelector } from '@lockstep/client';
-import { type OptionsOf, UsageError } from '../shell/index.ts';
+import { type Io, type OptionsOf, UsageError } from '../shell/index.ts';
 
 export const selectionOptions = {
   '--prefix': 'select all keys with this prefix',
@@ -22,4 +22,24 @@ export function selection(
   if (prefix) return { prefix: key };
   if (fromKey) return { fromKey: key };
   return rangeEnd === undefined ? { key } : { key, rangeEnd };
+}
+
+/** Says that a selector has found no key. Only on a terminal: as with etcdctl, scripts get no such output. */
+export function notesOfNoKeys({ stdout, stderr }: Io, selector: WatchSelector): string[] {
+  return stdout.isTTY && stderr.isTTY ? [nothingIn(selector)] : [];
+}
+
+/** Returns true for one key whose name is that of a folder. */
+export function isFolderName(selector: WatchSelector): boolean {
+  return 'key' in selector && !('rangeEnd' in selector) && String(selector.key).endsWith('/');
+}
+
+function nothingIn(selector: WatchSelector): string {
+  if ('prefix' in selector) {
+    const { prefix } = selector;
+    return prefix === '' ? 'the store has no keys' : `no key begins with ${JSON.stringify(prefix)}`;
+  }
+  if (!('key' in selector) || 'rangeEnd' in selector) return 'the range has no keys';
+  const hint = isFolderName(selector) ? '; for the keys that begin with it, add --prefix' : '';
+  return `the key ${JSON.stringify(selector.key)} does not exist${hint}`;
 }

@@ -15,7 +15,7 @@ import {
   wholeNumber,
 } from '../shell/index.ts';
 import { watchLines } from './reply-lines.ts';
-import { selection, selectionOptions } from './selection.ts';
+import { isFolderName, selection, selectionOptions } from './selection.ts';
 
 const watchOptions = {
   ...selectionOptions,
@@ -93,11 +93,14 @@ async function runWatch(
   }
   const { prevKv = false, keysOnly = false, progressNotify = false } = options;
   const { filter, also = [] } = options;
+  const first = selection(key, rangeEnd, options);
+  if (isFolderName(first) && context.io.stderr.isTTY === true)
+    warn(
+      context.io,
+      `this watches only the key ${JSON.stringify(key)}; for the keys that begin with it, add --prefix`,
+    );
   const request: WatchRequest = {
-    ranges: [
-      selection(key, rangeEnd, options),
-      ...also.map((other) => selection(other, undefined, options)),
-    ],
+    ranges: [first, ...also.map((other) => selection(other, undefined, options))],
     startRevision: wholeNumber(options.rev, '--rev'),
     initial,
     onCompaction: initial ? 'relist' : undefined,
