@@ -368,7 +368,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
 /** What the owner of a cache decides. */
 export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges'> {
   leavesOut?(kv: KeyValue): boolean;
-  /** Resolves with true if the owner has selected other ranges, which the store will serve. Never rejects. */
+  /** Resolves with true if the next attempt may succeed, because the owner selects other ranges. Never rejects. */
   avoidRefusal?(): Promise<boolean>;
   /** Tells a person why the cache is stale. By default, with a warning of the process. */
   report?(refusal: LockstepError): void;

@@ -4,10 +4,11 @@ import { bytesFromWire } from '@lockstep/client/protocol';
 import { type CacheOwner, type LiveCache, type StartedCache, startCache } from '../cache.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
-import { DeniedError, invalid } from '../errors.ts';
+import { DeniedError, invalid, LockstepError } from '../errors.ts';
 import { type KeyValue, type Selector, wireSelector } from '../key-value.ts';
 import type { LockFilterOption } from '../watch/lock-filter.ts';
 import { foldersAbove, isReserved, shapeName } from './document.ts';
+import { cureOfDoubt } from './layers.ts';
 import { recordFilter } from './records.ts';
 import { outerShape, type Shape, shapeOf } from './shape.ts';
 
@@ -102,7 +103,8 @@ export class FollowedFolders {
       return;
     }
     for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.#formerShapes.delete(key);
-    if (this.#hidden.length === 0) return;
+    if (this.#folders.every(({ prefix }) => cureOfDoubt(prefix, this.#hidden) === undefined))
+      return;
     this.#cancelAsking ??= this.#client.clock.after(askAgainMs, async () => {
       this.#cancelAsking = undefined;
       await this.#askForRights();
@@ -110,13 +112,16 @@ export class FollowedFolders {
     });
   }
 
-  /** Lets the watch follow the shapes that the user may read now. Resolves with true if these are others than before. */
+  /** Lets the watch follow the shapes that the user may read now. Resolves with true if another attempt of the watch may succeed. */
   async #askForRights(): Promise<boolean> {
+    const before = this.#hidden;
     try {
       const denied = await deniedAmong(this.#client, [...this.#shapes, ...this.#folders]);
       const hidden = denied.filter((key) => typeof key === 'string');
       // Without the right to the folder, the next grant may include the shapes.
-      if (hidden.length < denied.length || `${hidden}` === `${this.#hidden}`) return false;
+      if (hidden.length < denied.length) return false;
+      // The answer to an earlier question may have come meanwhile.
+      if (`${hidden}` === `${this.#hidden}`) return before !== this.#hidden;
       for (const key of hidden) {
         const kv = this.cache.get(key);
         if (kv !== undefined) this.#formerShapes.set(key, kv);
@@ -124,9 +129,8 @@ export class FollowedFolders {
       this.#hidden = hidden;
       this.#started.watch.select(this.#ranges.map(wireSelector));
       return true;
-    } catch {
-      // The watch meets the same error.
-      return false;
+    } catch (error) {
+      return error instanceof LockstepError && error.retryable;
     }
   }
 }

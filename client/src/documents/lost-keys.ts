@@ -27,6 +27,7 @@ export class LostKeys {
     before: () => Iterable<KeyValue>,
     history: Readonly<StoreHistory> | undefined,
   ): void {
+    if (!isFirst && this.#keys.size === 0) return;
     const puts = events.flatMap(({ type, kv }) => (type === 'put' ? kv : []));
     if (isFirst) {
       const all = [...this.#keys.values(), ...before()];
@@ -39,7 +40,7 @@ export class LostKeys {
       this.#keys = new Map(
         lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
       );
-    } else if (this.#keys.size === 0) return;
+    }
     for (const { wireKey } of puts) if (typeof wireKey === 'string') this.#keys.delete(wireKey);
     if (this.#folders.some((folder) => hasValues(this.#keys.values(), folder))) return;
     this.#keys.clear();

@@ -18,11 +18,11 @@ import type { KeyRead } from './stand-in.ts';
 type KeepAliveOption =
   | {
       /**
-       * `loop`, the default, renews the lease in the event loop of this thread. `worker` (Node only) also uses a worker thread
+       * `loop` renews the lease in the event loop of this thread. `worker` (Node only) also uses a worker thread
        * with its own connection, for programs that block their event loop for longer than the TTL. If the client's `tls` or
        * `auth` is a function, the thread gets new values only while the event loop runs. A process has one such thread at most.
        *
-       * By default, a job uses the thread while its task runs.
+       * By default, only a job uses the thread, and only while its task runs.
        */
       readonly keepAlive?: 'loop' | 'worker';
     }
