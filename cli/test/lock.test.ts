@@ -340,9 +340,9 @@ test('lock exits with 125 if the store refuses the request, or with 1 if it has 
   const env = { LOCKSTEP_ENDPOINTS: member.address };
   member.failNext('lease.grant', 'no_space');
   const under = await lockstep(['lock', 'nightly', '--', 'true'], { env });
-  assertEnds(under, 125, /free space[\s\S]*the command was not run/);
+  assertEnds(under, 125, /status --cluster[\s\S]*the command was not run/);
   member.failNext('lease.grant', 'no_space');
-  assertEnds(await lockstep(['lock', 'nightly'], { env }), 1, /free space/);
+  assertEnds(await lockstep(['lock', 'nightly'], { env }), 1, /status --cluster/);
 });
 
 for (const words of [

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, codecs, LiveCache, LiveDocument, Space } from '@lockstep/client';
-import { systemClock } from '@lockstep/client/internal';
+import { historyOf, systemClock } from '@lockstep/client/internal';
 import { startMember } from '@lockstep/server';
 import fc from 'fast-check';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
@@ -278,6 +278,8 @@ test('a document keeps what the store has lost, until it is written or restored'
   await put('port', '3');
   assert.deepEqual(seen(), [{ tag: '1.10', port: 3, late: true }, true]);
   assert.match(warned.mock.calls[0].arguments[0], /the store has lost its data/);
+  // A client takes a later empty store for its own only if it has learned the id of this history.
+  await eventually(() => typeof historyOf(client).historyId, 'string');
   await store.replace('restore');
   await eventually(seen, [{ tag: '1.10', port: 1 }, false]);
   await store.replace('loss');

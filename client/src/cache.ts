@@ -71,7 +71,7 @@ export interface CacheSource<Entry> {
   readonly withDefaults?: DefaultValues | undefined;
   readonly copy?: CopyCheck | undefined;
   /** Called while the cache still has the entries from before these changes. */
-  beforeChanges?(changes: KeyChanges): void;
+  readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
   describe(): string;
 }
 
@@ -371,7 +371,7 @@ export interface CacheOwner<Shaped> extends Pick<CacheSource<Shaped>, 'shape' | 
   /** Resolves with true if the next attempt may succeed, because the owner selects other ranges. Never rejects. */
   avoidRefusal?(): Promise<boolean>;
   /** Tells a person why the cache is stale. By default, with a warning of the process. */
-  report?(refusal: LockstepError): void;
+  readonly report?: ((refusal: LockstepError) => void) | undefined;
 }
 
 export interface StartedCache<Shaped> {
@@ -420,7 +420,7 @@ export function startCache<Shaped>(
     ignores: (event) => isOfLock(event) || leavesOut?.(event.kv) === true,
     withDefaults,
     copy: new CopyCheck(client, () => watch.ranges, keysOnly),
-    beforeChanges: (changes) => beforeChanges?.(changes),
+    beforeChanges,
     describe: () => describeFailures(wire.failures()),
   });
   const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {

@@ -4,11 +4,14 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { type Client, type KeyValue, LockstepError } from '@lockstep/client';
 import {
   doubtOfTypes,
-  FollowedFolders,
+  type FollowedFolders,
   folderPrefix,
+  followFolders,
   historyOf,
   messageOf,
+  outerIn,
   reservedStart,
+  settingsIn,
 } from '@lockstep/client/internal';
 import { isQueueKeyOf, kindInQueueKey, noLease } from '@lockstep/client/protocol';
 import {
@@ -216,7 +219,7 @@ async function openFolders(
 ): Promise<FollowedFolders> {
   for (let hasReported = false; ; hasReported = true) {
     try {
-      return await FollowedFolders.open(client, [prefix, defaults], {
+      return await followFolders(client, [prefix, defaults], {
         signal,
         withShapes,
         withoutLocks: file !== undefined,
@@ -241,12 +244,12 @@ async function openFolders(
   }
 }
 
-function folderIn(followed: FollowedFolders, prefix: string): Folder {
-  const own = followed.settingsIn(prefix).filter((kv) => !isOfLock(kv));
+function folderIn({ cache, formerShapes }: FollowedFolders, prefix: string): Folder {
+  const own = settingsIn(cache, prefix).filter((kv) => !isOfLock(kv));
   const values = own.map((kv) => namedValue(kv, prefix));
   const hasSettings = values.some((one, at) => isValue(one) && own[at]?.lease === noLease);
   const filling = hasSettings ? 'settings' : values.some(isValue) ? 'leased keys' : 'nothing';
-  return { prefix, filling, values, outer: followed.outerOf(prefix) };
+  return { prefix, filling, values, outer: outerIn(cache, prefix, formerShapes) };
 }
 
 /** Returns false for a candidate, and for an entry without a kind: both may hold an address. */

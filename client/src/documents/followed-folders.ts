@@ -25,29 +25,37 @@ type Folders = readonly [prefix: string, defaults?: string | undefined];
 /** The store does not announce a grant. */
 const askAgainMs = 5_000;
 
+export interface FollowedFolders {
+  /** Has the keys of the folders, and the shapes above them that the user may read. */
+  readonly cache: LiveCache;
+  /** The keys of the shapes that the user may not read now. */
+  readonly hidden: readonly string[];
+  /** The hidden shapes that the user could read before. A narrower role must not change a value. */
+  readonly formerShapes?: ReadonlyMap<string, KeyValue> | undefined;
+}
+
+/** @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
+export async function followFolders(
+  client: Client,
+  folders: Folders,
+  options: FoldersOptions,
+): Promise<FollowedFolders> {
+  const followed = new FolderWatch(client, folders, options);
+  await followed.opened;
+  return followed;
+}
+
 /** One watch has values and shapes, so that a value and its type change together. */
-export class FollowedFolders {
+class FolderWatch implements FollowedFolders {
+  readonly formerShapes = new Map<string, KeyValue>();
   readonly #client: Client;
   readonly #folders: readonly [{ readonly prefix: string }, ...{ readonly prefix: string }[]];
   readonly #shapes: readonly string[];
   readonly #started: StartedCache<KeyValue>;
-  /** The shapes that the user could read before. A narrower role must not change a value. */
-  readonly #formerShapes = new Map<string, KeyValue>();
   #hidden: readonly string[] = [];
   #cancelAsking: (() => void) | undefined;
 
-  /** @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
-  static async open(
-    client: Client,
-    folders: Folders,
-    options: FoldersOptions,
-  ): Promise<FollowedFolders> {
-    const followed = new FollowedFolders(client, folders, options);
-    await followed.#started.opened;
-    return followed;
-  }
-
-  private constructor(client: Client, [prefix, defaults]: Folders, options: FoldersOptions) {
+  constructor(client: Client, [prefix, defaults]: Folders, options: FoldersOptions) {
     const others = defaults === undefined ? [] : [defaults];
     if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
       throw invalid(`the folder and defaults ("${defaults}") select the same keys`);
@@ -67,28 +75,12 @@ export class FollowedFolders {
     return this.#started.cache;
   }
 
-  /** The keys of the shapes that the user may not read. */
+  get opened(): Promise<unknown> {
+    return this.#started.opened;
+  }
+
   get hidden(): readonly string[] {
     return this.#hidden;
-  }
-
-  /** Returns the keys of a folder in their order, without schemas and the records of programs. */
-  settingsIn(folder: string): KeyValue[] {
-    return settingsAmong(this.cache.entries(), folder);
-  }
-
-  /** Returns what the shapes of the folders above say about a folder. @param keys by default, those of the cache. */
-  outerOf(
-    folder: string,
-    keys: Pick<ReadonlyMap<string, KeyValue>, 'get'> = this.cache,
-  ): Shape | undefined {
-    const above = foldersAbove(folder).flatMap((one) => {
-      const key = one + shapeName;
-      const text = (keys.get(key) ?? this.#formerShapes.get(key))?.wireValue;
-      const shape = typeof text === 'string' ? shapeOf(text) : undefined;
-      return shape === undefined ? [] : [[one, shape] as const];
-    });
-    return outerShape(new Map(above), folder, (key) => keys.get(key) !== undefined);
   }
 
   get #ranges(): readonly [Selector, ...Selector[]] {
@@ -102,7 +94,7 @@ export class FollowedFolders {
       this.#cancelAsking = undefined;
       return;
     }
-    for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.#formerShapes.delete(key);
+    for (const key of this.#shapes) if (!this.#hidden.includes(key)) this.formerShapes.delete(key);
     if (this.#folders.every(({ prefix }) => cureOfDoubt(prefix, this.#hidden) === undefined))
       return;
     this.#cancelAsking ??= this.#client.clock.after(askAgainMs, async () => {
@@ -124,7 +116,7 @@ export class FollowedFolders {
       if (`${hidden}` === `${this.#hidden}`) return before !== this.#hidden;
       for (const key of hidden) {
         const kv = this.cache.get(key);
-        if (kv !== undefined) this.#formerShapes.set(key, kv);
+        if (kv !== undefined) this.formerShapes.set(key, kv);
       }
       this.#hidden = hidden;
       this.#started.watch.select(this.#ranges.map(wireSelector));
@@ -150,6 +142,26 @@ export async function deniedAmong<Key extends string | { readonly prefix: string
     }
   });
   return (await Promise.all(denied)).flat();
+}
+
+/** Returns what the shapes of the folders above say about a folder. @param others count where the cache lacks their key. */
+export function outerIn(
+  cache: LiveCache,
+  folder: string,
+  others?: ReadonlyMap<string, KeyValue>,
+): Shape | undefined {
+  const get = (key: string): KeyValue | undefined => cache.get(key) ?? others?.get(key);
+  const above = foldersAbove(folder).flatMap((one) => {
+    const text = get(one + shapeName)?.wireValue;
+    const shape = typeof text === 'string' ? shapeOf(text) : undefined;
+    return shape === undefined ? [] : [[one, shape] as const];
+  });
+  return outerShape(new Map(above), folder, (key) => get(key) !== undefined);
+}
+
+/** Returns the keys of a folder in their order, without schemas and the records of programs. */
+export function settingsIn(cache: LiveCache, folder: string): KeyValue[] {
+  return settingsAmong(cache.entries(), folder);
 }
 
 export function settingsAmong(entries: Iterable<KeyValue>, folder: string): KeyValue[] {

@@ -5,11 +5,10 @@ import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
 import { checkedClient, historyOf } from '../for-recipes.ts';
-import type { KeyValue } from '../key-value.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
 import { folderPrefix, jsonText } from './document.ts';
-import { FollowedFolders, settingsAmong } from './followed-folders.ts';
+import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './followed-folders.ts';
 import { type AgedLayer, doubtOfTypes, layeredDocument } from './layers.ts';
 import { LostKeys } from './lost-keys.ts';
 
@@ -69,7 +68,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const folders = others === undefined ? [prefix] : [prefix, others];
     const lost = new LostKeys(folders);
     let cache: LiveCache | undefined;
-    const followed = await FollowedFolders.open(client, [prefix, others], {
+    const followed = await followFolders(client, [prefix, others], {
       ...call,
       withShapes: true,
       beforeChanges: (changes) =>
@@ -184,9 +183,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   #layerOf(folder: string, omitted: string[]): AgedLayer {
     const lost = this.#lost.keys;
-    const keys = {
-      get: (key: string): KeyValue | undefined => this.#cache.get(key) ?? lost.get(key),
-    };
+    const others = new Map([...(this.#followed.formerShapes ?? []), ...lost]);
     const values = new Map<string, string>();
     for (const kv of settingsAmong([...this.#cache.entries(), ...lost.values()], folder)) {
       const { wireKey: key, wireValue: value } = kv;
@@ -196,7 +193,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     }
     return {
       values,
-      outer: this.#followed.outerOf(folder, keys),
+      outer: outerIn(this.#cache, folder, others),
       // A lost key gives way to any key that exists.
       createRevisionOf: (name) =>
         this.#cache.get(folder + name)?.createRevision ?? Number.MAX_SAFE_INTEGER,
