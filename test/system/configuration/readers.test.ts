@@ -11,8 +11,8 @@ import { Auth, Client, codecs, LiveCache, LiveDocument, Space } from '@lockstep/
 import { historyOf, systemClock } from '@lockstep/client/internal';
 import { startMember } from '@lockstep/server';
 import fc from 'fast-check';
-import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { freePorts } from '../../test/support/ports.ts';
+import { lockstep, startLockstep } from '../../support/command.ts';
+import { freePorts } from '../../support/ports.ts';
 
 const speed = 25;
 const never = 1e9;
