@@ -46,6 +46,11 @@ export function historyOf(client: Client): Readonly<StoreHistory> | undefined {
   return wireOf(client).store.history;
 }
 
+/** Returns whether the client's store comes from a backup or a recovery. */
+export function isStoreRestored(client: Client): boolean {
+  return wireOf(client).store.isRestored;
+}
+
 /** Returns whether a member of another cluster answers at an endpoint of the client. */
 export function seesOtherCluster(client: Client): boolean {
   return wireOf(client)

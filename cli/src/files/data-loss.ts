@@ -16,7 +16,7 @@ export function isOtherHistory(before: Source, now: Source): boolean {
   return before.history.some((id, at) => id !== now.history[at]);
 }
 
-/** A restore keeps the id of the history. A store without such ids shows its loss by an empty folder. */
+/** For a store that is not restored. One without ids of histories shows its loss by an empty folder. */
 export function hasLostData(
   before: { readonly source: Source | undefined; readonly wasEmptied: boolean },
   now: Source,

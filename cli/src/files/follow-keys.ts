@@ -8,6 +8,7 @@ import {
   folderPrefix,
   followFolders,
   historyOf,
+  isStoreRestored,
   messageOf,
   outerIn,
   reservedStart,
@@ -355,7 +356,8 @@ async function update(
   const emptied =
     file === undefined || present.length > 0 ? lostFolder(store, source, job, progress) : undefined;
   const empty = emptied ?? (isFirst ? doubtedFolder(source, job, present, layout) : undefined);
-  const lost = hasLostData(record, source) ? job.lacking(layout, present) : [];
+  const hasLoss = !isStoreRestored(store.client) && hasLostData(record, source);
+  const lost = hasLoss ? job.lacking(layout, present) : [];
   const stays = empty !== undefined || (file !== undefined && lost.length > 0);
   const orDelete = file === undefined ? '' : `, or you delete ${file} and start again`;
   const names = printableText(listed(lost, ', '));

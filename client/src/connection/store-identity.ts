@@ -35,6 +35,11 @@ export class StoreIdentity {
     return this.#history;
   }
 
+  /** True if the store comes from a backup or a recovery. A store that has lost its data has no former cluster. */
+  get isRestored(): boolean {
+    return this.#formerClusterIds.length > 0;
+  }
+
   /** Returns the reason if the member does not belong to the client's store. */
   check({
     clusterId,

@@ -4,13 +4,15 @@ import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../client.ts';
 import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
-import { checkedClient, historyOf } from '../for-recipes.ts';
+import { checkedClient } from '../for-recipes.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
+import { isKeyOfTypes } from '../space-keys.ts';
 import { folderPrefix, jsonText } from './document.ts';
 import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './followed-folders.ts';
 import { type AgedLayer, doubtOfTypes, layeredDocument } from './layers.ts';
 import { LostKeys } from './lost-keys.ts';
+import { joined } from './shape.ts';
 
 export interface DocumentOptions extends CallOptions {
   /**
@@ -66,13 +68,12 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const prefix = folderPrefix(folder);
     const others = defaults === undefined ? undefined : folderPrefix(defaults);
     const folders = others === undefined ? [prefix] : [prefix, others];
-    const lost = new LostKeys(folders);
+    const lost = new LostKeys(client, folders);
     let cache: LiveCache | undefined;
     const followed = await followFolders(client, [prefix, others], {
       ...call,
       withShapes: true,
-      beforeChanges: (changes) =>
-        lost.apply(changes, () => cache?.entries() ?? [], historyOf(client)),
+      beforeChanges: (changes) => lost.apply(changes, () => cache?.entries() ?? []),
       report: ({ message }) =>
         warn(
           `LiveDocument of "${prefix}" is stale, and keeps its value until the store serves it again: ${message}`,
@@ -182,18 +183,23 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   }
 
   #layerOf(folder: string, omitted: string[]): AgedLayer {
-    const lost = this.#lost.keys;
-    const others = new Map([...(this.#followed.formerShapes ?? []), ...lost]);
+    const lost = [...this.#lost.keys.values()].filter((kv) => !isKeyOfTypes(kv));
     const values = new Map<string, string>();
-    for (const kv of settingsAmong([...this.#cache.entries(), ...lost.values()], folder)) {
+    for (const kv of settingsAmong([...this.#cache.entries(), ...lost], folder)) {
       const { wireKey: key, wireValue: value } = kv;
       if (typeof key !== 'string' || kv.lease !== noLease) continue;
       if (typeof value === 'string') values.set(key.slice(folder.length), value);
       else omitted.push(key);
     }
+    const others = new Map([
+      ...(this.#followed.formerShapes ?? []),
+      ...lost.map((kv) => [kv.key, kv] as const),
+    ]);
+    const outer = outerIn(this.#cache, folder, others);
+    const former = this.#lost.shapeOf(folder, values);
     return {
       values,
-      outer: outerIn(this.#cache, folder, others),
+      outer: former && outer ? joined(former, outer) : (former ?? outer),
       // A lost key gives way to any key that exists.
       createRevisionOf: (name) =>
         this.#cache.get(folder + name)?.createRevision ?? Number.MAX_SAFE_INTEGER,
@@ -208,7 +214,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       if (doubt !== undefined) troubles.set(`types of ${folder}`, doubt);
     }
     if (displaced.length > 0) {
-      const why = 'an older key has its place, or it is nested too deeply';
+      const why = 'another key has its place, or it is nested too deeply';
       troubles.set('places', `leaves out ${prefix}${displaced[0]}: ${why}`);
     }
     if (this.#lost.keys.size > 0) {

@@ -284,7 +284,7 @@ export class Watcher {
     const relation = resumed && this.#store.relationTo(resumed);
     const { history } = this.#store;
     if (relation === 'foreign') {
-      const message = `the resume token is from cluster ${resumed?.clusterId}, but the client is connected to cluster ${history?.clusterId}`;
+      const message = `the resume token is from cluster ${resumed?.clusterId}, but the client is connected to cluster ${history?.clusterId}; if that is right, discard the token and watch with initial: true`;
       return this.#fail(subscription, invalid(message));
     }
     subscription.history ??= history;

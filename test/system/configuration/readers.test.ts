@@ -1,7 +1,7 @@
 /** Running readers of settings, while rights, passwords and the store itself change under them. */
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -98,6 +98,7 @@ async function startStore() {
         ]);
       member = await startMember(settings);
       await root.get('any');
+      await eventually(() => typeof historyOf(root).historyId, 'string');
     },
     async [Symbol.asyncDispose]() {
       await root.close();
@@ -287,4 +288,41 @@ test('a document keeps what the store has lost, until it is written or restored'
   await put('tag', 'v2');
   await eventually(seen, [{ port: 4, tag: 'v2' }, false]);
   assert.equal(warned.mock.callCount(), 2);
+});
+
+test('readers that come late follow a restore, and keep the types of what is lost', async (t) => {
+  t.mock.method(process, 'emitWarning', () => {});
+  await using store = await startStore();
+  await store.load({ host: 'good', db: { pin: '1234' }, old: '1.20' });
+  await store.save();
+  await store.load({ host: 'bad', maintenance: true });
+  let gate = Promise.resolve();
+  const auth = () => gate.then(() => ({ name: 'ada', password: 'secret' }));
+  await using client = new Client({ ...quick, endpoints: store.endpoints, auth });
+  const live = await LiveDocument.open(client, 'config/');
+  const [path, folder] = [join(store.home, 'c.json'), join(store.home, 'c')];
+  const written = async () => {
+    for (const words of [[path, '--format=json'], [folder]])
+      await lockstep(['files', 'config/', ...words, '--once'], {
+        env: { LOCKSTEP_ENDPOINTS: store.endpoints },
+      });
+    return [JSON.parse(readFileSync(path, 'utf8')), existsSync(join(folder, 'maintenance'))];
+  };
+  await written();
+  await eventually(() => typeof historyOf(client).historyId, 'string');
+  gate = store.replace('restore');
+  await gate;
+  const restored = { host: 'good', db: { pin: '1234' }, old: '1.20' };
+  await eventually(() => [live.value, live.isStale], [restored, false]);
+  assert.deepEqual(await written(), [restored, false]);
+
+  const part = await LiveDocument.open(client, 'config/db/');
+  gate = store.replace('loss').then(() => store.load({ host: 'new', db: { port: 1 } }));
+  await gate;
+  const db = { pin: '1234', port: 1 };
+  await eventually(
+    () => [live.value, part.value, live.isStale],
+    [{ host: 'new', db, old: '1.20' }, db, true],
+  );
+  assert.deepEqual(await written(), [restored, false]);
 });
