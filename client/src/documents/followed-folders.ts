@@ -12,14 +12,9 @@ import { cureOfDoubt } from './layers.ts';
 import { recordFilter } from './records.ts';
 import { outerShape, type Shape, shapeOf } from './shape.ts';
 
-export interface FoldersOptions
-  extends CallOptions,
-    LockFilterOption,
-    Pick<CacheOwner<KeyValue>, 'report' | 'beforeChanges'> {
-  /** False if no type matters. */
-  readonly withShapes: boolean;
-}
-
+type WatchOptions = CallOptions &
+  LockFilterOption &
+  Pick<CacheOwner<KeyValue>, 'report' | 'beforeChanges'>;
 type Folders = readonly [prefix: string, defaults?: string | undefined];
 
 /** The store does not announce a grant. */
@@ -34,11 +29,11 @@ export interface FollowedFolders {
   readonly formerShapes?: ReadonlyMap<string, KeyValue> | undefined;
 }
 
-/** @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
+/** @param options `withShapes` is false if no type matters. @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
 export async function followFolders(
   client: Client,
   folders: Folders,
-  options: FoldersOptions,
+  options: WatchOptions & { readonly withShapes: boolean },
 ): Promise<FollowedFolders> {
   const followed = new FolderWatch(client, folders, options);
   await followed.opened;
@@ -55,7 +50,11 @@ class FolderWatch implements FollowedFolders {
   #hidden: readonly string[] = [];
   #cancelAsking: (() => void) | undefined;
 
-  constructor(client: Client, [prefix, defaults]: Folders, options: FoldersOptions) {
+  constructor(
+    client: Client,
+    [prefix, defaults]: Folders,
+    options: WatchOptions & { readonly withShapes: boolean },
+  ) {
     const others = defaults === undefined ? [] : [defaults];
     if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
       throw invalid(`the folder and defaults ("${defaults}") select the same keys`);
