@@ -62,6 +62,7 @@ export const modules: readonly ModuleRule[] = [
       'dns/promises',
       'events',
       'fs',
+      'fs',
       'fs/promises',
       'http',
       'https',

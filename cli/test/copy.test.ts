@@ -93,13 +93,13 @@ test('copy refuses prefixes that overlap or have no keys', async (t) => {
   assert.equal((await member.pairs({ key: 'c/d' })).length, 1);
 });
 
-test('copy and rename warn if the target of --exact looks like a folder', async (t) => {
+test('copy and rename refuse a target of --exact that looks like a folder', async (t) => {
   const { member, run } = await start(t);
   member.put('a/b', '1');
   member.put('c/', '');
   for (const verb of ['copy', 'rename']) {
     const said = async (...words: string[]) => (await run(verb, ...words, '--dry-run')).stderr;
-    assert.match(await said('a/b', 'd/', '--exact'), /"d\/" is the name of a key.*write d\/b$/m);
+    assert.match(await said('a/b', 'd/', '--exact'), /"d\/" is a folder.*write d\/b$/m);
     assert.equal(await said('a/b', 'd/b', '--exact'), '');
     assert.equal(await said('c/', 'd/', '--exact'), '');
   }

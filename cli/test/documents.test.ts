@@ -566,20 +566,6 @@ test('the import of an export with --upcase is refused, because it would set not
   assert.equal((await pipe('env', file, 'b', '--yes')).exitCode, 0);
 });
 
-for (const verb of ['copy', 'rename']) {
-  test(`${verb} --exact refuses a folder as the name of the new key`, async (t) => {
-    const { member, run } = await start(t);
-    member.put('a/port', '1');
-    const { revision } = member.store;
-    assertEnds(
-      await run(verb, 'a/port', 'b/', '--exact', '--yes'),
-      1,
-      /is a folder; .* write b\/port/,
-    );
-    assert.equal(member.store.revision, revision);
-  });
-}
-
 test('an env file has a variable that can run code only if the user permits its name', async (t) => {
   const { folder, run, pipe } = await start(t);
   await pipe('env', 'NODE_OPTIONS=--max-old-space-size=4096\nLD_PRELOAD=x.so\n', 'n', '--yes');

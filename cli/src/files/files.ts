@@ -49,9 +49,9 @@ are JSON into numbers, lists and so on. A key that the format cannot hold is rep
 value that it has in the file.
 
 In an env file, names must be variable names, or become one with --upcase. Names that a shell or a
-runtime acts on, such as PATH, IFS, UID, LD_PRELOAD and NODE_OPTIONS, need --permit-variable: whoever
-may write such a key can run code on this host. A shell, Node and dotenv libraries read the same
-value; python-dotenv needs interpolate=False for "\${", and reads two backslashes as one.`,
+runtime acts on, such as PATH, IFS, UID, LD_PRELOAD and NODE_OPTIONS, need --permit-variable:
+whoever may write such a key can run code on this host. A shell, Node and dotenv libraries read the
+same value; python-dotenv needs interpolate=False for "\${", and reads two backslashes as one.`,
   examples: `
 # write config/color to app/color, and exit
 lockstep files config/ app --once
