@@ -300,7 +300,7 @@ function fleetLines(plan: Plan, found: Found): string[] {
   return [
     ...(member === undefined
       ? []
-      : [`member   ${member.access.endpoints}, with TLS and users, as ${memberUnit}`]),
+      : [`member   ${member.access.endpoints[0]}, with TLS and users, as ${memberUnit}`]),
     found.groups.includes(group)
       ? `group    ${group}, which keeps its policy`
       : `group    ${group}: one host at a time; the first host tries each update for an hour`,
