@@ -2,11 +2,17 @@
 import { LockstepError, Maintenance, type MemberInfo, type StatusResult } from '@lockstep/client';
 import { type Context, counted, withClient } from '../../shell/index.ts';
 
-const answerMsMax = 3_000;
+const lookMsMax = 3_000;
+/** A member that has just started on a slow host is busy, and must not be called lost. */
+const verdictMsMax = 15_000;
 
 /** Returns undefined if nothing answers at this client address, or something that the CA has not signed. */
-export function statusAt(context: Context, address: string): Promise<StatusResult | undefined> {
-  const brief = { ...context, endpoints: [address], auth: undefined, timeoutMs: answerMsMax };
+export function statusAt(
+  context: Context,
+  address: string,
+  timeoutMs = lookMsMax,
+): Promise<StatusResult | undefined> {
+  const brief = { ...context, endpoints: [address], auth: undefined, timeoutMs };
   return withClient(brief, (client) => new Maintenance(client).status()).catch((error: unknown) => {
     if (!(error instanceof LockstepError)) throw error;
     return undefined;
@@ -17,8 +23,10 @@ export function statusAt(context: Context, address: string): Promise<StatusResul
 export async function statusOf(
   context: Context,
   { memberId, clientAddress }: MemberInfo,
+  timeoutMs = lookMsMax,
 ): Promise<StatusResult | undefined> {
-  const status = clientAddress === '' ? undefined : await statusAt(context, clientAddress);
+  const status =
+    clientAddress === '' ? undefined : await statusAt(context, clientAddress, timeoutMs);
   return status?.header.memberId === memberId ? status : undefined;
 }
 
@@ -36,7 +44,7 @@ export async function standingOf(
   members: readonly MemberInfo[],
 ): Promise<Standing> {
   const voters = members.filter(({ isLearner }) => !isLearner);
-  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter)));
+  const statuses = await Promise.all(voters.map((voter) => statusOf(context, voter, verdictMsMax)));
   const silent = voters.filter((_, at) => statuses[at] === undefined);
   const quorum = Math.floor(voters.length / 2) + 1;
   const survives = Math.max(0, voters.length - silent.length - quorum);
