@@ -93,6 +93,17 @@ test('a member that alone lacks room says so, stops, and returns with all histor
   assert.equal(await versions(), writes);
 });
 
+test('a voter that is down since before the start of the others counts as no room', async (t) => {
+  const { cluster, write, versions } = await scene(t, 3);
+  for (const name of ['b', 'c']) cluster.member(name).disk.capacityBytes = 2e6;
+  for (const name of ['a', 'b', 'c']) cluster.kill(name);
+  for (const name of ['a', 'b']) cluster.restart(name);
+  await cluster.advance(70_000);
+  await write(writes);
+  assert.equal(cluster.member('b').stoppedBy, undefined);
+  assert.ok((await versions()) < writes, 'history was discarded');
+});
+
 test('a new member with a small disk costs no history, and votes when it has room', async (t) => {
   const { cluster, client, run, write, versions, problemsOf } = await scene(t, 1);
   const members = new Members(client);

@@ -32,6 +32,8 @@ const segmentsLeft = { reclaim: 6, logWaits: 3, full: 1 } as const;
 const measureMs = 5_000;
 /** A file system may report the space of a deleted file late. */
 const fullAfterTicks = 3;
+/** Within this time after a start, a member has heard from all that are up. */
+const meetingMs = 60_000;
 /** The other members are told at once when the limit of the disk has changed by this part. */
 const toldPart = 1 / 16;
 
@@ -49,6 +51,7 @@ export class DiskSpace {
   readonly #saveSnapshot: () => void;
   #room: DiskRoom;
   #measuredAtLogBytes = 0;
+  #ticks = 0;
   #ticksSinceMeasured = 0;
   #fullTicks = 0;
   #toldBytes = Infinity;
@@ -90,7 +93,18 @@ export class DiskSpace {
   /** The largest snapshots that the disks of the voters allow. */
   get limits(): readonly Limit[] {
     const { voters } = this.#host.raft.membership;
-    return voters.map((memberId) => ({ memberId, bytes: this.#limitOf(memberId) }));
+    return voters.map((id) => ({
+      memberId: id,
+      bytes: this.#isAbsent(id) ? 0 : this.#limitOf(id),
+    }));
+  }
+
+  /** A voter that has never told its disk and does not answer is no part of a healthy majority. */
+  #isAbsent(memberId: MemberId): boolean {
+    const { options, links } = this.#host;
+    const peer = links.peer(memberId);
+    const isUnknown = peer !== undefined && !peer.isUp && peer.diskBytes === undefined;
+    return isUnknown && this.#ticks * options.tickMs >= meetingMs;
   }
 
   /** A disk of unknown size is no reason to discard history. Members of version 1.2 compact for their own. */
@@ -158,6 +172,7 @@ export class DiskSpace {
   }
 
   tick(): void {
+    this.#ticks++;
     const isDue = ++this.#ticksSinceMeasured * this.#host.options.tickMs >= measureMs;
     if (isDue || this.#fullTicks > 0) this.#measure();
     const part = this.isFull ? clearedAt : 1;
