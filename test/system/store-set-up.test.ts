@@ -127,6 +127,21 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     assert.equal((await membersAt(a)).length, 3);
   });
 
+  test('a host moves to another address, once its member is removed', async (t) => {
+    const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
+    for (const host of [b, c]) await add(a, host);
+    const moved = async () => c.memberJoin((await a.invite(address)).invitation);
+    const { address } = await newHost(t);
+    const advice = await moved().then(String, ({ message }) => message);
+    const [, id] = /at another address.*"lockstep member remove (\d+)"/.exec(advice) ?? [];
+    assert.ok(id !== undefined, advice);
+    await c.stop(memberUnit);
+    await asRoot(a, 'member', 'remove', id);
+    assert.match(String((await moved()).text), /3 voters, and survives/);
+    const addresses = (await membersAt(a)).map(({ clientAddress }) => clientAddress);
+    assert.deepEqual(addresses.sort(), [a.address, b.address, address].sort());
+  });
+
   test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {
     const [a, b, other] = [await firstHost(t), await newHost(t), await firstHost(t)];
     await assertRefused(a, () => a.invite('https://b'), /use an IP address or a name/);

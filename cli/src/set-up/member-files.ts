@@ -77,7 +77,7 @@ export function settingsFile(
 }
 
 /** Returns whether the settings give the member this peer address. */
-export function isAtAddress(settings: string, { peer }: MemberAddress): boolean {
+export function isAtAddress(settings: string, { peer }: Pick<MemberAddress, 'peer'>): boolean {
   return activeLines(settings).some(
     (line) => /^peer-(?:listen|advertise): *["']?([^"'\s]+)/.exec(line)?.[1] === peer,
   );

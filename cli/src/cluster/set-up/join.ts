@@ -18,7 +18,7 @@ import { checkPorts, type MemberAddress, parseMemberAddress } from '../../set-up
 import { type Answer, type Context, isSilence, warn, withClient } from '../../shell/index.ts';
 import { listenFault } from '../../shell/listen-fault.ts';
 import { givenInvitation, type Invitation } from './invitation.ts';
-import { checkHost, planFiles } from './joined-files.ts';
+import { checkFormerMember, checkHost, planFiles } from './joined-files.ts';
 import { checkIsReached, checkReaches } from './peer-check.ts';
 import { standingOf, statusAt, statusOf } from './standing.ts';
 
@@ -41,8 +41,9 @@ export async function join(given: Context, operand: string, machine: Machine): P
   const address = parseMemberAddress(invitation.address, 'the address of the invitation');
   const joining = { context: contextOf(given, invitation), machine, invitation, address };
   await checkAddress(address);
-  const host = await checkHost(machine.paths, invitation, address);
+  const host = await checkHost(machine.paths, invitation);
   const members = await membersOf(joining);
+  if (host.hasData) await checkFormerMember(machine.paths, address, members);
   const running = host.hasData ? await runningMember(joining, members) : undefined;
   const written = running === undefined ? await prepare(joining, members, host.hasData) : [];
   if (running === undefined) await startUnit(machine, memberUnit);

@@ -18,11 +18,10 @@ import { isMarked } from '../../set-up/settings-file.ts';
 import type { Invitation } from './invitation.ts';
 import type { PeerTls } from './peer-check.ts';
 
-/** Changes nothing. @throws Error if the host has files of another store, or of another member. */
+/** Changes nothing. @throws Error if the host has files of another store. */
 export async function checkHost(
   paths: Paths,
   invitation: Invitation,
-  address: MemberAddress,
 ): Promise<{ readonly hasData: boolean }> {
   const settings = await readIfAny(paths.member);
   const hasData = (await namesIn(paths.data)).length > 0;
@@ -38,12 +37,22 @@ export async function checkHost(
       `this host has another store, so nothing was changed; to give up that store, stop ${memberUnit}, and move these away: ${found.join(' ')}`,
     );
   }
-  if (hasData && isMarked(settings) && !isAtAddress(settings, address)) {
-    throw new Error(
-      `this host has a member at another address than ${address.client}: invite the address in ${paths.member}`,
-    );
-  }
   return { hasData };
+}
+
+/** Changes nothing. @throws Error if the cluster still counts on the member that this host has at another address. */
+export async function checkFormerMember(
+  paths: Paths,
+  address: MemberAddress,
+  members: readonly MemberInfo[],
+): Promise<void> {
+  const settings = (await readIfAny(paths.member)) ?? '';
+  if (isAtAddress(settings, address)) return;
+  const former = members.find(({ peerAddress: peer }) => isAtAddress(settings, { peer }));
+  if (former === undefined) return;
+  throw new Error(
+    `this host has the member ${former.name} at another address, ${former.peerAddress}; to move it, stop ${memberUnit}, run "lockstep member remove ${former.memberId}" as the administrator, and invite this host again`,
+  );
 }
 
 interface Joined {
@@ -67,7 +76,7 @@ export async function planFiles(
     ({ name, peerAddress }) => name !== '' && peerAddress !== address.peer,
   );
   const join = others.map(({ peerAddress }) => peerAddress);
-  const name = nameFor(address, members);
+  const name = nameFor(address, members, earlier);
   const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
   return [
     // By this file, a repeated command knows the others as its own.
@@ -79,11 +88,15 @@ export async function planFiles(
   ];
 }
 
-/** A successor keeps the name. Hosts from one image may share their host name. */
-function nameFor({ peer, client }: MemberAddress, members: readonly MemberInfo[]): string {
+/** A successor keeps the name, and so does a host that moves, because its old data has that name. Hosts from one image may share their host name. */
+function nameFor(
+  { peer, client }: MemberAddress,
+  members: readonly MemberInfo[],
+  settings = '',
+): string {
   const before = members.find(({ name, peerAddress }) => name !== '' && peerAddress === peer);
   if (before !== undefined) return before.name;
-  const [own = ''] = hostname().split('.');
+  const own = /^name: *["']?([^"'\s]+)/m.exec(settings)?.[1] ?? hostname().split('.')[0] ?? '';
   const isFree = own !== '' && members.every(({ name }) => name !== own);
   return isFree
     ? own
