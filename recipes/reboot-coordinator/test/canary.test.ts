@@ -58,7 +58,7 @@ test('a version that failed in the canary group reaches no other group until an 
   await fleet.pass(minuteMs);
   assert.equal(
     (await fleet.host('web-1')).whyNot?.[0]?.message,
-    'the version v2 is stopped, since early-1 has failed (no network); hosts take a newer version by themselves; after any other repair: lockstep reboot resume --os-version v2',
+    'version v2 is stopped, since early-1 has failed (no network); hosts take a newer version by themselves; after any other repair: lockstep reboot resume --os-version v2',
   );
   await fleet.run(fleet.operator.resume({ version: 'v2' }));
   await fleet.inState('web-1', 'done');

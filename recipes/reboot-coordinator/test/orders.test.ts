@@ -151,7 +151,7 @@ test('a version that an operator has paused is installed on no host until it is 
   assert.deepEqual(
     (await fleet.status()).versionBlocks?.map(({ message }) => message),
     [
-      'the version v2 is paused by tester: breaks the network card; lockstep reboot resume --os-version v2',
+      'version v2 is paused by tester: breaks the network card; lockstep reboot resume --os-version v2',
     ],
   );
   await fleet.run(fleet.operator.resume({ version: 'v2' }));

@@ -64,7 +64,7 @@ test('a host does not reboot into a paused version that was installed during its
   first.habits.installed = 'v3';
   await fleet.pass(300_000);
   assert.equal(first.boots, 1);
-  assert.match((await reasonsOf(fleet, 'given back')).join(), /the version v3 is paused/);
+  assert.match((await reasonsOf(fleet, 'given back')).join(), /version v3 is paused/);
 });
 
 test('a host that cannot tell its target after the drain waits while a version is paused', async (t) => {

@@ -98,7 +98,7 @@ test('a host that has installed a paused kernel is verified without a reboot', a
   first.offered.set('linux', 'v2');
   await site.settle();
   assert.deepEqual([site.acts, first.isDrained], [['web-1 installs linux=v2'], false]);
-  assert.match(await whyNot(site, 'web-1'), /^the version v2 is paused/);
+  assert.match(await whyNot(site, 'web-1'), /^version v2 is paused/);
 });
 
 test('an installation that takes too long is reported, and goes on', async (t) => {

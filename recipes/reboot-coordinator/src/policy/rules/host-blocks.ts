@@ -64,12 +64,12 @@ export function versionBlocks(fleet: FleetState, version: string, timeZone: stri
   const scope = `--os-version ${versionWord(version)}`;
   const paused = fleet.pausedVersions.get(version);
   if (paused !== undefined) {
-    const block = pausedBlock(`the version ${version}`, paused, scope, timeZone);
+    const block = pausedBlock(`version ${version}`, paused, scope, timeZone);
     blocks.push({ ...block, kind: 'version_blocked' });
   }
   if (fleet.blockedVersions.has(version)) {
     const reason = stopReason(fleet, fleet.versions.stopOf(version, 0), version);
-    const message = `the version ${version} is stopped, since ${reason}; ${stopCure(version)}`;
+    const message = `version ${version} is stopped, since ${reason}; ${stopCure(version)}`;
     blocks.push(lasting('version_blocked', message));
   }
   return blocks;
