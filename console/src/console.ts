@@ -332,9 +332,8 @@ export class Console {
         key === undefined ? undefined : new OpenKey(this.client, this.writer, key, this.changed);
     }
     if (view === 'keys') this.keys.show(address);
-    const showsAllChanges = view === 'events' || view === 'overview';
-    if (showsAllChanges) this.keys.feed.need(emptyBytes);
-    if (showsAllChanges || view === 'keys') this.recent.follow(folder, internal);
+    if (view === 'events' || view === 'overview') this.keys.feed.need(emptyBytes);
+    if (view === 'events' || view === 'keys') this.recent.follow(folder, internal);
     if (view === 'fleet') this.#followFleet();
     this.#showFleet();
     if (this.#showsLocks) this.locks.open(name);

@@ -311,8 +311,10 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     assert.equal((await inspectMutex(root, 'deploy')).holder?.identity, 'worker-2');
 
     await concern(page, 'Job mail').getByText('ENOTFOUND smpt.internal').waitFor();
+    await page.getByRole('link', { name: 'Keys', exact: true }).click();
     await button(page, 'Undo this change of config/smtp').first().click();
     await confirm(page, 'Undo');
+    await page.getByRole('link', { name: /^Overview/ }).click();
     const [undone] = (await new KeyHistory(root).changes('config/smtp')).events;
     assert.deepEqual([undone?.kv.value, undone?.kv.author], ['smtp.internal', 'ada']);
 

@@ -32,7 +32,7 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
     const lock = card(page, 'jobs/nightly');
     await holders(lock).getByText('build-1').waitFor();
     await holders(lock)
-      .getByText(/for up to \d+ s/)
+      .getByText(/asked \d+ s ago/)
       .waitFor();
     await holders(lock)
       .getByText(/\d min left of 5 min/)

@@ -99,6 +99,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
 
     const { id } = await root.leases.grant({ ttl: 600 });
     await root.put('secret/a', 'x', { lease: id });
+    await page.getByRole('link', { name: 'Locks', exact: true }).click();
     await page.getByRole('link', { name: 'Leases' }).click();
     await page.getByText('with keys that you may not read').waitFor();
     const revoke = page.getByRole('button', { name: `Revoke lease …${id.slice(-4)}` });

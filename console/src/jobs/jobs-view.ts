@@ -6,6 +6,7 @@ import type { Console } from '../console.ts';
 import { locksShown, type ShownLock } from '../locks/lock-board.ts';
 import { clientLink } from '../locks/locks-view.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
+import { emptyPage } from '../page/first-steps.ts';
 import { columnHeads } from '../page/parts.ts';
 import { agoText, countOf, countText, momentText, nameText, secondsText } from '../page/wording.ts';
 import { historyView, lengthText, stateTag } from './history-view.ts';
@@ -24,7 +25,7 @@ export function jobsPanel(console: Console): TemplateResult {
       ${isUnknown ? html`<p class="notice">There is no job ${nameText(chosen)}.</p>` : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${console.currentUser.isLimited ? html`<p class="quiet">Your roles permit you to read some keys only: other jobs are not listed.</p>` : nothing}
-      ${jobs?.length === 0 ? html`<div class="empty"><p><strong>There are no jobs.</strong></p><p>A <code>PeriodicJob</code> of a Node service appears here, and so does a command that cron starts with <code>--once-within</code>.</p></div>` : nothing}
+      ${jobs?.length === 0 ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
       ${
         jobs?.length
           ? html`<table class="sheet jobs">

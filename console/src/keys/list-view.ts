@@ -8,7 +8,7 @@ import {
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
-import { folderOf, fragmentOf, keyAddress, pathTo } from '../page/address.ts';
+import { folderOf, fragmentOf, keyAddress, pathTo, viewAddress } from '../page/address.ts';
 import { focus, isNarrow } from '../page/drawing.ts';
 import { icon } from '../page/icons.ts';
 import { checkbox, readOnlyTag, tool, typedIn, writingTool } from '../page/parts.ts';
@@ -120,6 +120,7 @@ function footer(console: Console): TemplateResult {
     <div class="footer">
       <p id="key-count" role="status">${isReading ? 'Reading…' : countOf(listing.count, 'key')}</p>
       ${gaps(console)}
+      <a class="button bare changes" href=${fragmentOf(viewAddress('events'))}>Recent changes</a>
       <span title="The keys of locks, leases and reboots">
         ${listing.internal > 0 || address.internal ? checkbox(label, address.internal, showInternal) : nothing}
       </span>

@@ -5,6 +5,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Console } from '../console.ts';
 import { folderOf, fragmentOf, parentOf } from '../page/address.ts';
 import { drawNow, focus, isNarrow } from '../page/drawing.ts';
+import { emptyPage } from '../page/first-steps.ts';
 import { icon } from '../page/icons.ts';
 import { readOnlyText, withEnd, written } from '../page/parts.ts';
 import { bytesOf, countOf, keyText, preview, textPreview, valuePreview } from '../page/wording.ts';
@@ -59,18 +60,22 @@ export function table(console: Console): TemplateResult {
 }
 
 function emptiness({ keys: { search, address, listing } }: Console): TemplateResult {
-  const [what, advice] = search.isEmpty
-    ? [
-        address.folder === '' ? 'There are no keys yet.' : 'This folder is empty.',
-        'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, choose Folder, then Restore.',
-      ]
-    : [
+  const lines = (what: string, advice: string) =>
+    html`<p><strong>${what}</strong></p><p>${advice}</p>`;
+  const content = !search.isEmpty
+    ? lines(
         `No key or value contains “${address.search.trim()}”.`,
         'Each word may be anywhere in a key or its value.',
-      ];
+      )
+    : address.folder === ''
+      ? emptyPage('keys', 'There are no keys yet.')
+      : lines(
+          'This folder is empty.',
+          'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, choose Folder, then Restore.',
+        );
   const hidden = `${countOf(listing.internal, 'internal key')} of locks, leases or reboots ${listing.internal === 1 ? 'is' : 'are'} hidden.`;
   return html`<div class="empty" role="row"><div role="gridcell">
-    ${listing.internal > 0 ? html`<p>${hidden}</p>` : html`<p><strong>${what}</strong></p><p>${advice}</p>`}
+    ${listing.internal > 0 ? html`<p>${hidden}</p>` : content}
   </div></div>`;
 }
 

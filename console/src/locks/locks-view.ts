@@ -4,6 +4,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { emptyPage } from '../page/first-steps.ts';
 import { columnHeads, timeLeft } from '../page/parts.ts';
 import { countText, momentText, nameText, secondsText } from '../page/wording.ts';
 import { isHolder, longWaitOf, release } from './lock-actions.ts';
@@ -25,11 +26,12 @@ export function locksPanel(console: Console): TemplateResult {
     <section class="panel wide" aria-label="Locks">
       <div class="bar">
         <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Reading…' : `${countText(total)} in use${more}`}</span></h2>
+        <a class="button plain" href=${fragmentOf(viewAddress('leases'))}>Leases</a>
       </div>
       ${isFree ? noHolder(console, chosen) : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${console.currentUser.isLimited ? html`<p class="quiet">Your roles permit you to read some keys only: other locks are not listed.</p>` : nothing}
-      ${used?.length === 0 ? html`<p class="empty">No lock is held, and no election has a candidate.</p>` : nothing}
+      ${used?.length === 0 ? html`<div class="empty">${emptyPage('locks', 'No lock is held, and no election has a candidate.')}</div>` : nothing}
       ${
         used?.length
           ? html`<table class="sheet locks">
@@ -82,7 +84,7 @@ function holderCells(console: Console, name: string, one: LockClient): TemplateR
   const isExact = !isHolder(one) || 'weight' in one;
   return html`
     <td>${clientLink(one)}</td>
-    <td><span class="tag good">${isHolder(one) ? 'holding' : 'leading'}</span> ${since(console, one, isExact ? 'for' : 'for up to')}</td>
+    <td><span class="tag good">${isHolder(one) ? 'holding' : 'leading'}</span> ${isExact ? since(console, one, 'for') : since(console, one, 'asked', ' ago')}</td>
     <td>${lease && timeLeft(lease)}</td>
     <td class="end">${isHolder(one) ? actionButtons(console, [release(name, one)]) : nothing}</td>`;
 }
@@ -105,8 +107,13 @@ export function clientLink(one: LockClient): TemplateResult {
   return html`<a class="name" href=${bytes ? fragmentOf(keyAddress(bytes, true)) : nothing} title=${nameText(one.process ?? `Lease ${one.lease}`)}>${nameText(clientText(one))}</a>`;
 }
 
-function since({ now }: Console, one: LockClient, words: string): TemplateResult | typeof nothing {
+function since(
+  { now }: Console,
+  one: LockClient,
+  words: string,
+  end = '',
+): TemplateResult | typeof nothing {
   const time = one.since?.getTime();
   if (time === undefined || Number.isNaN(time)) return nothing;
-  return html`<span class="quiet" title=${momentText(time, now)}>${words} ${secondsText((now - time) / 1000)}</span>`;
+  return html`<span class="quiet" title=${momentText(time, now)}>${words} ${secondsText((now - time) / 1000)}${end}</span>`;
 }

@@ -26,7 +26,7 @@ export function membersPanel(console: Console): TemplateResult {
       <ul class="cards" data-rows>${members.map((member) => card(console, member))}</ul>
       <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches in the last ten minutes</span></h2></div>
       ${rates.fault === undefined ? nothing : html`<p class="fault">${rates.fault}</p>`}
-      <div class="card large">${rateCharts(rates.samples, (sample) => sample.cluster)}</div>
+      <div class="card large">${rateCharts(rates.samples)}</div>
       ${status === undefined ? html`<p class="quiet">Reading…</p>` : own(status)}
     </section>`;
 }
@@ -52,7 +52,7 @@ function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateRes
         <dt>Peers</dt><dd>${member.peerAddress}</dd>
         ${alarms.length === 0 ? nothing : html`<dt>Alarms</dt><dd>${alarms.map(({ alarm }) => alarm).join(', ')}</dd>`}
       </dl>
-      ${down ? outage(down, status?.name ?? '', now) : members.length > 1 ? chartsOf(member, rates) : nothing}
+      ${down ? outage(down, status?.name ?? '', now) : members.length > 1 ? shareOf(member, rates) : nothing}
     </li>`;
 }
 
@@ -67,11 +67,12 @@ function outage({ since, reason }: DownMember, seenFrom: string, now: number): T
     ${reason === undefined ? nothing : html`<p class="quiet">${failureText(reason)}</p>`}`;
 }
 
-function chartsOf({ memberId }: MemberInfo, { samples }: RateBoard): TemplateResult {
-  const rateOf = ({ members }: RequestSample) => members.find((one) => one.memberId === memberId);
-  return samples.some((sample) => rateOf(sample) !== undefined)
-    ? rateCharts(samples, rateOf)
-    : html`<p class="quiet">Its requests are unknown, because it has just started or has an older version.</p>`;
+function shareOf({ memberId }: MemberInfo, { samples }: RateBoard): TemplateResult {
+  const rate = samples.at(-1)?.members.find((one) => one.memberId === memberId);
+  if (rate === undefined)
+    return html`<p class="quiet">Its requests are unknown, because it has just started or has an older version.</p>`;
+  const median = rate.medianMs === undefined ? '' : `, median ${millisecondsText(rate.medianMs)}`;
+  return html`<p class="quiet">${countText(rate.perSecond)} requests per second${median}</p>`;
 }
 
 function own(status: StatusResult): TemplateResult {
@@ -115,21 +116,15 @@ interface Line {
   readonly points: readonly ChartPoint[];
 }
 
-/**
- * Shows the rate and the durations of requests as charts. The texts contain the current values, also for screen readers.
- * @param rateOf returns the rate of the cluster or of a member; undefined if it is unknown.
- */
-function rateCharts(
-  samples: readonly RequestSample[],
-  rateOf: (sample: RequestSample) => RequestRate | undefined,
-): TemplateResult {
+/** Shows the rate and the durations of requests as charts. The texts contain the current values, also for screen readers. */
+function rateCharts(samples: readonly RequestSample[]): TemplateResult {
   const last = samples.at(-1);
-  const now = last && rateOf(last);
+  const now = last?.cluster;
   const line = (kind: Line['kind'], read: (rate: RequestRate) => number | undefined): Line => {
-    const points = samples.map((sample) => {
-      const rate = rateOf(sample);
-      return { timeMs: sample.timeMs, value: rate && read(rate) };
-    });
+    const points = samples.map(({ timeMs, cluster }) => ({
+      timeMs,
+      value: cluster && read(cluster),
+    }));
     return { kind, points };
   };
   const rates = line('rate', ({ perSecond }) => perSecond);

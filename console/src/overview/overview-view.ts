@@ -3,9 +3,9 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
-import { eventsPanel } from '../history/events-view.ts';
 import { locksShown } from '../locks/lock-board.ts';
 import { fragmentOf, type View, viewAddress } from '../page/address.ts';
+import { usesList } from '../page/first-steps.ts';
 import { icon } from '../page/icons.ts';
 import { written } from '../page/parts.ts';
 import { countOf, countText, momentText, nameText, secondsText } from '../page/wording.ts';
@@ -15,7 +15,7 @@ import { concernsOf } from './concerns.ts';
 const concernsShown = 30;
 
 /** Shows what needs a person, then the size of everything, and what was done last. */
-export function overviewPanels(console: Console): TemplateResult {
+export function overviewPanel(console: Console): TemplateResult {
   const concerns = concernsOf(console);
   const gaps = gapsOf(console);
   const rest = concerns.length - concernsShown;
@@ -36,11 +36,20 @@ export function overviewPanels(console: Console): TemplateResult {
       }
       ${rest > 0 ? html`<p class="quiet">and ${countText(rest)} more</p>` : nothing}
       ${gaps.map((text) => html`<p class="quiet">${text}</p>`)}
-      <div class="bar"><h2>Cluster</h2></div>
-      <ul class="tiles">${tiles(console)}</ul>
+      ${
+        gaps.length === 0 && isUnused(console)
+          ? html`<div class="bar"><h2>The store is empty. What do you want to do?</h2></div>${usesList()}`
+          : html`<div class="bar"><h2>Cluster</h2></div><ul class="tiles">${tiles(console)}</ul>`
+      }
       ${lastActions(console)}
-    </section>
-    ${eventsPanel(console)}`;
+    </section>`;
+}
+
+function isUnused({ isChecking, keys, fleet, locks }: Console): boolean {
+  const hosts = fleet?.picture?.status.hosts.length ?? 0;
+  return (
+    !isChecking && keys.contentOf(emptyBytes).count + hosts + locks.total + locks.jobTotal === 0
+  );
 }
 
 /** Says what the page could not look at. */

@@ -13,7 +13,7 @@ import { loginPanel } from '../login/login-view.ts';
 import { membersPanel } from '../members/members-view.ts';
 import { notices } from '../members/notices-view.ts';
 import { concernsOf } from '../overview/concerns.ts';
-import { overviewPanels } from '../overview/overview-view.ts';
+import { overviewPanel } from '../overview/overview-view.ts';
 import { fragmentOf, type View, viewAddress, views } from './address.ts';
 import { icon } from './icons.ts';
 import { OnDemand } from './on-demand.ts';
@@ -34,8 +34,11 @@ const titles: Readonly<Record<View, string>> = {
   members: 'Members',
 };
 
+/** The views that have no tab, with the tab that leads to them. */
+const tabOf: Readonly<Partial<Record<View, View>>> = { events: 'keys', leases: 'locks' };
+
 const panels: Readonly<Record<View, (console: Console) => TemplateResult>> = {
-  overview: overviewPanels,
+  overview: overviewPanel,
   jobs: jobsPanel,
   keys: keysPanels,
   events: eventsPanel,
@@ -122,12 +125,13 @@ function header(console: Console): TemplateResult {
     const isCurrent = console.view === view;
     // From another view, the link returns to the place that the user has left.
     const address = view === 'keys' && !isCurrent ? console.keys.address : viewAddress(view);
-    return html`<a href=${fragmentOf(address)} aria-current=${isCurrent ? 'page' : 'false'}>${titles[view]}${view === 'overview' && concerns.length > 0 ? count : nothing}</a>`;
+    const isMarked = isCurrent || tabOf[console.view] === view;
+    return html`<a href=${fragmentOf(address)} aria-current=${isMarked ? 'page' : 'false'}>${titles[view]}${view === 'overview' && concerns.length > 0 ? count : nothing}</a>`;
   };
   return html`
     <header class=${clusterLabel === undefined ? nothing : 'labelled'}>
       <h1><img src="console.svg" alt="" width="22" height="22"><span class="product">Lockstep</span>${clusterTag()}</h1>
-      <nav class="views" aria-label="Views">${views.map(link)}</nav>
+      <nav class="views" aria-label="Views">${views.filter((view) => !(view in tabOf)).map(link)}</nav>
       ${connection(console)}
       ${
         mustLogIn

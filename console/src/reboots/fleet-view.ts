@@ -15,6 +15,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
+import { emptyPage } from '../page/first-steps.ts';
 import { countOf, countText, failureText, momentText, secondsText } from '../page/wording.ts';
 import { groupActions, operatorCode } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
@@ -63,13 +64,7 @@ function isEmpty({ groups, status }: FleetPicture): boolean {
 }
 
 function beginning(): TemplateResult {
-  return html`
-    <div class="empty">
-      <p>No hosts are registered for coordinated reboots.</p>
-      <p>Declare a group, then start the agent on each of its hosts:</p>
-      <pre>lockstep reboot groups set web --limit 1
-lockstep reboot agent --group web</pre>
-    </div>`;
+  return html`<div class="empty">${emptyPage('fleet', 'No hosts are registered.')}</div>`;
 }
 
 /** Lists the hosts that reboot or wait, while no host is chosen. */

@@ -86,7 +86,7 @@ function fleetLines(status: FleetStatus, { colours }: StatusView): string[] {
   ];
   const lines = [`${colours.bold('the fleet')}: ${parts.join(', ')}`];
   if (groups.length === 0) {
-    lines.push('  no group is declared: lockstep reboot groups set web --limit 1');
+    lines.push('  no group is declared; to set up a fleet: lockstep reboot init');
   }
   const undelivered = problems.filter(({ kind }) => kind === 'undelivered').map(problemText);
   const notes = [...undelivered, ...versionBlocks.map(({ message }) => message), ...warnings];
