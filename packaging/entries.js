@@ -1,7 +1,8 @@
 // Writes the modules of the package `lockstep` into dist: `lockstep/locks` is `@lockstep/locks`, and so on for each
-// entry point of the libraries.
-import { mkdir, writeFile } from 'node:fs/promises';
+// entry point of the libraries. `lockstep` itself is front-door.ts.
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { transform } from 'esbuild';
 import { libraries, root } from './libraries.js';
 
 const entries = (await libraries()).flatMap(({ manifest: { name, exports } }) =>
@@ -16,3 +17,8 @@ for (const entry of entries) {
   await writeFile(`${file}.d.cts`, all);
   await writeFile(`${file}.cjs`, `module.exports = require('${entry}');\n`);
 }
+
+const front = await readFile(join(root, 'packaging/front-door.ts'), 'utf8');
+const index = join(root, 'dist/index');
+for (const extension of ['js', 'd.ts', 'd.cts']) await writeFile(`${index}.${extension}`, front);
+await writeFile(`${index}.cjs`, (await transform(front, { format: 'cjs', platform: 'node' })).code);

@@ -6,7 +6,13 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'demo',
     files: ['examples/fleet-demo'],
-    modules: ['client', 'recipes/reboot-coordinator', 'reboot: Node alone'],
+    modules: [
+      'client',
+      'recipes/election',
+      'recipes/locks',
+      'recipes/reboot-coordinator',
+      'reboot: Node alone',
+    ],
     node: ['*'],
   },
 ];

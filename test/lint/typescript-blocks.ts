@@ -63,8 +63,8 @@ const newProject = {
 };
 
 function configOf(files: readonly string[]): object {
-  const paths = [...entryPoints]
-    .filter(([specifier]) => /^(@?lockstep)\//.test(specifier))
+  const paths = [...entryPoints, ['lockstep', 'packaging/front-door.ts'] as const]
+    .filter(([specifier]) => /^@?lockstep(\/|$)/.test(specifier))
     .map(([specifier, source]) => [specifier, [join(root, source)]]);
   return {
     extends: join(root, 'test/tsconfig.json'),

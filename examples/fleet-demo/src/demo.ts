@@ -60,8 +60,8 @@ export class Demo {
     return new Demo(options, await Store.plan(options.directory));
   }
 
-  /** Resolves when all hosts serve the first version and are in rotation. @throws Error on a timeout. */
-  async start(): Promise<void> {
+  /** Resolves when the store serves, and has the policies of the fleet. */
+  async startStore(): Promise<void> {
     const { pace, limited } = this.#options;
     await this.store.start();
     for (const group of groups) {
@@ -69,6 +69,10 @@ export class Demo {
     }
     await this.#operator.setFleet(fleetPolicy(limited));
     await this.#client.put(updateKey, firstVersion);
+  }
+
+  /** Resolves when all hosts serve the first version and are in rotation. @throws Error on a timeout. */
+  async startHosts(): Promise<void> {
     for (const machine of this.machines) machine.start();
     await this.#until('all hosts are ready', () =>
       this.#all(({ proxy }) => proxy.areAllInRotation),
@@ -99,6 +103,14 @@ export class Demo {
       outages.reset();
     }
     await this.#client.put(updateKey, version);
+  }
+
+  /** Makes the app work on the hosts on which the bad update has broken it. */
+  async repair(): Promise<void> {
+    this.#bad = undefined;
+    const { hosts } = await this.#operator.status();
+    const failed = hosts.filter(({ state }) => state === 'failed').map(({ id }) => id);
+    for (const machine of this.machines) if (failed.includes(machine.name)) machine.restart();
   }
 
   /** Returns the status of the fleet; undefined while the store does not respond. */

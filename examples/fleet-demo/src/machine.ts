@@ -81,6 +81,11 @@ export class Machine {
     });
   }
 
+  /** Boots the same version again, as after a repair by a person. */
+  restart(): void {
+    this.#child?.kill('SIGKILL');
+  }
+
   async stop(): Promise<void> {
     this.#isOff = true;
     clearTimeout(this.#pause);

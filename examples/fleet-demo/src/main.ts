@@ -8,6 +8,7 @@ import { LiveView } from './live-view.ts';
 import { quickPace, usualPace } from './plan.ts';
 import { reportOf, summaryOf } from './report.ts';
 import { faultsOf, type Result, resultOf } from './result.ts';
+import { messageOf, stopSignal } from './stop-signal.ts';
 import { Terminal } from './terminal.ts';
 import { runUpdate, type Update } from './update.ts';
 
@@ -45,21 +46,15 @@ async function main(args: readonly string[]): Promise<number> {
     process.stdout.write(usage);
     return 0;
   }
-  const stop = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.once(signal, () => stop.abort(new Error(`stopped by ${signal}`)));
-  }
-  // The pipe or the terminal was closed.
-  process.stdout.on('error', (error) => stop.abort(error));
-  process.stderr.on('error', () => {});
+  const signal = stopSignal();
   const terminal = new Terminal(process.stdout);
   try {
-    const line = await play(options, terminal, stop.signal);
+    const line = await play(options, terminal, signal);
     terminal.say(line.text);
     return line.isKept ? 0 : 1;
   } catch (error) {
     terminal.clear();
-    const { aborted: isStopped, reason } = stop.signal;
+    const { aborted: isStopped, reason } = signal;
     process.stderr.write(`demo:fleet FAILED: ${messageOf(isStopped ? reason : error)}\n`);
     return isStopped ? 130 : 1;
   }
@@ -92,7 +87,8 @@ async function play(
   const results: Result[] = [];
   try {
     terminal.say('Three members of the store and nine hosts are starting.\n');
-    await demo.start();
+    await demo.startStore();
+    await demo.startHosts();
     for (const update of limited ? [good, bad] : [good]) {
       terminal.say(`${titleOf(update)}\n`);
       const view = new LiveView(terminal, demo);
@@ -114,8 +110,4 @@ function titleOf({ isBad, version }: Update): string {
   return isBad
     ? `Second update: version ${version} breaks the app on the second host that gets it.`
     : `First update: version ${version} works, and the store's leader is killed during the rollout.`;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -64,8 +64,7 @@ export async function runUpdate(
         killed = await demo.store.killLeader();
         view.say(`The store's leader ${killed} is killed with SIGKILL.`);
       }
-      const isOver = update.isBad ? isStopped(status) : isComplete(update, status, demo);
-      overSince = isOver ? (overSince ?? performance.now()) : undefined;
+      overSince = hasEnded(update, status, demo) ? (overSince ?? performance.now()) : undefined;
       const quietForMs = update.isBad ? quietMs : 0;
       if (overSince !== undefined && performance.now() - overSince >= quietForMs) {
         return rollout(true);
@@ -78,6 +77,11 @@ export async function runUpdate(
 
 export function doneWith({ version }: Update, { hosts }: FleetStatus): number {
   return hosts.filter((host) => host.state === 'done' && host.version === version).length;
+}
+
+/** Returns whether a good update is on all hosts, or a bad one is stopped. */
+export function hasEnded(update: Update, status: FleetStatus, demo: Demo): boolean {
+  return update.isBad ? isStopped(status) : isComplete(update, status, demo);
 }
 
 function isComplete(update: Update, status: FleetStatus, demo: Demo): boolean {

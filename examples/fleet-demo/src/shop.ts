@@ -1,0 +1,67 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client, LiveDocument } from '@lockstep/client';
+import { PeriodicJob } from '@lockstep/election';
+import { Mutex } from '@lockstep/locks';
+
+const replicas = ['shop-1', 'shop-2', 'shop-3'];
+const folder = 'shop/';
+const reportEveryMs = 5_000;
+const reportMs = 1_500;
+const invoiceMs = 3_000;
+
+/** The earlier values give the console a history to show, and to undo. */
+const changes = [
+  ['banner', 'Welcome'],
+  ['checkout/enabled', 'true'],
+  ['checkout/pool', '10'],
+  ['checkout/pool', '25'],
+  ['banner', 'Free shipping today'],
+] as const;
+
+/** Three replicas of a service, each with a client of its own. They share a job and a lock, and follow their settings. */
+export class Shop {
+  readonly #clients: readonly Client[];
+  readonly #say: (line: string) => void;
+
+  constructor(endpoints: readonly string[], say: (line: string) => void) {
+    this.#clients = replicas.map(() => new Client({ endpoints }));
+    this.#say = say;
+  }
+
+  /** Resolves when the settings are written and followed. The job and the lock go on until {@link stop}. */
+  async start(): Promise<void> {
+    const [first] = this.#clients as [Client];
+    for (const [name, value] of changes) await first.put(folder + name, value);
+    const settings = await LiveDocument.open(first, folder);
+    let shown = settings.value;
+    settings.subscribe(() => {
+      if (settings.value !== shown)
+        this.#say(`The shop now uses ${JSON.stringify(settings.value)}`);
+      shown = settings.value;
+    });
+    for (const [at, client] of this.#clients.entries()) {
+      const identity = replicas[at];
+      const task = ({ signal }: { readonly signal: AbortSignal }): Promise<void> =>
+        sleep(reportMs, undefined, { signal });
+      // The console shows a failed run.
+      void new PeriodicJob(client, 'sales-report', { everyMs: reportEveryMs, identity, task }).run({
+        onError: () => {},
+      });
+      void writeInvoices(client, identity);
+    }
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close({ drainMs: 0 })));
+  }
+}
+
+async function writeInvoices(client: Client, identity: string | undefined): Promise<void> {
+  const mutex = new Mutex(client, 'invoices', { identity });
+  while (!client.closing.aborted) {
+    // A visitor may take the lock from its holder, which then waits for its next turn.
+    await mutex
+      .run(({ signal }) => sleep(invoiceMs, undefined, { signal }))
+      .catch(() => sleep(100));
+  }
+}

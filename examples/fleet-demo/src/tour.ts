@@ -1,0 +1,116 @@
+// Entry point of `npm run demo`: all four uses alive in one console, until Ctrl-C.
+import { EventEmitter, once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Demo } from './demo.ts';
+import { usualPace } from './plan.ts';
+import { Shop } from './shop.ts';
+import { messageOf, stopSignal } from './stop-signal.ts';
+import { hasEnded, type Update } from './update.ts';
+
+const pollMs = 500;
+/** Time to open the console before the first update, and to read between two. */
+const breakMs = 5_000;
+
+if (process.argv.length > 2) {
+  process.stderr.write(
+    'npm run demo takes no options. For a run that checks itself: npm run demo:fleet\n',
+  );
+  process.exitCode = 2;
+} else process.exitCode = await main(stopSignal());
+
+function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+/** Stops all processes and removes all files, even after an error. */
+async function main(signal: AbortSignal): Promise<number> {
+  const directory = await mkdtemp(join(tmpdir(), 'lockstep-demo-'));
+  const demo = await Demo.plan({ directory, pace: usualPace, limited: true, signal });
+  const shop = new Shop(demo.store.endpoints, say);
+  try {
+    say('Three members of the store are starting. Nothing on this machine will reboot.');
+    await demo.startStore();
+    await shop.start();
+    say(welcome(demo.store.endpoints));
+    const typed = typedLetters().on('k', () => killLeader(demo));
+    await demo.startHosts();
+    say('Nine hosts serve requests with version 1.');
+    for (let version = 2; ; version += 2) {
+      await rollOut({ version: `${version}`, isBad: false, killsLeader: false }, demo, signal);
+      await rollOut({ version: `${version + 1}`, isBad: true, killsLeader: false }, demo, signal);
+      say('Type r and Enter to repair the failed host, and to publish a version that works.');
+      await once(typed, 'r', { signal });
+      await demo.repair();
+      say('The host is repaired. Its group stays stopped until you choose Resume under Fleet.');
+    }
+  } catch (error) {
+    if (signal.aborted) return 0;
+    process.stderr.write(`The demo has failed: ${messageOf(error)}\n`);
+    return 1;
+  } finally {
+    process.stdin.destroy();
+    await shop.stop();
+    await demo.stop();
+    await rm(directory, { recursive: true, force: true });
+    say('\nThe demo has stopped, and has left nothing behind.');
+  }
+}
+
+function welcome(endpoints: readonly string[]): string {
+  return `
+Open the console: http://${endpoints[0]}/#fleet
+
+  Fleet    nine hosts reboot into a new version; pause a group, and resume it
+  Jobs     three replicas share one job, and each run happens once
+  Locks    one replica holds the lock "invoices", and two wait
+  Keys     change or undo a setting in shop/, and see it arrive here
+
+In another shell: export LOCKSTEP_ENDPOINTS=${endpoints.join(',')}
+Type k and Enter to kill the store's leader. Ctrl-C ends the demo.
+`;
+}
+
+/** Emits each letter of the input as an event. */
+function typedLetters(): EventEmitter {
+  const typed = new EventEmitter();
+  process.stdin.setEncoding('utf8').on('data', (text: string) => {
+    for (const letter of text.toLowerCase()) typed.emit(letter);
+  });
+  return typed;
+}
+
+function killLeader({ store }: Demo): void {
+  store.killLeader().then(
+    (leader) =>
+      say(`The store's leader ${leader} is killed with SIGKILL. It starts again in two seconds.`),
+    (error: unknown) => say(`No leader was killed: ${messageOf(error)}`),
+  );
+}
+
+/** Has no deadline, because the visitor may pause the rollout. */
+async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise<void> {
+  const { version, isBad } = update;
+  await sleep(breakMs, undefined, { signal });
+  await demo.publish(version, isBad);
+  say(
+    `Version ${version} is published. ${isBad ? 'It breaks the app on the second host that gets it.' : 'The hosts reboot in turn.'}`,
+  );
+  for (;;) {
+    await sleep(pollMs, undefined, { signal });
+    const status = await demo.status();
+    if (status !== undefined && hasEnded(update, status, demo)) break;
+  }
+  say(
+    `${isBad ? `Lockstep has stopped version ${version}` : `All hosts run version ${version}`}. ${requestsOf(demo)}`,
+  );
+}
+
+function requestsOf({ groups }: Demo): string {
+  const proxies = [...groups.values()].map(({ proxy }) => proxy);
+  const sum = (name: 'served' | 'failed'): number =>
+    proxies.reduce((all, one) => all + one[name], 0);
+  return `${sum('served')} requests were served, and ${sum('failed')} failed.`;
+}
