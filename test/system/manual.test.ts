@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { codeBlocks } from '../lint/documents.ts';
-import { files, read } from '../lint/sources.ts';
+import { files, read, root } from '../lint/sources.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { freePortRun } from '../support/ports.ts';
 import { http } from '../support/processes.ts';
@@ -12,6 +14,9 @@ import { Shell } from './manual/shell.ts';
  * run in order, in a folder and on a member of their own, so a page needs no other page. A command that runs until
  * Ctrl-C is alone in its block. A block that needs anything else (other hosts, systemctl, npm, a password prompt, an
  * earlier state) has the language `console`: see `manual/scenes.test.ts`.
+ *
+ * A block in the language `output` is what the block before it prints, apart from numbers. A `ts` block with such an
+ * output is run too, until it has printed that many lines.
  */
 const runsUntilStopped =
   /^(lockstep (serve|dev|watch|reboot serve)\b|lockstep files (?!.*--once)|lockstep get .*--watch|curl -N|lockstep (lock|semaphore acquire|elect) (?!.* -- ))/;
@@ -20,7 +25,12 @@ const pages = files
   .filter((file) => file === 'README.md' || /^docs\/.*\.md$/.test(file))
   .map((page) => ({
     page,
-    blocks: codeBlocks(read(page)).filter(({ language }) => language === 'sh'),
+    blocks: codeBlocks(read(page))
+      .map((block, at, all) => ({
+        ...block,
+        output: all[at + 1]?.language === 'output' ? all[at + 1].code : undefined,
+      }))
+      .filter(({ language, output }) => language === 'sh' || output !== undefined),
   }))
   .filter(({ blocks }) => blocks.length > 0);
 
@@ -33,9 +43,13 @@ for (const { page, blocks } of pages) {
   test(`the commands of ${page} run`, async (t) => {
     const shell = await Shell.open(t);
     await shell.serve('lockstep serve --data-dir ../member');
-    for (const { code } of blocks) {
-      if (runsUntilStopped.test(code.trim())) await runAndStop(shell, code.trim());
-      else await shell.run(code);
+    mkdirSync(join(shell.folder, 'node_modules'));
+    symlinkSync(root, join(shell.folder, 'node_modules/lockstep'));
+    for (const { language, code, output } of blocks) {
+      if (language === 'ts') assertOutput(await runProgram(shell, code, output), output);
+      else if (runsUntilStopped.test(code.trim())) await runAndStop(shell, code.trim());
+      else if (output === undefined) await shell.run(code);
+      else assertOutput(await shell.run(code), shell.translate(output));
     }
   });
 }
@@ -48,6 +62,20 @@ test('the practice restore is read in a shell that is set up for a cluster with 
   await shell.serve('lockstep serve --data-dir ../member');
   await shell.run(`export LOCKSTEP_CACERT=${new TestAuthority(t).caFile}\n${reading.code}`);
 });
+
+function assertOutput(printed: string, shown: string): void {
+  const [actual, expected] = [printed, shown].map((text) => text.replaceAll(/\d+/g, '0'));
+  assert.equal(actual, expected);
+}
+
+async function runProgram(shell: Shell, code: string, shown: string): Promise<string> {
+  writeFileSync(join(shell.folder, 'program.mjs'), code);
+  const running = shell.start(`'${process.execPath}' program.mjs`);
+  const lines = new RegExp(`^(.*\n){${shown.split('\n').length - 1}}`);
+  await running.said(lines);
+  await running.stop();
+  return lines.exec(running.output())[0];
+}
 
 async function runAndStop(shell: Shell, code: string): Promise<void> {
   // `serve` and `dev` must not use the default ports, which may be in use on this machine.
