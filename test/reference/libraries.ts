@@ -42,6 +42,7 @@ export function libraryPages(): [string, string][] {
     '# Libraries',
     `These pages are generated from the types and comments that your editor shows. They leave out old names and [inner names](${innerNamesFile}), which keep working.`,
     table(['import from', 'for'], rows),
+    `The names that the guides use can also be imported from ${code('lockstep')} itself.`,
     '[Extras](../extras/README.md) keep working, but get no new features.',
     `${code('lockstep/client/protocol')} has the types of the [protocol](protocol.md), for authors of other clients.`,
   );
