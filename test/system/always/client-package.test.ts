@@ -13,8 +13,8 @@ import { projectWithPacked, run } from '../../support/installed-package.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
 
-/** A page checks and obeys the conditions of writes as Node does, which is worth more than the last kilobyte. */
-const bundleBytesMax = 19_000;
+/** A page obeys the conditions of writes and warns of unknown options as Node does, which is worth two kilobytes. */
+const bundleBytesMax = 20_000;
 
 async function bundled(
   source: string,
