@@ -34,7 +34,7 @@ for (const [how, load, flags] of [
     const imported = [...text.matchAll(/import \{(.*)\} from 'lockstep';/g)].flatMap(([, list]) =>
       list.replaceAll('type ', '').trim().split(', '),
     );
-    const classes = [...text.matchAll(/`([A-Z]\w+)`/g)]
+    const classes = [...text.matchAll(/`(?:new )?([A-Z]\w+)[`(]/g)]
       .map(([, name]) => name)
       .filter((name) => all.includes(name));
     assert.deepEqual(names.toSorted(), [...new Set([...imported, ...classes])].sort());

@@ -167,7 +167,7 @@ describe('the manual', { concurrency: 2 }, () => {
   scene('holds a lock from the program in the README', [], async (shell) => {
     await shell.serve();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
-    writeFileSync(`${shell.folder}/job.mjs`, codeOf('README.md: Lockstep', 'ts')[0]);
+    writeFileSync(`${shell.folder}/job.mjs`, codeOf('README.md: Four uses', 'ts')[0]);
     assert.match(await shell.run(`'${process.execPath}' job.mjs`), /fencing token \d+\n$/);
   });
 
