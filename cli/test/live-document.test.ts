@@ -182,7 +182,10 @@ describe('with users', () => {
     const doubt =
       /whether c\/app\/a and other values are text, .* may not read c\/.lockstep-document/;
     assert.match(warned.mock.calls[0].arguments[0], doubt);
-    assert.match(warned.mock.calls[1].arguments[0], /leaves out c\/app\/a\/b: an older key/);
+    assert.match(
+      warned.mock.calls[1].arguments[0],
+      /leaves out c\/app\/a\/b: another key has its place/,
+    );
     assert.match((await member.at('export', 'c/app', '--user', 'app:secret')).stderr, doubt);
     assert.deepEqual([live.value, live.omitted], [{ a: 1 }, ['c/app/logo', 'c/app/a/b']]);
 

@@ -139,7 +139,8 @@ export class FakeMember {
 
   /** Compacts at a revision, which may be a future one. */
   compact(revision: number): void {
-    void this.store.run('kv.compact', { revision, physical: false, advance: true });
+    const advance = revision > this.store.revision;
+    void this.store.run('kv.compact', { revision, physical: false, advance });
   }
 
   delete(selector: KeySelector): void {

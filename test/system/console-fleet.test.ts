@@ -40,12 +40,12 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     }
   }
 
-  test('shows how to create a group if there is none, and a host once it registers', async (t) => {
+  test('shows the first step if there is no fleet, and a host once it registers', async (t) => {
     const page = await suite.open(t, 'fleet');
-    await page.getByText('lockstep reboot groups set web --limit 1').waitFor();
+    await page.getByText('lockstep reboot init').waitFor();
     await register(hostOf('web-1'));
     await cell(page, 'web-1 idle').waitFor();
-    assert.equal(await page.getByText('lockstep reboot groups set').count(), 0);
+    assert.equal(await page.getByText('lockstep reboot init').count(), 0);
   });
 
   test("updates a cell when the host's record changes, and shows why the host waits", async (t) => {
