@@ -121,7 +121,7 @@ describe('the certificates and commands of lockstep certs dev', {
     const page = await context.newPage();
     const sockets: string[] = [];
     page.on('websocket', (socket) => sockets.push(socket.url()));
-    await page.goto(origin);
+    await page.goto(`${origin}/#keys`);
     await page.getByText('hello', { exact: true }).first().waitFor();
     assert.match(sockets.join(), /^wss:/);
   });
