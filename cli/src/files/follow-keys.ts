@@ -319,6 +319,24 @@ function doubtedFolder(
   return record.source?.folders[prefix] === undefined ? prefix : undefined;
 }
 
+/** @param empty a folder without keys. @param lost the names whose keys the store has lost. */
+function lossWarnings(
+  empty: string | undefined,
+  lost: readonly string[],
+  file: string | undefined,
+): string[] {
+  const orDelete = file === undefined ? '' : `, or you delete ${file} and start again`;
+  if (empty !== undefined)
+    return [
+      `no key begins with "${empty}"; the files stay as they are until it has settings again${orDelete}`,
+    ];
+  if (lost.length === 0) return [];
+  const until =
+    file === undefined ? 'these files stay until they' : `${file} stays as it is until these names`;
+  const names = printableText(listed(lost, ', '));
+  return [`the store has lost its data; ${until} have keys again${orDelete}: ${names}`];
+}
+
 interface Store {
   readonly client: Client;
   readonly followed: FollowedFolders;
@@ -359,14 +377,8 @@ async function update(
   const hasLoss = !isStoreRestored(store.client) && hasLostData(record, source);
   const lost = hasLoss ? job.lacking(layout, present) : [];
   const stays = empty !== undefined || (file !== undefined && lost.length > 0);
-  const orDelete = file === undefined ? '' : `, or you delete ${file} and start again`;
-  const names = printableText(listed(lost, ', '));
-  const ofLoss =
-    empty !== undefined
-      ? `no key begins with "${empty}"; the files stay as they are until it has settings again${orDelete}`
-      : `the store has lost its data; ${file === undefined ? 'these files stay until they' : `${file} stays as it is until these names`} have keys again${orDelete}: ${names}`;
   const warnings = [
-    ...(stays || lost.length > 0 ? [ofLoss] : []),
+    ...lossWarnings(empty, lost, file),
     ...(stays ? [] : [...warningsOf(folders, hidden, isFirst), ...problems]),
   ];
   for (const warning of warnings) if (!progress.said.includes(warning)) warn(io, warning);
