@@ -45,6 +45,7 @@ async function main(signal: AbortSignal): Promise<number> {
       await once(typed, 'r', { signal });
       await demo.repair();
       say('The host is repaired. Its group stays stopped until you choose Resume under Fleet.');
+      say('After a failure, a host waits some minutes before its next reboot.');
     }
   } catch (error) {
     if (signal.aborted) return 0;
