@@ -125,6 +125,15 @@ export class Fleet {
     return guest;
   }
 
+  /** Destroys a guest, and switches on a machine with its address and a new disk. */
+  async replace(number: number): Promise<Guest> {
+    await this.guest(number).destroy();
+    const guest = await Guest.start(number, this.#plan.image);
+    this.guests[number - 1] = guest;
+    await this.until(`a new ${guest.name} answers`, () => guest.answers());
+    return guest;
+  }
+
   /** The guests to which the balancer sends no requests. */
   get down(): Guest[] {
     return this.guests.filter((guest) => !this.serves(guest));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { run } from '../../support/installed-package.ts';
 import { Program, temporaryDirectory } from '../../support/processes.ts';
 import { shellPort } from './image.ts';
-import { addTap } from './network.ts';
+import { addTap, removeTap } from './network.ts';
 import { quoted } from './shell.ts';
 
 export interface Boot {
@@ -22,6 +22,8 @@ export class Guest {
   readonly address: string;
   readonly #qemu: Program;
   readonly #monitor: string;
+  readonly #tap: string;
+  #isDestroyed = false;
 
   /** Switches on a machine with its own copy of the image. The guest number 2 is web-2, at 10.0.1.2. */
   static async start(number: number, image: string): Promise<Guest> {
@@ -30,10 +32,19 @@ export class Guest {
     return new Guest(number, disk, await addTap(number));
   }
 
+  /** Ends the machine at once, and frees its address for a new one. */
+  async destroy(): Promise<void> {
+    this.#isDestroyed = true;
+    this.#qemu.kill('SIGKILL');
+    await this.#qemu.ended();
+    await removeTap(this.#tap);
+  }
+
   private constructor(number: number, disk: string, tap: string) {
     this.name = `web-${number}`;
     this.address = `10.0.1.${number}`;
     const mac = `52:54:00:00:01:${number.toString(16).padStart(2, '0')}`;
+    this.#tap = tap;
     this.#monitor = `${disk}.monitor`;
     const words = [
       ...['-monitor', `unix:${this.#monitor},server,nowait`],
@@ -68,7 +79,7 @@ export class Guest {
   }
 
   get hasExited(): boolean {
-    return this.#qemu.exit !== undefined;
+    return this.#qemu.exit !== undefined && !this.#isDestroyed;
   }
 
   /** Runs a script as root, and returns both its outputs. @throws Error if the script fails or is interrupted. */

@@ -28,7 +28,7 @@ export async function setUpInGuests(fleet: Fleet): Promise<void> {
   const folder = temporaryDirectory();
   write(folder, { 'ca.pem': await first.run('cat /etc/lockstep/ca.pem') });
   fleet.useStore({
-    LOCKSTEP_ENDPOINTS: `${first.address}:2379`,
+    LOCKSTEP_ENDPOINTS: await first.run('. /etc/lockstep/admin.env; echo $LOCKSTEP_ENDPOINTS'),
     LOCKSTEP_CACERT: join(folder, 'ca.pem'),
     LOCKSTEP_USER: `root:${password}`,
   });

@@ -23,3 +23,7 @@ export async function addTap(number: number): Promise<string> {
   await ip(`link set ${name} master guests up`);
   return name;
 }
+
+export async function removeTap(name: string): Promise<void> {
+  await ip(`link delete ${name}`);
+}

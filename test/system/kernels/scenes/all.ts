@@ -3,6 +3,7 @@ import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
+import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
 import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
@@ -12,6 +13,7 @@ export const scenes: readonly Scene[] = [
   badKernels,
   correctedKernel,
   powerCuts,
+  threeMembers,
   threeSteps,
   behindCaddy,
   failedUpdates,
