@@ -6,7 +6,8 @@ import { codeBlocks } from '../lint/documents.ts';
 import { files, read, root } from '../lint/sources.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { freePortRun } from '../support/ports.ts';
-import { http } from '../support/processes.ts';
+import { http, until } from '../support/processes.ts';
+import { assertShown, isShown } from './manual/output.ts';
 import { Shell } from './manual/shell.ts';
 
 /**
@@ -15,8 +16,8 @@ import { Shell } from './manual/shell.ts';
  * Ctrl-C is alone in its block. A block that needs anything else (other hosts, systemctl, npm, a password prompt, an
  * earlier state) has the language `console`: see `manual/scenes.test.ts`.
  *
- * A block in the language `output` is what the block before it prints, apart from numbers. A `ts` block with such an
- * output is run too, until it has printed that many lines.
+ * A block in the language `output` is what the block before it prints: see `manual/output.ts`. A `ts` block with such
+ * an output is run too, until it has printed that many lines.
  */
 const runsUntilStopped =
   /^(lockstep (serve|dev|watch|reboot serve)\b|lockstep files (?!.*--once)|lockstep get .*--watch|curl -N|lockstep (lock|semaphore acquire|elect) (?!.* -- ))/;
@@ -30,13 +31,24 @@ const pages = files
         ...block,
         output: all[at + 1]?.language === 'output' ? all[at + 1].code : undefined,
       }))
-      .filter(({ language, output }) => language === 'sh' || output !== undefined),
+      .filter(({ language, output }) => language === 'sh' || (language === 'ts' && output)),
   }))
   .filter(({ blocks }) => blocks.length > 0);
 
 test('the search finds the blocks of known pages', () => {
   const found = pages.map(({ page }) => page);
   assert.ok(found.includes('docs/start.md') && found.length >= 10, found.join(', '));
+});
+
+test('only pages with a test of their own show the output of a console block', () => {
+  const showsOne = (page: string) =>
+    codeBlocks(read(page)).some(
+      ({ language }, at, all) => language === 'output' && !/^(sh|ts)$/.test(all[at - 1].language),
+    );
+  assert.deepEqual(files.filter((file) => file.endsWith('.md')).filter(showsOne), [
+    'docs/operate/production.md',
+    'docs/reboots/overview.md',
+  ]);
 });
 
 for (const { page, blocks } of pages) {
@@ -46,10 +58,10 @@ for (const { page, blocks } of pages) {
     mkdirSync(join(shell.folder, 'node_modules'));
     symlinkSync(root, join(shell.folder, 'node_modules/lockstep'));
     for (const { language, code, output } of blocks) {
-      if (language === 'ts') assertOutput(await runProgram(shell, code, output), output);
-      else if (runsUntilStopped.test(code.trim())) await runAndStop(shell, code.trim());
+      if (language === 'ts') assertShown(await runProgram(shell, code, output), output);
+      else if (runsUntilStopped.test(code.trim())) await runAndStop(shell, code.trim(), output);
       else if (output === undefined) await shell.run(code);
-      else assertOutput(await shell.run(code), shell.translate(output));
+      else assertShown(await shell.run(code), shell.translate(output));
     }
   });
 }
@@ -63,11 +75,6 @@ test('the practice restore is read in a shell that is set up for a cluster with 
   await shell.run(`export LOCKSTEP_CACERT=${new TestAuthority(t).caFile}\n${reading.code}`);
 });
 
-function assertOutput(printed: string, shown: string): void {
-  const [actual, expected] = [printed, shown].map((text) => text.replaceAll(/\d+/g, '0'));
-  assert.equal(actual, expected);
-}
-
 async function runProgram(shell: Shell, code: string, shown: string): Promise<string> {
   writeFileSync(join(shell.folder, 'program.mjs'), code);
   const running = shell.start(`'${process.execPath}' program.mjs`);
@@ -77,7 +84,8 @@ async function runProgram(shell: Shell, code: string, shown: string): Promise<st
   return lines.exec(running.output())[0];
 }
 
-async function runAndStop(shell: Shell, code: string): Promise<void> {
+/** @param shown how the output begins, after `config/color` was set to blue. */
+async function runAndStop(shell: Shell, code: string, shown?: string): Promise<void> {
   // `serve` and `dev` must not use the default ports, which may be in use on this machine.
   const base = await freePortRun(6);
   const typed = code.replace(/^lockstep dev\b/, `lockstep dev --base-port ${base}`);
@@ -87,9 +95,13 @@ async function runAndStop(shell: Shell, code: string): Promise<void> {
   await running.said(/./, () =>
     http(shell.translate('127.0.0.1:2379'), '/v1/kv/config/color', {
       method: 'PUT',
-      body: `green ${++changes}`,
+      body: shown === undefined ? `green ${++changes}` : 'blue',
     }),
   );
+  if (shown !== undefined) {
+    const begins = () => [shown, `${shown}...\n`].some((all) => isShown(running.output(), all));
+    await until(`the output begins with\n${shown}`, begins, running);
+  }
   assert.match(
     await running.stop(),
     code.startsWith('curl') ? /^(0|SIGINT)$/ : /^0$/,

@@ -8,7 +8,7 @@ import { outside } from './network.ts';
 
 const recipe = 'docs/reboots/recipes.md: Web servers behind HAProxy';
 const recipeForHttp = 'docs/reboots/recipes.md: Balancers that ask by HTTP';
-const installation = 'docs/reboots/agent.md: Install the service';
+const installation = 'docs/reference/reboots.md: Install the agent by hand';
 
 export const endpoint = `${outside}:2379`;
 

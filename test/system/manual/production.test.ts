@@ -10,6 +10,7 @@ import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory, until } from '../../support/processes.ts';
 import { blocksOf } from './blocks.ts';
 import { Machine } from './machine.ts';
+import { assertShown, linesOf } from './output.ts';
 
 const blocks = blocksOf('docs/operate/production.md');
 
@@ -24,25 +25,20 @@ async function typeBlock(
   let output = await machine.type(before);
   for (const line of setUp.map((one) => one.trim())) {
     if (line === 'lockstep member init') {
-      await machine.host.memberInit(addressOf(machine));
+      output = linesOf(await machine.host.memberInit(addressOf(machine)));
       continue;
     }
     const [, address] =
       /^lockstep member invite (\S+) \| ssh root@\1 lockstep member join -$/.exec(line) ?? [];
     const invited = hosts.find((host) => host.address === address) ?? assert.fail(line);
     const { invitation } = await machine.host.invite(addressOf(invited));
-    output = [(await invited.host.memberJoin(invitation)).text].flat().join('\n');
+    output = linesOf(await invited.host.memberJoin(invitation));
   }
-  if (setUp.length > 0)
-    assert.equal(
-      output.split('\n').at(-1),
-      blocks.find(({ language }) => language === 'text')?.code.trim(),
-    );
   return output;
 }
 
-/** Types each block on the machines that its first line names. Returns the output of the last block. */
-async function typePage(admin: Machine, hosts: readonly Machine[], page = blocks): Promise<string> {
+/** Types each block on the machines that its first line names, and compares its output with the page. */
+async function typePage(admin: Machine, hosts: readonly Machine[], page = blocks): Promise<void> {
   const places = new Map([
     ['# On all four machines', [...hosts, admin]],
     ['# On the admin host', [admin]],
@@ -50,24 +46,34 @@ async function typePage(admin: Machine, hosts: readonly Machine[], page = blocks
     ['# On a', hosts.slice(0, 1)],
     ['# On b', hosts.slice(1, 2)],
   ]);
-  let output = '';
-  for (const { code } of page.filter(({ language }) => language === 'console')) {
+  for (const [at, { language, code }] of page.entries()) {
+    if (language !== 'console') continue;
     const machines = places.get(code.split('\n')[0]) ?? assert.fail(`no machine for ${code}`);
     const type = () =>
       Promise.all(
-        machines.map((machine, at) => {
-          const own = `name=${'abc'[at]} address=10.0.0.${at + 1}`;
+        machines.map((machine, host) => {
+          const own = `name=${'abc'[host]} address=10.0.0.${host + 1}`;
           return typeBlock(machine, hosts, code.replace('name=a address=10.0.0.1', own));
         }),
       );
+    const printed = async () => asInPage((await type()).join(''), admin);
+    const next = page[at + 1];
+    if (next?.language !== 'output') await type();
     // A reader repeats a look at the cluster until its members have found each other.
-    const isLook = /lockstep (status|health)/.test(code);
-    const isReady = (text: string) => /(│ (leader|follower) .*){3}|blue/s.test(text) && text;
-    output = isLook
-      ? await until(code, async () => isReady((await type()).join('')))
-      : (await type()).join('');
+    else if (/lockstep (health|get)/.test(code))
+      await until(code, async () => {
+        assertShown(await printed(), next.code);
+        return true;
+      });
+    else assertShown(await printed(), next.code);
   }
-  return output;
+}
+
+/** Replaces what differs from run to run. */
+function asInPage(output: string, admin: Machine): string {
+  return output
+    .replaceAll(admin.folder, '')
+    .replace(/[\d.]+ k?B, hash [\da-f]{8}/, '1.2 kB, hash 5f3a9c1e');
 }
 
 /** Runs the job of the crontab as cron does: with the variables of that file alone. */
@@ -139,9 +145,7 @@ test('the recipe for an own CA leads to three members with TLS and users', async
 
 test('the page for production leads to three members with TLS, users, backups and metrics', async (t) => {
   const { admin, hosts } = await fourMachines(t);
-  const backups = blocks.findIndex(({ section }) => section.endsWith('Save backups'));
-  assert.match(await typePage(admin, hosts, blocks.slice(0, backups)), /shop\/color\nblue\n$/);
-  await typePage(admin, hosts, blocks.slice(backups));
+  await typePage(admin, hosts);
 
   const read = (variables: string) => admin.type(`${variables} lockstep get secret`);
   await read('');

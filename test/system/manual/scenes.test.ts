@@ -258,7 +258,7 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
-  scene('signs tokens with a key', [`${security}: Tokens`], async (shell, tokens) => {
+  scene('signs login tokens with a key', [`${security}: Login tokens`], async (shell, tokens) => {
     await shell.run(
       'openssl genrsa -out jwt.key 2048; openssl rsa -in jwt.key -pubout -out jwt.pub',
     );
@@ -326,7 +326,7 @@ describe('the manual', { concurrency: 2 }, () => {
 /** Sections whose commands no scene types. `cli/test/suggestions.test.ts` still checks their options. */
 const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [
-    /^docs\/reboots\/(set-up\.md|overview\.md: Set up a fleet)/,
+    /^docs\/reboots\/(set-up\.md|overview\.md: (Set up a fleet|Try it))/,
     'the tests of the set-up and the check on real kernels run these',
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
