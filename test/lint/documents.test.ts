@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { brokenLinks, brokenPaths, linksIn, type Project, pathsIn } from './documents.ts';
+import {
+  bareTokens,
+  brokenLinks,
+  brokenPaths,
+  linksIn,
+  type Project,
+  pathsIn,
+} from './documents.ts';
 import { files, read } from './sources.ts';
 
 const project: Project = { files, read };
@@ -10,6 +17,9 @@ const pages = files.filter((file) => file.endsWith('.md'));
 const guides = pages.filter((file) =>
   /(^|\/)(README|ARCHITECTURE)\.md$|^docs\/internals\//.test(file),
 );
+
+/** The manual without its reference. */
+const manual = pages.filter((file) => /^README\.md$|^docs\/(?!reference\/)/.test(file));
 
 const planted: Project = {
   files: ['README.md', 'a/b.md', 'client/src/wal.ts', 'server/test/scripts/raft/x.txt'],
@@ -94,4 +104,26 @@ test('the pages on reboots say only waiting, paused or stopped of a reboot that 
     ),
     [],
   );
+});
+
+test('the manual says which kind of token it means', () => {
+  assert.deepEqual(
+    manual.flatMap((file) => bareTokens(file, read(file))),
+    [],
+  );
+});
+
+test('bareTokens reports a token of no kind, but not code or the target of a link', () => {
+  const faults = (text: string) => bareTokens('a.md', text).length;
+  for (const text of ['Keep the token.', '## Tokens', 'a join token, or [a token](b.md)'])
+    assert.equal(faults(text), 1, text);
+  const good = ['Fencing tokens grow.', '`lock.token`', '[x](#tokens)', '```\ntoken 3\n```'];
+  for (const text of good) assert.equal(faults(text), 0, text);
+});
+
+test('the manual of the core has at most 200,000 bytes', () => {
+  const core = manual.filter((file) => !file.startsWith('docs/extras/'));
+  const bytes = Buffer.byteLength(core.map(read).join(''));
+  assert.ok(core.length >= 30, `${core.length} pages`);
+  assert.ok(bytes <= 200_000, `${bytes} bytes: say fewer things, or move details to the reference`);
 });
