@@ -35,7 +35,10 @@ test('a gateway transfers the leadership, and reports members that do not answer
   const [members, maintenance] = [new Members(client), new Maintenance(client)];
   await until('all members are healthy', async () => (await memberFaultOf(client)) === undefined);
   const { leaderId } = await maintenance.status();
-  const other = (await members.list()).find(({ memberId }) => memberId !== leaderId);
+  // The member b is killed later. As the leader, it would leave the others with a fault too.
+  const other = (await members.list()).find(
+    ({ memberId, name }) => memberId !== leaderId && name !== 'b',
+  );
   assert.ok(other !== undefined, 'there is one leader');
   await maintenance.moveLeader(other.memberId);
   await until('the other member leads', async () => {
