@@ -1,5 +1,5 @@
 // Bundles sources into a few files, which Node loads in less than half the time that hundreds of modules take.
-import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 
@@ -48,6 +48,17 @@ export async function writeBundle(options) {
     const path = join(outdir, name);
     if (!written.has(path) && (await changedAt(path)) < lastBuild) await rm(path, { force: true });
   }
+}
+
+/** Deletes the files that {@link writeBundle} has kept for running programs, in a copy of its folder. */
+export async function removeEarlierBuild(folder) {
+  const names = await readdir(folder);
+  const used = new Set(names.filter((name) => !/-[A-Z0-9]{8}\.js$/.test(name)));
+  for (const name of used) {
+    const text = await readFile(join(folder, name), 'utf8');
+    for (const [, other] of text.matchAll(/"\.\/([\w.-]+-[A-Z0-9]{8}\.js)"/g)) used.add(other);
+  }
+  for (const name of names) if (!used.has(name)) await rm(join(folder, name));
 }
 
 /** Returns when a file was written, or 0 if there is none. */

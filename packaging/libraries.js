@@ -22,7 +22,7 @@ export async function libraries() {
 }
 
 /** Dependencies of hundreds of modules, which bundles contain. The libraries still depend on them, for their types. */
-const inlined = ['zod', '@bufbuild/protobuf'];
+export const inlined = ['zod', '@bufbuild/protobuf'];
 
 /** Sources that no package.json names: a thread or a process loads them by their file name. */
 const threads = {

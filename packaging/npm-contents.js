@@ -2,7 +2,9 @@
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, posix, relative, sep } from 'node:path';
 import { transform } from 'esbuild';
+import { removeEarlierBuild } from './bundle.js';
 import { keepOneSetOfDeclarations } from './declarations.js';
+import { copyDependency } from './dependency-files.js';
 import { manifestIn, root, workspaces } from './libraries.js';
 import { licenses } from './licenses.js';
 import { mendLinks, writeManual } from './manual.js';
@@ -10,27 +12,16 @@ import { dependenciesOf } from './third-parties.js';
 
 /** What else happens to the copy of a workspace. It may change the manifest. */
 const finishes = {
-  // Keeps the package of the client under 1 MB. Editors show the comments of the declarations.
-  '@lockstep/client': async (copy) => {
-    for (const file of await compiledModulesIn(copy)) {
-      await writeFile(file, (await transform(await readFile(file))).code);
-    }
-    const commonJs = join(copy, 'dist/cjs');
-    for (const name of await readdir(commonJs, { recursive: true })) {
-      if (!name.endsWith('.js')) continue;
-      const file = join(commonJs, name);
-      // Stack traces show the names, and other copies of the package recognise errors by them.
-      const options = { format: 'cjs', minify: true, keepNames: true, lineLimit: 120 };
-      await writeFile(file, (await transform(await readFile(file), options)).code);
-    }
-  },
   '@lockstep/server': async (copy) => {
     for (const file of await compiledModulesIn(copy)) await rm(file);
+    await removeEarlierBuild(join(copy, 'dist/bundle'));
     await writeFile(join(copy, 'LICENSES-OF-OTHERS'), await licenses());
   },
-  // The bundle contains the other dependencies. It reads files of the server, such as those of the console.
+  // The bundle contains the other dependencies.
   '@lockstep/cli': async (copy, manifest) => {
-    manifest.dependencies = { '@lockstep/server': manifest.version };
+    const { yaml } = (await manifestIn(join(root, 'server'))).dependencies;
+    manifest.dependencies = { '@lockstep/server': manifest.version, yaml };
+    await removeEarlierBuild(join(copy, 'dist/command'));
     await writeFile(join(copy, 'LICENSES-OF-OTHERS'), await licenses());
   },
 };
@@ -63,6 +54,7 @@ async function copyWorkspace({ folder, manifest }, copy, repository) {
   if (manifest.exports !== undefined) await keepOneSetOfDeclarations(copy, manifest);
   const published = publishedManifest(manifest, directory, repository);
   await finishes[manifest.name]?.(copy, published);
+  if (manifest.exports !== undefined) await shorten(copy);
   await writeManifest(copy, published);
   return published;
 }
@@ -101,15 +93,29 @@ function writeManifest(copy, manifest) {
 /** Returns the modules that the compiler wrote, as opposed to bundles. */
 async function compiledModulesIn(copy) {
   const names = await readdir(join(copy, 'dist'), { recursive: true });
-  const compiled = names.filter((name) => /^(src|protocol|testing)[/\\].*\.js$/.test(name));
+  const compiled = names.filter((name) => /^(?!(bundle|cjs|console)[/\\]).*\.js$/.test(name));
   return compiled.map((name) => join(copy, 'dist', name));
+}
+
+/** Removes the comments of a library, and minifies its CommonJS copy. Editors show the comments of the declarations. */
+async function shorten(copy) {
+  const rewrite = async (file, options) =>
+    writeFile(file, (await transform(await readFile(file), options)).code);
+  for (const file of await compiledModulesIn(copy)) await rewrite(file, {});
+  const commonJs = join(copy, 'dist/cjs');
+  // Stack traces show the names, and other copies of the package recognise errors by them.
+  const minified = { format: 'cjs', minify: true, keepNames: true, lineLimit: 120 };
+  for (const name of await readdir(commonJs, { recursive: true })) {
+    if (name.endsWith('.js')) await rewrite(join(commonJs, name), minified);
+  }
 }
 
 /** The package `lockstep` contains all that it needs, so it installs without a registry. */
 export async function addDependencies(whole, parts) {
-  for (const { folder } of await dependenciesOf(parts)) {
+  for (const dependency of await dependenciesOf(parts)) {
+    const { folder } = dependency;
     const owner = parts.find((part) => folder.startsWith(part.folder + sep));
     const copy = join(owner?.copy ?? whole, relative(owner?.folder ?? root, folder));
-    await cp(folder, copy, { recursive: true });
+    await copyDependency(dependency, copy);
   }
 }

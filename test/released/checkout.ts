@@ -38,7 +38,7 @@ export async function extract(id: string, folder: string): Promise<void> {
   await rm(archive);
 }
 
-/** Installs the dependencies of the lock file in a folder. Runs no script, because `prepare` builds everything. */
+/** Installs the dependencies of the lock file in a folder. Runs no script, because one of them builds everything. */
 export async function install(folder: string, flags: readonly string[]): Promise<void> {
   // `npm test -w PACKAGE` passes its selection on to other runs of npm.
   const selection = /^npm_config_(workspaces?|include_workspace_root|local_prefix)$/i;

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { projectWith, run, write } from '../../support/installed-package.ts';
+import { bytesIn, projectWith, run, write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const program = `
-import { Client } from 'lockstep/client';
+import { Client } from 'lockstep';
 import { startMember } from 'lockstep/server';
 const member = await startMember({ listen: '127.0.0.1:0' });
 const client = new Client({ endpoints: member.clientAddress });
@@ -27,10 +27,19 @@ async function assertWorks(project: string): Promise<void> {
   write(project, { 'put.mjs': program });
   const { stdout } = await run(process.execPath, ['put.mjs'], { cwd: project });
   assert.equal(stdout, 'b\n');
+  const bytes = bytesIn(join(project, 'node_modules/lockstep/'));
+  assert.ok(bytes <= 15_000_000, `${bytes} bytes`);
 }
 
-test('npm installs the command and the libraries from the git URL', async () => {
-  await assertWorks(await projectWith(url));
+test('npm installs the command and the libraries from the git URL, without a warning', async () => {
+  const project = temporaryDirectory();
+  write(project, { 'package.json': '{}' });
+  const { stderr } = await run('npm', ['install', '--no-audit', '--no-fund', url], {
+    cwd: project,
+  });
+  // npm says this of every Git URL.
+  assert.equal(stderr.replace(/.*skipping integrity check.*\n/, ''), '');
+  await assertWorks(project);
 });
 
 test('pnpm installs the command and the libraries from the git URL', async () => {

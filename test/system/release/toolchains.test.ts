@@ -1,6 +1,6 @@
 /** The package `lockstep` in a project outside the repository, which other tools then compile, bundle and test. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -12,6 +12,8 @@ import { brokenLinks } from '../../lint/documents.ts';
 import { noBrowser, openBrowser } from '../../support/browser.ts';
 import {
   addModules,
+  bytesIn,
+  filesIn,
   npmPackages,
   projectWith,
   run,
@@ -163,6 +165,22 @@ test('the installed packages have no scripts, name their repository, and link on
   assert.deepEqual(broken, []);
 });
 
+test('the installed package takes at most 15 MB, and has the licences of others but not their tests or manuals', (t) => {
+  const installed = join(project, 'node_modules/lockstep');
+  const bytes = bytesIn(installed);
+  t.diagnostic(`${bytes} bytes in ${filesIn(installed).length} files`);
+  assert.ok(bytes <= 15_000_000, `${bytes} bytes`);
+  const others = filesIn(join(installed, 'node_modules')).filter(
+    (file) => !/^@lockstep/.test(file),
+  );
+  assert.ok(others.includes('zod/LICENSE'), 'zod has no licence');
+  const needless = /(?<!licen[cs]e)\.md$|\/(test|docs|src)\/|\.map$|(?<!\.d)\.ts$/i;
+  assert.deepEqual(
+    others.filter((file) => needless.test(file)),
+    [],
+  );
+});
+
 test('the installed command serves the console, and checks schemas and passwords', () =>
   assertWhole(join(project, 'node_modules/.bin/lockstep')));
 
@@ -180,11 +198,7 @@ test('the client alone takes less than 1 MB with its dependency, and renews from
     'read.mjs': `import { Client, Session } from '@lockstep/client';${body}`,
     'read.cjs': `const { Client, Session } = require('@lockstep/client');${body}`,
   });
-  const installed = join(alone, 'node_modules');
-  const bytes = filesIn(installed).reduce(
-    (sum, file) => sum + statSync(join(installed, file)).size,
-    0,
-  );
+  const bytes = bytesIn(join(alone, 'node_modules'));
   t.diagnostic(`${bytes} bytes`);
   assert.ok(bytes < 1_000_000, `${bytes} bytes`);
   await using member = await startMember({ listen: '127.0.0.1:0', dataDir: temporaryDirectory() });
@@ -195,11 +209,6 @@ test('the client alone takes less than 1 MB with its dependency, and renews from
     assert.equal(stdout, 'b\n');
   }
 });
-
-function filesIn(folder: string): string[] {
-  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return names.filter((name) => statSync(join(folder, name)).isFile());
-}
 
 test('the tarball of the root installs the command and the libraries', async () => {
   write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
@@ -276,6 +285,20 @@ describe('lockstep in the projects of other tools', () => {
       assert.equal(stdout, '');
     });
   }
+
+  test('the types of all promised entries are whole, also those that come from other packages', async () => {
+    const entries = filesIn(join(project, 'node_modules/lockstep/dist'))
+      .filter((file) => file.endsWith('.d.ts') && !file.includes('internal'))
+      .map((file, at) => `export * as entry${at} from 'lockstep/${file.replace('.d.ts', '')}';`);
+    const cwd = join(project, 'all-entries');
+    write(cwd, { 'all.mts': entries.join('\n') });
+    const common = '--target es2022 --strict --types node --noEmit --ignoreConfig all.mts';
+    for (const settings of ['--module nodenext', '--module esnext --moduleResolution bundler']) {
+      const words = `${settings} ${common}`.split(' ');
+      const { stdout } = await run(typeScript7, words, { cwd }).catch((error) => error);
+      assert.equal(stdout, '', settings);
+    }
+  });
 
   test('a new project compiles with the settings that TypeScript 5 writes', async () => {
     const folder = join(project, 'new-project');
