@@ -44,6 +44,7 @@ test('a gateway transfers the leadership, and reports members that do not answer
   await until('the other member leads', async () => {
     return (await maintenance.status()).leaderId === other.memberId;
   });
+  await until('all members are healthy', async () => (await memberFaultOf(client)) === undefined);
   const [, second] = etcd;
   await second?.kill();
   const fault = await until('the gateway has found the fault', () => memberFaultOf(client));
