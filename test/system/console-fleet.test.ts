@@ -99,6 +99,18 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await page.getByText(/reboot\/hosts\/odd cannot be read/).waitFor();
   });
 
+  test("warns of the fleet's limit only if hosts that are down use it up", async (t) => {
+    const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
+    await register(hostOf('web-1', { state: 'rebooting', request: wish, grant }), hostOf('web-2'));
+    await client.put(keys.fleet, '{"limit":{"count":1}}');
+    const page = await suite.open(t, 'fleet');
+    await cell(page, 'web-1 rebooting').waitFor();
+    const warning = page.getByText('All reboots wait');
+    assert.equal(await warning.count(), 0);
+    await writeHost(hostOf('web-1', { state: 'failed', request: wish, grant }));
+    await warning.waitFor();
+  });
+
   test('works with the keyboard alone', async (t) => {
     await register(...Array.from({ length: 30 }, (_, at) => hostOf(`web-${at + 1}`)));
     await writeHost(hostOf('db-1', { group: 'db' }));

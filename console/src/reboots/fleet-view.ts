@@ -87,7 +87,11 @@ function overview({ status: { hosts, at } }: FleetPicture): TemplateResult {
 }
 
 function board(console: Console, fleet: FleetBoard, picture: FleetPicture): TemplateResult {
-  const { blocks, versionBlocks = [] } = picture.status;
+  const { versionBlocks = [] } = picture.status;
+  // Hosts that wait for their turn are no news.
+  const blocks = picture.status.blocks.filter(
+    ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
+  );
   const only = fleet.only;
   const isShown = (host: HostStatus) => only === undefined || signsOf(host).includes(only);
   let room = fleet.cellsMax;
@@ -114,7 +118,7 @@ function board(console: Console, fleet: FleetBoard, picture: FleetPicture): Temp
     );
   };
   return html`
-    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">Nothing is granted: ${withHostLinks(message, picture)}</p>`)}
+    ${blocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">All reboots wait: ${withHostLinks(message, picture)}</p>`)}
     ${blocks.length > blocksShown ? html`<p class="quiet">${countText(blocks.length - blocksShown)} more reasons</p>` : nothing}
     ${versionBlocks.slice(0, blocksShown).map(({ message }) => html`<p class="notice">${failureText(message)}</p>`)}
     ${fleet.historyFault && html`<p class="quiet">There is no timeline. ${fleet.historyFault}</p>`}
