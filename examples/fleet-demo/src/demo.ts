@@ -113,6 +113,14 @@ export class Demo {
     for (const machine of this.machines) if (failed.includes(machine.name)) machine.restart();
   }
 
+  /** Orders the reboot of repaired hosts, as `lockstep reboot now` does. After a failure, a host would wait for minutes. */
+  async hurry({ hosts }: FleetStatus): Promise<void> {
+    for (const { id, whyNot = [] } of hosts) {
+      if (whyNot.some(({ kind }) => kind === 'later'))
+        await this.#operator.now(id, 'it is repaired');
+    }
+  }
+
   /** Returns the status of the fleet; undefined while the store does not respond. */
   async status(): Promise<FleetStatus | undefined> {
     try {

@@ -45,7 +45,6 @@ async function main(signal: AbortSignal): Promise<number> {
       await once(typed, 'r', { signal });
       await demo.repair();
       say('The host is repaired. Its group stays stopped until you choose Resume under Fleet.');
-      say('After a failure, a host waits some minutes before its next reboot.');
     }
   } catch (error) {
     if (signal.aborted) return 0;
@@ -102,7 +101,10 @@ async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise
   for (;;) {
     await sleep(pollMs, undefined, { signal });
     const status = await demo.status();
-    if (status !== undefined && hasEnded(update, status, demo)) break;
+    if (status === undefined) continue;
+    if (hasEnded(update, status, demo)) break;
+    // If the leader was killed just now, the next look tries again.
+    if (!isBad) await demo.hurry(status).catch(() => {});
   }
   say(
     `${isBad ? `Lockstep has stopped version ${version}` : `All hosts run version ${version}`}. ${requestsOf(demo)}`,
