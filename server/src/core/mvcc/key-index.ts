@@ -2,22 +2,15 @@ import type { ByteString } from '@lockstep/client/protocol';
 import sortedBtree from 'sorted-btree';
 import { isTombstone, type KeyRange, type KeyValue } from '../model.ts';
 import { latestOf, type Versions } from './key-history.ts';
+import type { FrozenWalk, Visit } from './key-walk.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
 type Tree<Value = Versions> = InstanceType<typeof BTree<ByteString, Value>>;
-type Visit<Value = Versions> = (value: Value, key: ByteString) => boolean;
 
 export function newKeyTree<Value>(): Tree<Value> {
   return new BTree<ByteString, Value>(undefined, compareBytes);
 }
-
-/** See {@link KeyIndex.walk}. */
-export type FrozenWalk = (
-  range: KeyRange,
-  after: ByteString,
-  visit: Visit,
-) => ByteString | undefined;
 
 /**
  * The versions of every key, in key order. Deleted keys are in a separate tree, because only reads of past revisions

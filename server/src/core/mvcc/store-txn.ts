@@ -12,8 +12,8 @@ import {
   withoutValue,
 } from '../model.ts';
 import { liveAt, type Versions } from './key-history.ts';
-import type { FrozenWalk } from './key-index.ts';
 import { successor, tombstone, type WriteOrigin } from './key-value.ts';
+import type { FrozenWalk } from './key-walk.ts';
 import type { Pace } from './pace.ts';
 import type { ViewedStore } from './view.ts';
 

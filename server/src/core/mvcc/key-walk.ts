@@ -1,0 +1,13 @@
+// Apart from key-index.ts, whose declarations name a type of `sorted-btree` that CommonJS programs cannot resolve.
+import type { ByteString } from '@lockstep/client/protocol';
+import type { KeyRange } from '../model.ts';
+import type { Versions } from './key-history.ts';
+
+export type Visit<Value = Versions> = (value: Value, key: ByteString) => boolean;
+
+/** See `KeyIndex.walk`. */
+export type FrozenWalk = (
+  range: KeyRange,
+  after: ByteString,
+  visit: Visit,
+) => ByteString | undefined;
