@@ -99,8 +99,6 @@ async function compiledModulesIn(copy) {
 
 /** Removes the comments of a library, and minifies its CommonJS copy. Editors show the comments of the declarations. */
 async function shorten(copy) {
-  const rewrite = async (file, options) =>
-    writeFile(file, (await transform(await readFile(file), options)).code);
   for (const file of await compiledModulesIn(copy)) await rewrite(file, {});
   const commonJs = join(copy, 'dist/cjs');
   // Stack traces show the names, and other copies of the package recognise errors by them.
@@ -108,6 +106,18 @@ async function shorten(copy) {
   for (const name of await readdir(commonJs, { recursive: true })) {
     if (name.endsWith('.js')) await rewrite(join(commonJs, name), minified);
   }
+}
+
+/** Keeps the package of the client alone under 1 MB. Files and functions keep their names. */
+export async function condenseClient(parts) {
+  const { copy } = parts.find(({ manifest }) => manifest.name === '@lockstep/client');
+  for (const file of await compiledModulesIn(copy)) {
+    await rewrite(file, { minifyWhitespace: true, lineLimit: 120 });
+  }
+}
+
+async function rewrite(file, options) {
+  await writeFile(file, (await transform(await readFile(file), options)).code);
 }
 
 /** The package `lockstep` contains all that it needs, so it installs without a registry. */

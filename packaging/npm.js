@@ -3,16 +3,17 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { buildPackage } from './build-package.js';
 import { npmCommand } from './npm-command.js';
-import { addDependencies, copyParts, copyRoot } from './npm-contents.js';
+import { addDependencies, condenseClient, copyParts, copyRoot } from './npm-contents.js';
 
 await buildPackage(
   async (folder, { output, repository }) => {
     const whole = join(folder, 'lockstep');
     await copyRoot(whole, repository);
     const parts = await copyParts(whole, repository);
-    const files = parts.map(({ copy }) => pack(copy, output));
     await addDependencies(whole, parts);
-    return [pack(whole, output), ...files].join('\n');
+    const first = pack(whole, output);
+    await condenseClient(parts);
+    return [first, ...parts.map(({ copy }) => pack(copy, output))].join('\n');
   },
   { needsExecutable: false },
 );
