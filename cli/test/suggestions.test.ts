@@ -91,6 +91,7 @@ const needsMore =
 async function startStore(t: TestContext, line: string): Promise<CommandOptions> {
   const { apis } = await openApis(t);
   const client = new Client({ endpoints: apis.address });
+  t.after(() => client.close({ drainMs: 0 }));
   const auth = new Auth(client);
   await client.put('x', '1');
   await client.put(`${schemaKeyStart}x/`, '{}');

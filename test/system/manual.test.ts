@@ -79,9 +79,11 @@ async function runProgram(shell: Shell, code: string, shown: string): Promise<st
   writeFileSync(join(shell.folder, 'program.mjs'), code);
   const running = shell.start(`'${process.execPath}' program.mjs`);
   const lines = new RegExp(`^(.*\n){${shown.split('\n').length - 1}}`);
-  await running.said(lines);
+  // On a busy machine, a job that is due every two seconds misses runs, and rightly says so.
+  const printed = () => running.output().replace(/^\(node:\d+\) .*missed.*\n(\(Use .*\n)?/gim, '');
+  await until(`the program has printed\n${shown}`, () => lines.test(printed()), running);
   await running.stop();
-  return lines.exec(running.output())[0];
+  return lines.exec(printed())[0];
 }
 
 /** @param shown how the output begins, after `config/color` was set to blue. */
