@@ -5,7 +5,8 @@ import { inlined } from './libraries.js';
 
 const license = /^(licen[cs]e|notice|copying)/i;
 const declaration = /\.d\.[cm]?ts$/;
-const program = /\.([cm]?js|json)$/;
+/** pnpm warns of a missing command, even in a bundled package. */
+const program = /\.([cm]?js|json)$|^bin\//;
 /** Tests, manuals, sources and the tools of the makers. */
 const forMakers =
   /(^|\/)(\.|(tests?|docs|benchmarks?|examples?|fixtures|scripts|src)\/|(test|bench|example|eslint\.config)\.js$|tsconfig\.json$)/;

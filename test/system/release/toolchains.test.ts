@@ -174,6 +174,7 @@ test('the installed package takes at most 15 MB, and has the licences of others 
     (file) => !/^@lockstep/.test(file),
   );
   assert.ok(others.includes('zod/LICENSE'), 'zod has no licence');
+  assert.ok(others.includes('bcryptjs/bin/bcrypt'), 'a command that a manifest names is missing');
   const needless = /(?<!licen[cs]e)\.md$|\/(test|docs|src)\/|\.map$|(?<!\.d)\.ts$/i;
   assert.deepEqual(
     others.filter((file) => needless.test(file)),
