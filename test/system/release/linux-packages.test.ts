@@ -115,7 +115,7 @@ exit 1
     };
     const agent = 'lockstep-reboot-agent.service';
 
-    assert.match(await says('postinst', ['configure', '']), /systemctl enable --now lockstep\n/);
+    assert.match(await says('postinst', ['configure', '']), /on one host: lockstep member init\n/);
     assert.equal(await says('postinst', ['configure', version], agent), '');
     assert.equal(await says('prerm', ['upgrade', version], agent), '');
     assert.match(await says('prerm', ['remove'], agent), /lockstep reboot decommission \S+\n/);
