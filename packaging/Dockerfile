@@ -1,5 +1,5 @@
 # Image of a member, with the single executable. It contains the libraries that Node needs, a shell and nothing else:
-#   npm run build:executable
+#   npm run build:executable -- --node PATH   # an official build of a maintained Node
 #   docker build --tag lockstep --file packaging/Dockerfile .
 FROM debian:12-slim
 

@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { inject } from 'postject';
 import { alias } from './bundle.js';
+import { sentinelFuse, versionOfContainedNode, whyUnmaintained } from './contained-node.js';
 import { root } from './libraries.js';
 import { licenses } from './licenses.js';
 
@@ -16,12 +17,12 @@ const { values } = parseArgs({
     output: { type: 'string', default: join(root, 'dist/executable/lockstep') },
   },
 });
-// Node finds its embedded program by this text. A Node that is a shared library has the text there, not in its executable.
-const sentinelFuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
-if (!(await readFile(values.node)).includes(sentinelFuse)) {
-  console.error(
-    `${values.node} cannot become a single executable; name an official build of Node with --node PATH`,
-  );
+try {
+  // A release refuses such a Node. Tests and trials may use it.
+  const unmaintained = whyUnmaintained(versionOfContainedNode(values.node));
+  if (unmaintained !== undefined) console.error(unmaintained);
+} catch (error) {
+  console.error(error.message);
   process.exit(1);
 }
 const output = resolve(values.output);

@@ -6,12 +6,14 @@ import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { billOfMaterials } from './bill-of-materials.js';
 import { exitOnError, requireTool } from './build-package.js';
+import { officialBuilds, versionOfContainedNode, whyUnmaintained } from './contained-node.js';
 import { manifestIn, root } from './libraries.js';
 import { currentCommit, hasUncommittedChanges, repositoryUrl } from './repository.js';
 
 const usage = `usage: npm run release -- [OPTION...]
   --repository URL   the address that the packages name; by default that of git's remote "origin"
   --node PATH        the Node that the executable contains; by default the one that runs this script
+  --unmaintained     accept a Node that has reached its end of life
   --without KIND     omit deb or rpm, whose tools this host lacks; may be repeated
 `;
 
@@ -23,6 +25,7 @@ await exitOnError(async () => {
     options: {
       repository: { type: 'string' },
       node: { type: 'string', default: process.execPath },
+      unmaintained: { type: 'boolean' },
       without: { type: 'string', multiple: true, default: [] },
       help: { type: 'boolean', short: 'h' },
     },
@@ -30,15 +33,19 @@ await exitOnError(async () => {
   if (values.help) return void process.stdout.write(usage);
   // npm runs this script in the root of the project.
   const node = resolve(process.env.INIT_CWD ?? '', values.node);
-  await release({
-    kinds: kindsWithout(values.without),
-    repository: repositoryUrl(values.repository),
-    node,
-    nodeVersion: versionOfNode(node),
-  });
+  const kinds = kindsWithout(values.without);
+  const repository = repositoryUrl(values.repository);
+  const nodeVersion = versionOfContainedNode(node);
+  const unmaintained = whyUnmaintained(nodeVersion);
+  if (unmaintained !== undefined && !values.unmaintained) {
+    throw new Error(
+      `${unmaintained}; ${officialBuilds}\nTo build with this Node anyway: npm run release -- --unmaintained`,
+    );
+  }
+  await release({ kinds, repository, node, nodeVersion, unmaintained });
 });
 
-async function release({ kinds, repository, node, nodeVersion }) {
+async function release({ kinds, repository, node, nodeVersion, unmaintained }) {
   const manifest = await manifestIn(root);
   const { version } = manifest;
   runScript('clean');
@@ -56,7 +63,7 @@ async function release({ kinds, repository, node, nodeVersion }) {
   }
   const bill = await billOfMaterials(manifest, nodeVersion, repository);
   await writeFile(join(draft, `lockstep-${version}.cdx.json`), JSON.stringify(bill, undefined, 2));
-  const notes = await notesOf({ version, node: nodeVersion }, await readdir(draft));
+  const notes = await notesOf({ version, node: nodeVersion, unmaintained }, await readdir(draft));
   await writeFile(join(draft, 'RELEASE-NOTES.md'), notes);
   await writeFile(join(draft, 'SHA256SUMS'), await checksumsOf(draft));
   await rename(draft, output);
@@ -75,13 +82,6 @@ function kindsWithout(omitted) {
   return ['npm', 'archive', 'image', ...kinds];
 }
 
-function versionOfNode(node) {
-  const { stdout } = spawnSync(node, ['--version'], { encoding: 'utf8' });
-  const [, version] = /^v(\d+\.\d+\.\d+)/.exec(stdout ?? '') ?? [];
-  if (version === undefined) throw new Error(`--node is "${node}", which does not run as Node`);
-  return version;
-}
-
 function runScript(name, ...flags) {
   console.log(`npm run ${name}`);
   const args = ['run', '--silent', name, '--', ...flags];
@@ -91,7 +91,7 @@ function runScript(name, ...flags) {
   if (status !== 0) throw new Error(`${stdout ?? ''}"npm run ${name}" failed`);
 }
 
-/** Fills in release-notes.md. `{*.deb}` is the file whose name ends so; a line about a file that was omitted is dropped. */
+/** Fills in release-notes.md. `{*.deb}` is the file whose name ends so; a line with a missing file or value is dropped. */
 async function notesOf(values, files) {
   const commit = currentCommit();
   const uncommitted = hasUncommittedChanges() ? ' with changes that were not committed' : '';

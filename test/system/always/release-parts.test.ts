@@ -1,16 +1,31 @@
 /** The parts of `npm run release` that need no build. test/system/release/release.test.ts runs all of it. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { billOfMaterials } from '../../../packaging/bill-of-materials.js';
+import { sentinelFuse, whyUnmaintained } from '../../../packaging/contained-node.js';
 import { mendLinks } from '../../../packaging/manual.js';
 import { repositoryUrl } from '../../../packaging/repository.js';
 import { run, write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const repository = 'https://git.example/team/lockstep';
+const neither = ['--without', 'deb', '--without', 'rpm'];
+
+/** Returns the path of a program that prints this version, and contains this text. */
+function nodeOf(version: string, text = sentinelFuse): string {
+  const node = join(temporaryDirectory(), 'node');
+  writeFileSync(node, `#!/bin/sh\n# ${text}\necho v${version}\n`, { mode: 0o755 });
+  return node;
+}
+
+/** Without a PATH, a release that is not refused cannot run npm, and so deletes nothing. */
+function release(words: readonly string[]): Promise<unknown> {
+  const script = fileURLToPath(new URL('../../../packaging/release.js', import.meta.url));
+  return run(process.execPath, [script, ...words], { env: { PATH: temporaryDirectory() } });
+}
 
 test('the address of the repository is a web address without a password', () => {
   for (const remote of [
@@ -43,13 +58,11 @@ test('a link to a file that is not packaged leads to the repository, or becomes 
 });
 
 test('the build of the executable asks for an official Node instead of one that is a shared library', async () => {
-  const folder = temporaryDirectory();
-  write(folder, { node: 'a small program that loads libnode.so' });
-  const node = join(folder, 'node');
+  const node = nodeOf('24.1.0', 'a small program that loads libnode.so');
   const script = fileURLToPath(new URL('../../../packaging/executable.js', import.meta.url));
   await assert.rejects(run(process.execPath, [script, '--node', node]), {
     code: 1,
-    stderr: `${node} cannot become a single executable; name an official build of Node with --node PATH\n`,
+    stderr: `${node} cannot become a single executable; unpack an official build of the newest LTS version from https://nodejs.org/dist/, and name its bin/node with --node PATH\n`,
   });
 });
 
@@ -68,8 +81,6 @@ test('the bill of materials has Node and the libraries of all bundles, and none 
 });
 
 test('a release with a wrong option or without a tool is refused before it deletes the build', async () => {
-  const script = fileURLToPath(new URL('../../../packaging/release.js', import.meta.url));
-  const neither = ['--without', 'deb', '--without', 'rpm'];
   for (const [words, message] of [
     [[], /^dpkg-deb is missing; .* npm run release -- --without deb\n$/],
     [['--without', 'npm'], /^--without is "npm"; it must be deb or rpm\n$/],
@@ -77,15 +88,36 @@ test('a release with a wrong option or without a tool is refused before it delet
       [...neither, '--node', '/dev/null'],
       /^--node is "\/dev\/null", which does not run as Node\n$/,
     ],
+    [[...neither, '--node', nodeOf('24.1.0', 'libnode.so')], /cannot become a single executable/],
     [[...neither, '--repository', 'here'], /^--repository is "here"/],
     [['--upload'], /^Unknown option '--upload'/],
   ] as const) {
-    // Without a PATH, a release that is not refused cannot run npm either.
-    const env = { PATH: temporaryDirectory() };
-    await assert.rejects(run(process.execPath, [script, ...words], { env }), {
-      code: 1,
-      stdout: '',
-      stderr: message,
-    });
+    await assert.rejects(release(words), { code: 1, stdout: '', stderr: message });
   }
+});
+
+test('a Node is maintained until its end of life, and one without a known end is not', () => {
+  const on = (day: string, version: string) => whyUnmaintained(version, new Date(`${day}T23:00Z`));
+  assert.equal(on('2026-04-30', '20.20.2'), undefined);
+  assert.equal(
+    on('2026-05-01', '20.20.2'),
+    'Node 20.20.2 reached its end of life on 2026-04-30, and gets no security updates',
+  );
+  assert.equal(on('2026-12-01', '24.1.0'), undefined);
+  assert.match(on('2026-12-01', '25.1.0') ?? '', /reached its end of life on 2026-06-01/);
+  assert.match(on('2026-12-01', '99.0.0') ?? '', /has no end of life in packaging\//);
+});
+
+test('a release refuses a Node after its end of life, unless it is told to accept it', async () => {
+  const words = [...neither, '--node', nodeOf('21.7.3')];
+  await assert.rejects(release(words), {
+    code: 1,
+    stdout: '',
+    stderr:
+      /^Node 21\.7\.3 reached its end of life on 2024-06-01, .* https:\/\/nodejs\.org\/dist\/.*\n.* -- --unmaintained\n$/,
+  });
+  await assert.rejects(release([...words, '--unmaintained']), {
+    stdout: 'npm run clean\n',
+    stderr: '"npm run clean" failed\n',
+  });
 });

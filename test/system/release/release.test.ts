@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { whyUnmaintained } from '../../../packaging/contained-node.js';
 import { run } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -16,14 +17,18 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   const clone = temporaryDirectory();
   await run('git', ['clone', '--quiet', root, clone]);
   await run('npm', ['ci', '--ignore-scripts'], { cwd: clone });
-  const { stderr } = await run('npm', ['run', '--silent', 'release'], { cwd: clone });
-  assert.match(stderr, /^The packages name no repository; .*\n$/);
+  const words = ['run', '--silent', 'release', '--', '--unmaintained'];
+  const { stderr } = await run('npm', words, { cwd: clone });
+  const unmaintained = whyUnmaintained(process.versions.node);
+  const warning = unmaintained === undefined ? '' : `${unmaintained}\n`;
+  assert.equal(stderr.replace(/^The packages name no repository; .*\n/m, 'END'), `${warning}END`);
 
   const cwd = join(clone, 'dist/release');
   const files = readdirSync(cwd);
   const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
   const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
+  assert.equal(/^\*\*(Node .*)\.\*\*$/m.exec(notes)?.[1], unmaintained);
   assert.match(notes, /^## From 1\.1 to 1\.2\n\n\S/m);
   assert.doesNotMatch(notes, /^## From 1\.0 /m, 'the notes have the steps of this version alone');
   assert.doesNotMatch(notes, /\]\(/, 'links into the manual would not work');

@@ -1,0 +1,44 @@
+// Decides whether a Node is fit to be contained in the executable, and so in the Linux packages and the image.
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+
+/** Node finds its embedded program by this text. A Node that is a shared library has the text there, not in its executable. */
+export const sentinelFuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
+
+export const officialBuilds =
+  'unpack an official build of the newest LTS version from https://nodejs.org/dist/, and name its bin/node with --node PATH';
+
+/** The last day with security updates, from https://github.com/nodejs/Release/blob/main/schedule.json. */
+const endsOfLife = {
+  18: '2025-04-30',
+  19: '2023-06-01',
+  20: '2026-04-30',
+  21: '2024-06-01',
+  22: '2027-04-30',
+  23: '2025-06-01',
+  24: '2028-04-30',
+  25: '2026-06-01',
+  26: '2029-04-30',
+  27: '2030-04-30',
+};
+
+/** Returns the version of the Node at this path. @throws Error if it cannot become a single executable. */
+export function versionOfContainedNode(node) {
+  const { stdout } = spawnSync(node, ['--version'], { encoding: 'utf8' });
+  const [, version] = /^v(\d+\.\d+\.\d+)/.exec(stdout ?? '') ?? [];
+  if (version === undefined) throw new Error(`--node is "${node}", which does not run as Node`);
+  if (!readFileSync(node).includes(sentinelFuse)) {
+    throw new Error(`${node} cannot become a single executable; ${officialBuilds}`);
+  }
+  return version;
+}
+
+/** Returns why this version does not count as maintained; undefined if it is maintained. */
+export function whyUnmaintained(version, now = new Date()) {
+  const end = endsOfLife[Number.parseInt(version, 10)];
+  if (end === undefined) {
+    return `Node ${version} has no end of life in packaging/contained-node.js, so it may get no security updates`;
+  }
+  if (now.toISOString().slice(0, 10) <= end) return undefined;
+  return `Node ${version} reached its end of life on ${end}, and gets no security updates`;
+}
