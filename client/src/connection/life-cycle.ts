@@ -189,9 +189,8 @@ interface Task {
   readonly name: WorkName | undefined;
   /** The session whose lease must not be revoked while the task runs. */
   readonly session: object | undefined;
-  /** Resolves at {@link end}. */
-  readonly ended: Promise<void>;
-  end(): void;
+  /** Only a client that is being closed waits for the end. */
+  readonly whenEnded: (() => void)[];
   /** Returns whether the task awaits the present call of `close`, and so would wait for itself. */
   isCaller(): boolean;
 }
@@ -200,17 +199,14 @@ interface Task {
 class Tasks extends TransientMap<Task, Task> {
   /** Adds a task. Returns the function that ends it. */
   begin(isCaller: () => boolean, session?: object, name?: WorkName): () => void {
-    let resolveEnded = (): void => {};
-    const ended = new Promise<void>((resolve) => {
-      resolveEnded = resolve;
-    });
-    const end = (): void => {
-      this.delete(task);
-      resolveEnded();
-    };
-    const task: Task = { name, session, ended, end, isCaller };
+    const task: Task = { name, session, isCaller, whenEnded: [] };
     this.set(task, task);
-    return end;
+    return () => this.#end(task);
+  }
+
+  #end(task: Task): void {
+    this.delete(task);
+    for (const resolve of task.whenEnded) resolve();
   }
 
   hasTaskOf(session: object): boolean {
@@ -221,7 +217,7 @@ class Tasks extends TransientMap<Task, Task> {
   async endCallers(): Promise<void> {
     // The functions that await the caller are known only after they have returned their promises.
     for (let turn = 0; turn < 3; turn++) await undefined;
-    for (const task of this.keys()) if (task.isCaller()) task.end();
+    for (const task of this.keys()) if (task.isCaller()) this.#end(task);
   }
 
   /**
@@ -230,7 +226,10 @@ class Tasks extends TransientMap<Task, Task> {
    */
   async drain(state: Closing): Promise<void> {
     while (this.size > 0) {
-      await Promise.all([...this.keys()].map(({ ended }) => ended));
+      const ends = [...this.keys()].map(
+        ({ whenEnded }) => new Promise<void>((resolve) => whenEnded.push(resolve)),
+      );
+      await Promise.all(ends);
       if (state.phase === 'draining') state.phase = 'finishing';
     }
   }
