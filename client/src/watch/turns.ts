@@ -66,6 +66,11 @@ export class Turns {
     return this.#expect(put.key, this.#wire.requests.call('kv.put', put, call, true, rule));
   }
 
+  /** Deletes a queue entry. @throws the errors of a deletion. */
+  leave(key: string): Promise<ResultOf<'kv.deleteRange'>> {
+    return this.#wire.requests.call('kv.deleteRange', { key });
+  }
+
   /** Asks about an entry that exists. @throws UnavailableError if the connection is lost; the errors of a read. */
   ask(key: string, createRevision: number, turn: TurnRule, call: CallOptions): Promise<Turn> {
     const params = { key, createRevision, turn };

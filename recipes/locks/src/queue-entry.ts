@@ -275,7 +275,7 @@ export async function leave(entries: readonly QueueEntry[]): Promise<boolean> {
   const { client } = entry.session;
   // The create revision needs no check, because the key is unique to this acquisition.
   if (more.length === 0 && entry.rules.beside === undefined) {
-    return (await client.delete(entry.key)).deleted > 0;
+    return (await Turns.of(client).leave(entry.key)).deleted > 0;
   }
   const each = entries.map(({ condition, removal }) =>
     op.txn({ compare: [condition], success: removal }).map(({ succeeded }) => succeeded),
