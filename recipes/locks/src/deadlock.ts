@@ -22,7 +22,7 @@ const waitsMax = 200;
 /** The field in the value of a mutex entry with the keys of the mutexes whose tasks cannot end before this wait does. */
 const awaitedField = 'awaitedUnder';
 
-interface Wait {
+export interface Wait {
   readonly client: Client;
   readonly claims: readonly Claim[];
   readonly entries: readonly QueueEntry[];

@@ -8,7 +8,7 @@ import {
 import { hasSubscribers, traceBegin, traceSettled, waitChannels } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 
-interface WaitDetails extends Pick<TracedWait, 'kind' | 'name'> {
+export interface WaitDetails extends Pick<TracedWait, 'kind' | 'name'> {
   readonly client: Client;
   /** The signal of the caller. */
   readonly signal: AbortSignal | undefined;

@@ -40,19 +40,16 @@ export async function runTask<Held extends Lock, Result>(
   lock.beginTask(stop.signal);
   lock.onLoss = (reason) => stop.abort(reason);
   const run = new Run(client, claims, lock.keys);
-  const work = async (): Promise<Result> => {
-    // The client may have been closed just after the lock was acquired.
-    if (session.endedBy === 'close') session.assertValid();
-    const running = run.perform(() => task(lock, stop.signal));
-    if (maxMs === undefined) return running;
-    const message = `the task under the lock did not end within ${maxMs} ms`;
-    const late = new DeadlineError(message, undefined, 'task');
-    return withLimit(running, { lock, maxMs, stop, late });
-  };
   const name = (): string => workUnder(claims.map((claim) => claim.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
+  const running = run.perform(() => {
+    // The client may have been closed just after the lock was acquired.
+    if (session.endedBy === 'close') session.assertValid();
+    return task(lock, stop.signal);
+  });
+  const limit = maxMs === undefined ? undefined : { lock, maxMs, stop, late: lateTask(maxMs) };
   try {
-    return await releasedAfter(work(), {
+    return await releasedAfter(limit === undefined ? running : withLimit(running, limit), {
       current: () => lock.current,
       release: (held) => {
         const released = held.release();
@@ -69,6 +66,11 @@ export async function runTask<Held extends Lock, Result>(
   } finally {
     stopListening();
   }
+}
+
+function lateTask(maxMs: number): DeadlineError {
+  const message = `the task under the lock did not end within ${maxMs} ms`;
+  return new DeadlineError(message, undefined, 'task');
 }
 
 interface Releasing<Held> {

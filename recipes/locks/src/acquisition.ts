@@ -1,0 +1,173 @@
+/** Acquires a lock: gets a session, enters the queues, waits if that is necessary, and holds the entries. */
+import { type CallOptions, type Client, LeaseLostError, type Session } from '@lockstep/client';
+import { admit } from './admission.ts';
+import type { Claim } from './claim.ts';
+import { closedErrorHere, isOutage } from './errors.ts';
+import type { Ownership } from './lock.ts';
+import { abandon, leave, QueueEntry } from './queue-entry.ts';
+import { waitInQueues } from './queue-wait.ts';
+import type { SessionSource } from './session-source.ts';
+import { removeStaleEntries } from './stale-entry.ts';
+import { noDeadline, WaitDeadline } from './wait-deadline.ts';
+
+/** One call of `acquire` or `tryAcquire`. */
+export interface LockRequest<Held> {
+  readonly client: Client;
+  readonly source: SessionSource;
+  readonly name: string;
+  readonly claims: readonly Claim[];
+  readonly signal: AbortSignal | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly onQueued: ((position: number) => void) | undefined;
+  hold(ownership: Ownership): Held;
+}
+
+/** Resolves when the lock is held. For errors, see `Lockable.acquire`. */
+export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Held> {
+  const { client, source, name, claims, signal, timeoutMs } = request;
+  const beganAt = client.clock.now();
+  const what = `the lock ${JSON.stringify(name)}`;
+  const ends = { signal, timeoutMs, beganAt, what, outlastsClosing: true };
+  for (let isFirst = true; ; isFirst = false) {
+    const explain = closedErrorHere(client);
+    const deadline = new WaitDeadline({ client }, ends);
+    const admission = admit(client, name, claims);
+    let lock: Held | undefined;
+    try {
+      if (admission.turn !== undefined) {
+        deadline.queued();
+        await Promise.race([admission.turn, deadline.untilEnded()]);
+      }
+      const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
+      const entries = await takeInTurn(request, session, deadline);
+      if (deadline.signal.aborted || deadline.isTooLate) return await refuse(entries, deadline);
+      lock = request.hold(ownershipOf(session, claims, entries));
+      return lock;
+    } catch (error) {
+      // A first attempt without a time limit does not wait through an outage, because its endpoints may be wrong.
+      const hasTime = timeoutMs === undefined ? !isFirst : client.clock.now() - beganAt < timeoutMs;
+      const outlastsOutage = hasTime && signal?.aborted !== true;
+      if (!isRepeated(error, source, outlastsOutage)) throw explain(error);
+    } finally {
+      admission.leave();
+      deadline.stop(lock !== undefined);
+    }
+  }
+}
+
+/** Resolves with undefined if the lock is not free. */
+export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | undefined> {
+  const { client, source, name, claims } = request;
+  const ends = { signal: request.signal, timeoutMs: undefined, what: name, outlastsClosing: true };
+  for (;;) {
+    const explain = closedErrorHere(client);
+    const deadline = new WaitDeadline({ client }, ends);
+    try {
+      const { signal } = deadline;
+      const session = await deadline.currentSession(source);
+      await removeAllStale(session, claims, { signal });
+      const found = await takeIfFree(session, claims, { signal });
+      // Any new key below the name is a change, so another attempt of the same kind might never succeed.
+      const entries = found === 'changed' ? await takeIfNext(session, claims, signal) : found;
+      if (entries === 'taken') return undefined;
+      if (deadline.isTooLate) return await refuse(entries, deadline);
+      return request.hold(ownershipOf(session, claims, entries));
+    } catch (error) {
+      if (!isRepeated(error, source, false)) throw explain(error);
+    } finally {
+      deadline.stop();
+    }
+  }
+}
+
+/** Returns whether a failed attempt is repeated with the next session. That is safe, because nothing was held. */
+function isRepeated(error: unknown, source: SessionSource, outlastsOutage: boolean): boolean {
+  if (source.outlastsLoss !== true) return false;
+  // An AmbiguousError comes from the grant of a lease that may exist, and then expires. An early DeadlineError is of a call.
+  return error instanceof LeaseLostError || (outlastsOutage && isOutage(error));
+}
+
+/** Enters the queues, and resolves when all entries have their turn. */
+async function takeInTurn(
+  { client, claims, onQueued }: LockRequest<unknown>,
+  session: Session,
+  deadline: WaitDeadline,
+): Promise<readonly QueueEntry[]> {
+  const call = { signal: deadline.signal, timeoutMs: noDeadline };
+  call.signal.throwIfAborted();
+  if (claims.some(({ stale }) => stale !== undefined)) await removeAllStale(session, claims, call);
+  // A semaphore has an additional condition, its limit. Checking it first saves two round trips.
+  const hasLimit = claims.some(({ admit }) => admit !== undefined);
+  const found = hasLimit ? await takeIfFree(session, claims, call) : 'taken';
+  if (found !== 'taken' && found !== 'changed') return found;
+  const entries = await QueueEntry.take(session, claims, call);
+  if (hasLimit || entries.some(({ hasTurn }) => !hasTurn)) {
+    const wasFree = found === 'changed';
+    await waitInQueues({ client, claims, entries, deadline, onQueued, wasFree });
+  }
+  return entries;
+}
+
+async function removeAllStale(
+  session: Session,
+  claims: readonly Claim[],
+  call: CallOptions,
+): Promise<void> {
+  for (const { stale } of claims) {
+    if (stale !== undefined) await removeStaleEntries(session, stale, call);
+  }
+}
+
+async function takeIfFree(
+  session: Session,
+  claims: readonly Claim[],
+  call: CallOptions,
+): Promise<readonly QueueEntry[] | 'taken' | 'changed'> {
+  const conditions = await Promise.all(claims.map((claim) => claim.free(call)));
+  if (conditions.includes(undefined)) return 'taken';
+  const all = conditions.flatMap((each) => each ?? []);
+  return (await QueueEntry.takeIf(session, claims, all, call)) ?? 'changed';
+}
+
+/** Enters the queues, and leaves them again if it would have to wait. */
+async function takeIfNext(
+  session: Session,
+  claims: readonly Claim[],
+  signal: AbortSignal,
+): Promise<readonly QueueEntry[] | 'taken'> {
+  const entries = await QueueEntry.take(session, claims, { signal });
+  try {
+    const turns = entries.map(
+      (entry, at) => claims[at]?.tryAdmit?.(entry, signal) ?? entry.isNext(signal),
+    );
+    if (!(await Promise.all(turns)).includes(false)) return entries;
+    await leave(entries);
+    return 'taken';
+  } catch (error) {
+    abandon(entries);
+    throw error;
+  }
+}
+
+/** Leaves the queues to other clients, and rejects when the wait ends, at the latest with the closing client. */
+function refuse(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
+  abandon(entries);
+  return deadline.untilEnded();
+}
+
+/** @throws LeaseLostError if the lease of the session has expired. */
+function ownershipOf(
+  session: Session,
+  claims: readonly Claim[],
+  entries: readonly QueueEntry[],
+): Ownership {
+  try {
+    session.assertValid();
+  } catch (error) {
+    // No retries: the keys are deleted with the lease anyway. This only avoids a hand-over delay.
+    leave(entries).catch(() => {});
+    throw error;
+  }
+  const guards = entries.map((entry, at) => claims[at]?.guard?.(entry) ?? entry.condition);
+  return { session, places: entries, guards };
+}

@@ -1,0 +1,67 @@
+/** The wait for a lock that is not free. */
+import type { Claim } from './claim.ts';
+import { untilTurnOrDeadlock, type Wait } from './deadlock.ts';
+import { abandon, type QueueEntry } from './queue-entry.ts';
+
+interface QueueWait extends Wait {
+  readonly onQueued: ((position: number) => void) | undefined;
+  /** True if a semaphore had room, but another client has entered its queue first. */
+  readonly wasFree: boolean;
+}
+
+/** Resolves when all entries have their turn. On an error, leaves the queues. */
+export async function waitInQueues(wait: QueueWait): Promise<void> {
+  const { claims, entries, deadline, onQueued, wasFree } = wait;
+  const { signal } = deadline;
+  try {
+    // Permits that are requested at the same time need not wait for each other.
+    if (wasFree && (await admitsOnly(claims, entries, signal))) return;
+    deadline.queued();
+    await untilTurnOrDeadlock(waitForTurns(claims, entries, { signal, onQueued }), wait);
+  } catch (error) {
+    deadline.end(error);
+    abandon(entries);
+    throw error;
+  }
+}
+
+/** Admits the entry of a single claim, if that needs no wait. */
+async function admitsOnly(
+  [claim, ...more]: readonly Claim[],
+  [entry]: readonly QueueEntry[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (more.length > 0 || entry === undefined) return false;
+  return (await claim?.tryAdmit?.(entry, signal)) === true;
+}
+
+function waitForTurns(
+  claims: readonly Claim[],
+  entries: readonly QueueEntry[],
+  waiting: {
+    readonly signal: AbortSignal;
+    readonly onQueued: ((position: number) => void) | undefined;
+  },
+): Promise<unknown> {
+  const { signal, onQueued } = waiting;
+  const positions = entries.map(() => 0);
+  const report = (at: number, position: number): void => {
+    const reported = Math.max(...positions);
+    positions[at] = position;
+    const highest = Math.max(...positions);
+    if (highest !== reported && highest > 0) onQueued?.(highest);
+  };
+  return Promise.all(
+    entries.map(async (entry, at) => {
+      const admit = claims[at]?.admit;
+      // The first entry in the queue of a semaphore may have to wait for the limit, and then has position 1.
+      const head = admit === undefined ? 0 : 1;
+      await entry.waitForTurn({
+        signal,
+        onQueued: onQueued && ((before) => report(at, before + head)),
+      });
+      if (admit !== undefined) await admit(entry, signal, () => report(at, head));
+      positions[at] = 0;
+    }),
+  );
+}
