@@ -4,7 +4,8 @@ import type { MeasuredSystem, SystemName } from './model.ts';
 
 export const usage = `npm run bench -- [options]
 
-  --members 1|3|5        cluster size to measure (default: 1 and 3; for failover 3 and 5)
+  --members 1|3|5        cluster size to measure (default: 1 and 3; for failover 3 and 5; for
+                         hand-over 3)
   --only PART,...        parts to run (default: all):
                            put, get       as many requests as possible
                            large          puts and gets of 16 KiB, by 100 clients
@@ -34,7 +35,8 @@ export const usage = `npm run bench -- [options]
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)
   --warm-up S            apply the load for S seconds before measuring (default: 4)
-  --runs N               runs per row, of which the table shows the median (default: 3)
+  --runs N               runs per row, of which the table shows the median (default: 3; for
+                         hand-over 1)
   --quick                same as --runs 1 --seconds 2 --warm-up 1
   --profile              print CPU profiles of the Lockstep members or the gateway, and of the
                          driver for locks (the results are not comparable)
@@ -69,6 +71,7 @@ const defaultSystems = ['etcd', 'lockstep'] as const;
 export interface Options {
   readonly members: readonly number[];
   readonly failoverMembers: readonly number[];
+  readonly handOverMembers: readonly number[];
   readonly parts: readonly Part[];
   readonly quick: boolean;
   readonly clients: readonly number[] | undefined;
@@ -81,6 +84,7 @@ export interface Options {
   readonly fewLocksSeconds: number;
   readonly warmUpSeconds: number;
   readonly runs: number;
+  readonly handOverRuns: number;
   readonly profile: boolean;
   readonly shares: boolean;
   readonly dataRoot: string;
@@ -121,6 +125,7 @@ export function parseOptions(args: readonly string[]): Options {
   return {
     members: sizes.filter((size) => size < 5 || values.members !== undefined),
     failoverMembers: sizes.filter((size) => size > 1),
+    handOverMembers: values.members === undefined ? [3] : sizes,
     parts: parts.filter((part) => only.includes(part)),
     clients: values.clients?.split(',').map((count) => whole('--clients', count, 1, 10_000)),
     systems: (values.system?.split(',') ?? defaultSystems).flatMap((system) =>
@@ -135,6 +140,8 @@ export function parseOptions(args: readonly string[]): Options {
     fewLocksSeconds: secondsOr('60'),
     warmUpSeconds: whole('--warm-up', values['warm-up'] ?? (quick ? '1' : '4'), 0, 60),
     runs: whole('--runs', values.runs ?? (quick ? '1' : '3'), 1, 100),
+    // A run takes 16 s for each system, and is the median of 100 hand-overs already.
+    handOverRuns: whole('--runs', values.runs ?? '1', 1, 100),
     profile: values.profile,
     shares: values.shares,
     dataRoot: values['data-root'],
