@@ -38,3 +38,16 @@ test('crc32c over several parts equals that of the whole', () => {
     assert.equal(crc32c(bytes, cut, 100, crc32c(bytes, 0, cut)), crc32c(bytes));
   }
 });
+
+test('crc32c of a long input equals the bitwise definition, also in parts and inside a larger buffer', () => {
+  const buffer = Uint8Array.from({ length: 5_003 }, (_, at) => (at * at * 7 + (at >> 3)) & 0xff);
+  const bytes = buffer.subarray(3);
+  for (let start = 0; start < 5; start++) {
+    for (let end = 500; end < 550; end++) {
+      assert.equal(crc32c(bytes, start, end), slow(bytes.subarray(start, end)));
+    }
+  }
+  for (const cut of [0, 1, 777, 4_999]) {
+    assert.equal(crc32c(bytes, cut, bytes.length, crc32c(bytes, 0, cut)), slow(bytes));
+  }
+});
