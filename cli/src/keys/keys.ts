@@ -1,4 +1,5 @@
-import type { PutReply } from '@lockstep/client';
+import { fstatSync } from 'node:fs';
+import type { Client, PutReply } from '@lockstep/client';
 import { type Context, UsageError, verb, warn, withClient } from '../shell/index.ts';
 import { del } from './del.ts';
 import { get } from './get.ts';
@@ -25,11 +26,11 @@ lockstep put workers/a busy --lease 1`,
     async run(context, { key, value, ...options }) {
       const { ignoreValue, ...rest } = checkedPutOptions(options, value !== undefined);
       const bytes = ignoreValue ? undefined : (value ?? (await readAll(context)));
-      const reply: PutReply = await withClient(context, (client) =>
-        bytes === undefined
-          ? client.put(key, undefined, { ...rest, ignoreValue: true })
-          : client.put(key, bytes, rest),
-      );
+      const reply: PutReply = await withClient(context, async (client) => {
+        if (bytes === undefined) return client.put(key, undefined, { ...rest, ignoreValue: true });
+        if (value === undefined && bytes.length === 0) await checkEmptyInput(context, client, key);
+        return client.put(key, bytes, rest);
+      });
       return { json: reply, text: written(reply) };
     },
   }),
@@ -80,10 +81,22 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
       throw new UsageError('the value is too large: no member takes more than 10 MiB');
     }
   }
-  if (size === 0)
-    warn(
-      io,
-      `no value was given and the input is empty, so the value is empty; if you mean that: lockstep put KEY ''`,
-    );
   return Buffer.concat(chunks);
+}
+
+/**
+ * An unset variable of the shell leaves `put` without a value. An empty file or pipe may be meant, but /dev/null and
+ * a terminal are no input at all.
+ * @throws UsageError if no input would erase a value.
+ */
+async function checkEmptyInput({ io }: Context, client: Client, key: string): Promise<void> {
+  const advice = `if you mean an empty value: lockstep put KEY ''`;
+  const { fd } = io.stdin;
+  if (fd !== undefined && fstatSync(fd).isCharacterDevice()) {
+    // A user may have only the right to write.
+    const now = await client.get(key).catch(() => undefined);
+    if (now?.valueBytes.length)
+      throw new UsageError(`no value was given, so the key keeps its value; ${advice}`);
+  }
+  warn(io, `no value was given and the input is empty, so the key becomes empty; ${advice}`);
 }
