@@ -192,7 +192,7 @@ describe('status', () => {
     const shown = await printed(member, 'status');
     for (const line of [
       /^the fleet: 7 hosts, 2 groups, 2 hold a slot, 3 wait, \d down$/m,
-      /^web: 4 of 2 slots taken, 6 hosts, open$/m,
+      /^web: 4 of 2 slots taken \(2 by hosts that are not up\), 6 hosts, open$/m,
       /^ {2}w2 is not back in time, and w4 and w6 give no sign of life, so w4 and web-3 wait$/m,
       /^ {2}rebooting +web-1 +for 1 min +v1 +a new kernel$/m,
       /^ {2}overdue \(rebooting\) +w2 +for 1 min +not back in time; it reboots for: a new kernel; look at its console, and only if it cannot come back: lockstep reboot decommission w2$/m,

@@ -105,8 +105,10 @@ function groupLines(
 ): string[] {
   const { colours, shownMax } = view;
   const { at } = status;
+  const holders = hosts.filter(({ grant }) => grant !== undefined);
+  const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
   const parts = [
-    `${group.taken} of ${group.slots} slots taken`,
+    `${group.taken} of ${group.slots} slots taken${notUp > 0 ? ` (${notUp} by hosts that are not up)` : ''}`,
     counted(group.hosts, 'host'),
     // The line of the closed window follows.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
@@ -120,7 +122,6 @@ function groupLines(
   const unseen = firstOf(group.problems, 'unseen-balancer');
   if (unseen !== undefined) lines.push(printableText(`  ${problemText(unseen)}`));
   lines.push(...blockLines(group.blocks, hosts, at, colours));
-  const holders = hosts.filter(({ grant }) => grant !== undefined);
   lines.push(...aligned(holders.map((host) => holderCells(host, at))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');
   if (waiting.length > 0 && group.blocks.some(({ kind }) => kind === 'window_closed')) {
