@@ -58,6 +58,10 @@ test('an address in use is reported with its option', async (t) => {
   );
   const listen = { listen: taken, peerListen: '127.0.0.1:0' };
   await assert.rejects(startMember({ ...settings(t), ...listen }), inUse('--listen'));
+  // The peer port follows the client port.
+  const below = `127.0.0.1:${Number(taken.split(':')[1]) - 1}`;
+  const { dataDir } = settings(t);
+  await assert.rejects(startMember({ dataDir, listen: below }), inUse('--listen'));
 });
 
 test('a host that is not of this machine is reported with the option that has it', async (t) => {

@@ -18,7 +18,7 @@ export interface PeerPort {
 /** Resolves with the address that is bound. */
 export async function listenForPeers(
   network: TcpPeerNetwork,
-  { listen, peerListen }: MemberConfig,
+  { listen, peerListen, hasPeerSetting }: MemberConfig,
 ): Promise<string> {
   const { host, port } = checkedAddress(peerListen);
   try {
@@ -28,7 +28,9 @@ export async function listenForPeers(
     const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
     // By default the peer port is on the host of the client port, whose setting is then wrong.
     const isOfClients = isAboutHost(failure) && checkedAddress(listen).host === host;
-    const [address, setting] = isOfClients ? [listen, '--listen'] : [peerListen, flag];
+    const address = isOfClients ? listen : peerListen;
+    // Without a setting of its own, the peer port follows the client port.
+    const setting = isOfClients || hasPeerSetting === false ? '--listen' : flag;
     throw new Error(listenFailure(failure, address, setting), { cause: error });
   }
 }
