@@ -72,7 +72,8 @@ async function copyFiles(folder, copy, { files }) {
 }
 
 function publishedManifest(manifest, directory, repository) {
-  const { scripts, workspaces, files, devDependencies, allowScripts, ...rest } = manifest;
+  const { scripts, workspaces, files, devDependencies, overrides, allowScripts, ...rest } =
+    manifest;
   const withoutSources = (key, value) => (key === 'lockstep-source' ? undefined : value);
   const published = JSON.parse(JSON.stringify(rest, withoutSources));
   // Packages with a scope are private by default.
