@@ -29,7 +29,8 @@ class Host {
   async start(): Promise<RunningMember> {
     const { name, dataDir, address: peerListen, settings } = this;
     const listen = '127.0.0.1:0';
-    this.running = await startMember({ name, dataDir, listen, peerListen, ...settings });
+    const own = { name, dataDir, listen, peerListen, walSegmentBytes: 1024 * 1024 };
+    this.running = await startMember({ ...own, ...settings });
     return this.running;
   }
 
@@ -106,7 +107,8 @@ async function stoppedPair(t: TestContext): Promise<[string, ...Host[]]> {
   return [file, a, b, ...spare];
 }
 
-describe('a member that starts with its old files', { concurrency: true }, () => {
+// One test at a time: all members share this process, and a starting member waits only two seconds for the others.
+describe('a member that starts with its old files', () => {
   test('stops if its fellow was restored from the backup of another cluster', async (t) => {
     const [, a, b, c] = await stoppedPair(t);
     await serve(c);
