@@ -46,6 +46,13 @@ class Host {
     return this.ask(async (client) => (await new Maintenance(client).status()).header.clusterId);
   }
 
+  /** In its first moments, a new cluster follows the rules of the lowest cluster version. */
+  async versionHasRisen(): Promise<void> {
+    await until('the cluster version has risen', () =>
+      this.ask(async (client) => (await new Maintenance(client).status()).clusterVersion > 1),
+    );
+  }
+
   async save(): Promise<string> {
     const file = `${this.dataDir}.snap`;
     await this.ask(async (client) => writeFile(file, await new Maintenance(client).snapshot()));
@@ -169,9 +176,7 @@ describe('a member that starts with its old files', () => {
       const [a, b, c] = await hostsOf(t);
       listEachOther(a, b, c);
       await serve(a, b, c);
-      await until('the cluster version has risen', () =>
-        b.ask(async (client) => (await new Maintenance(client).status()).clusterVersion > 1),
-      );
+      await b.versionHasRisen();
       await stop(a);
       a.settings = {};
       for (const name of readdirSync(a.dataDir)) {
@@ -187,6 +192,7 @@ describe('a member that starts with its old files', () => {
     const [a, b] = await hostsOf(t);
     listEachOther(a, b);
     await serve(a, b);
+    await a.versionHasRisen();
     await a.change(async (members) => members.remove(await idOf(members, b)));
     assert.match(String(await b.running?.failed), /was removed/);
     await a.add(b);
