@@ -93,8 +93,11 @@ async function checkEmptyInput({ io }: Context, client: Client, key: string): Pr
   const advice = `if you mean an empty value: lockstep put KEY ''`;
   const { fd } = io.stdin;
   if (fd !== undefined && fstatSync(fd).isCharacterDevice()) {
-    // A user may have only the right to write.
-    const now = await client.get(key).catch(() => undefined);
+    const { DeniedError } = await import('@lockstep/client');
+    const now = await client.get(key).catch((error: unknown) => {
+      // A user may have only the right to write.
+      if (!(error instanceof DeniedError)) throw error;
+    });
     if (now?.valueBytes.length)
       throw new UsageError(`no value was given, so the key keeps its value; ${advice}`);
   }
