@@ -70,6 +70,15 @@ test('every test result is reported under its own file', async (t) => {
   assert.deepEqual(faults, []);
 });
 
+test('a test that times out does not cancel the next files', async (t) => {
+  const { of, faults } = await run(t, {
+    hangs: "test('a', { timeout: 1 }, () => new Promise(() => {})); test('b', () => {});",
+    next: "test('a', () => {});",
+  });
+  assert.deepEqual(failuresOf(of('hangs')), ['a: test timed out after 1ms']);
+  assert.deepEqual([of('next').passed, of('next').failures, faults], [1, [], []]);
+});
+
 test('tests that did not finish are reported as failures when their process is killed', async (t) => {
   // The process kills itself only after its events are on disk, so the result does not depend on timing.
   const dies = `

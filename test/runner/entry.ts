@@ -7,7 +7,7 @@ import { atEndOf, consumption } from './consumption.ts';
 import { Queue } from './queue.ts';
 import './seed.ts';
 
-await import('./running-tests.ts');
+const { forgetRunningTests } = await import('./running-tests.ts');
 const { after, describe } = await import('node:test');
 
 // The runner may have been killed.
@@ -19,6 +19,7 @@ const queue = Queue.open(process.argv[2] ?? '');
 for (let file = queue.take(); file !== undefined; file = queue.take()) await run(file);
 
 function run(file: string): Promise<void> {
+  forgetRunningTests();
   return new Promise((resolve) => {
     describe(file, async () => {
       // Added before the hooks of the file, because a hook that fails prevents the next ones.

@@ -17,6 +17,11 @@ let register: Init = () => {};
 /** The suites, tests and hooks whose functions run; the innermost is last. */
 const running: hooks.AsyncResource[] = [];
 
+/** The function of a test that timed out may never end, and would count as the parent of all later tests. */
+export function forgetRunningTests(): void {
+  running.length = 0;
+}
+
 class TestResource extends AsyncResource {
   override runInAsyncScope<This, Result>(
     run: (this: This, ...args: unknown[]) => Result,
@@ -26,7 +31,8 @@ class TestResource extends AsyncResource {
     running.push(this);
     register(this.asyncId(), 'Test', 0, this);
     const end = () => {
-      running.splice(running.lastIndexOf(this), 1);
+      const at = running.lastIndexOf(this);
+      if (at >= 0) running.splice(at, 1);
     };
     let result: Result | undefined;
     try {
