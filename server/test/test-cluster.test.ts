@@ -278,6 +278,32 @@ test('a stopping leader transfers its leadership, so that the next write does no
   assert.ok(cluster.now - before < 1_000, `${cluster.now - before} ms`);
 });
 
+test('a stopping leader chooses another successor if the first one crashes', async (t) => {
+  for (let at = 0; at < 4; at++) {
+    const cluster = await start(t, { members: 5 });
+    const old = leaderOf(cluster);
+    const before = cluster.now;
+    cluster.kill(cluster.members.filter((member) => member !== old)[at].name);
+    await cluster.stop(old.name);
+    assert.notEqual(leaderOf(cluster).name, old.name);
+    assert.ok(cluster.now - before < 1_000, `${cluster.now - before} ms`);
+  }
+});
+
+test('a member that has just restarted loses no call while it connects to the leader', async (t) => {
+  const cluster = await start(t, { networkDelayMs: 5 });
+  const follower = cluster.members.find((member) => member !== leaderOf(cluster));
+  for (let ms = 0; ms < 100; ms += 10) {
+    await cluster.stop(follower.name);
+    await cluster.advance(ms);
+    await cluster.restart(follower.name);
+    const before = cluster.now;
+    const client = clientOf(cluster, follower);
+    await cluster.advanceUntil(Promise.all([client.put('a', '1'), client.get('a')]));
+    assert.ok(cluster.now - before < 500, `${cluster.now - before} ms`);
+  }
+});
+
 test('stop() times out when a client does not read, and refuses a paused member', async (t) => {
   const cluster = await start(t);
   const [first, second] = cluster.members;

@@ -281,7 +281,7 @@ export class Member {
     return refused;
   }
 
-  /** Transfers leadership to `target`. Calls back when `target` leads, or with `timeout`. */
+  /** Transfers leadership to `target`. Calls back when `target` leads, or with `timeout` if it is slow or gone. */
   moveLeader(target: string, done: (error: ErrorCode | undefined) => void): void {
     if (this.#state !== 'running') return done('server_stopped');
     this.#transfer.begin(target, this.#tick + 2 * this.options.raft.electionTicks, done);
@@ -357,11 +357,14 @@ export class Member {
   #offer(): void {
     const { raft } = this;
     const diskKeepsUp = this.wal.queuedBytes() < this.options.raft.uncommittedBytesMax;
-    if (this.proposals.hasUnsent && raft.leader !== noMember && diskKeepsUp) {
+    // The leader's link to this member may be open before the link back, which would drop what is sent on it.
+    const reachesLeader = raft.role === 'leader' || this.links.peer(raft.leader)?.isUp === true;
+    if (this.proposals.hasUnsent && reachesLeader && diskKeepsUp) {
       this.proposals.offer(raft.term, (payloads, batch) => raft.propose(payloads, batch));
     }
     this.reads.needsIndex = this.applying.isHeldBack;
-    this.reads.offer({ tick: this.#tick, term: raft.term }, (context) => raft.readIndex(context));
+    const ask = (context: number): boolean => reachesLeader && raft.readIndex(context);
+    this.reads.offer({ tick: this.#tick, term: raft.term }, ask);
   }
 
   #doTick(): void {
@@ -607,6 +610,7 @@ export class Member {
         this.raft.unreachable(peer.id);
         this.snapshots.down(peer);
         this.membership.linkLost(peer.id);
+        this.#transfer.linkLost(peer.id);
         this.#failover.linkLost(peer);
       },
       dialFailed: (peer) => this.#failover.check(peer.id),
@@ -772,6 +776,10 @@ class LeaderTransfer {
 
   leaderIs(leader: string): void {
     if (this.#waiting?.target === leader) this.end(undefined);
+  }
+
+  linkLost(peer: string): void {
+    if (this.#waiting?.target === peer) this.end('timeout');
   }
 
   expire(tick: number): void {

@@ -1,13 +1,18 @@
 import type { Member } from '../member.ts';
 
-/** Transfers leadership to the linked voter with the longest log. Does nothing if this member does not lead. */
-export function handOver(member: Member): Promise<void> {
+/**
+ * Transfers leadership to the linked voter with the longest log, or to the next one if that link closes. Does nothing
+ * if this member does not lead.
+ */
+export async function handOver(member: Member): Promise<void> {
   const { raft } = member;
+  const isLinked = (id: string): boolean => member.links.peer(id)?.isUp === true;
   const followers = [...(raft.progress?.values() ?? [])]
     .filter(({ member: id }) => id !== raft.id && raft.membership.voters.includes(id))
-    .filter(({ member: id }) => member.links.peer(id)?.isUp === true)
     .sort((left, right) => right.match - left.match);
-  const target = followers[0];
-  if (raft.role !== 'leader' || target === undefined) return Promise.resolve();
-  return new Promise((resolve) => member.moveLeader(target.member, () => resolve()));
+  for (const { member: id } of followers) {
+    if (raft.role !== 'leader' || !isLinked(id)) continue;
+    await new Promise((resolve) => member.moveLeader(id, resolve));
+    if (isLinked(id)) return;
+  }
 }
