@@ -87,9 +87,11 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await group(page, 'web').getByText('stopped', { exact: true }).waitFor();
     const soon = new Date(Date.now() + 48 * 3_600_000).toISOString().slice(0, 10);
     const windows = [`${soon} 02:00 .. ${soon} 04:00`];
+    const day = new Date(`${soon}T02:00Z`).getDate();
     await client.put(keys.group('web'), JSON.stringify({ limit: { count: 1 }, windows }));
     await group(page, 'web')
-      .getByText(/^window closed until \w{3}/)
+      // A time in another year has the year instead of the weekday.
+      .getByText(new RegExp(`^window closed until (\\w{3},? )?${day} \\w{3}`))
       .waitFor();
     await client.put(keys.hostPause('web-1'), order);
     await cell(page, 'web-1 idle .*paused').waitFor();
