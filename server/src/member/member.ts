@@ -194,7 +194,7 @@ export class Member {
       location: recovered.wal.location,
       conflict: () => this.raft.conflict,
       members: () => this.#machine.members,
-      isLinkedTo: (id) => this.links.peer(id)?.isUp === true,
+      isLinkedTo: (id) => this.links.isUp(id),
       lastIndex: () => this.raft.lastIndex,
       propose: (command) => this.propose(command, () => {}),
       stopServing: () => this.hub.endAll('corrupt'),
@@ -358,7 +358,7 @@ export class Member {
     const { raft } = this;
     const diskKeepsUp = this.wal.queuedBytes() < this.options.raft.uncommittedBytesMax;
     // The leader's link to this member may be open before the link back, which would drop what is sent on it.
-    const reachesLeader = raft.role === 'leader' || this.links.peer(raft.leader)?.isUp === true;
+    const reachesLeader = raft.role === 'leader' || this.links.isUp(raft.leader);
     if (this.proposals.hasUnsent && reachesLeader && diskKeepsUp) {
       this.proposals.offer(raft.term, (payloads, batch) => raft.propose(payloads, batch));
     }
@@ -673,7 +673,7 @@ export class Member {
       fail: (error) => this.fail(error),
       transferLeadership: () => {
         const { voters } = this.raft.membership;
-        const other = this.disk.byRoom(voters).find((id) => this.links.peer(id)?.isUp === true);
+        const other = this.disk.byRoom(voters).find((id) => this.links.isUp(id));
         if (other !== undefined) this.raft.transfer(other);
       },
     };

@@ -5,14 +5,13 @@ import type { Member } from '../member.ts';
  * if this member does not lead.
  */
 export async function handOver(member: Member): Promise<void> {
-  const { raft } = member;
-  const isLinked = (id: string): boolean => member.links.peer(id)?.isUp === true;
+  const { raft, links } = member;
   const followers = [...(raft.progress?.values() ?? [])]
     .filter(({ member: id }) => id !== raft.id && raft.membership.voters.includes(id))
     .sort((left, right) => right.match - left.match);
   for (const { member: id } of followers) {
-    if (raft.role !== 'leader' || !isLinked(id)) continue;
+    if (raft.role !== 'leader' || !links.isUp(id)) continue;
     await new Promise((resolve) => member.moveLeader(id, resolve));
-    if (isLinked(id)) return;
+    if (links.isUp(id)) return;
   }
 }

@@ -92,7 +92,7 @@ function viewOf({ raft, machine, links, quota, disk, options }: ChangesHost): Cl
     members: machine.members.list(),
     clusterVersion: machine.clusterVersion,
     lastIndex: raft.lastIndex,
-    isUp: (id) => id === self || links.peer(id)?.isUp === true,
+    isUp: (id) => id === self || links.isUp(id),
     match: (id) => raft.progress?.get(id)?.match ?? 0,
     isTooSmall: (id) => quota.isTooSmall(id, machine.stateBytes) || disk.isTooSmall(id),
   };
@@ -162,7 +162,7 @@ class OwnRemoval {
     const { machine, raft, options, leadership, links, appliedIndex } = this.#host;
     if (leadership.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
     const { voters } = raft.membership;
-    if (voters.filter((id) => links.peer(id)?.isUp).length < quorumOf(voters.length)) return false;
+    if (voters.filter((id) => links.isUp(id)).length < quorumOf(voters.length)) return false;
     const own = machine.members.get(options.memberId);
     return machine.members
       .list()

@@ -283,6 +283,11 @@ export class Links {
     return this.#peers.get(id);
   }
 
+  /** Returns true if the link on which this member sends to another one is open. */
+  isUp(id: string): boolean {
+    return this.peer(id)?.isUp === true;
+  }
+
   peers(): readonly Peer[] {
     return [...this.#peers.values()];
   }
