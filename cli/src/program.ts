@@ -35,7 +35,7 @@ import {
 } from './shell/index.ts';
 import { snapshot } from './snapshots/snapshot.ts';
 
-export const version = '1.2.0';
+export const version = '1.3.0';
 const defaultEndpoint = '127.0.0.1:2379';
 
 const verbs = {

@@ -29,13 +29,15 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
   const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
   assert.equal(/^\*\*(Node .*)\.\*\*$/m.exec(notes)?.[1], unmaintained);
-  assert.match(notes, /^## From 1\.1 to 1\.2\n\n\S/m);
-  assert.doesNotMatch(notes, /^## From 1\.0 /m, 'the notes have the steps of this version alone');
+  assert.match(notes, /^## From 1\.2 to 1\.3\n\n\S/m);
+  assert.doesNotMatch(notes, /^## From 1\.[01] /m, 'the notes have the steps of this version alone');
   assert.doesNotMatch(notes, /\]\(/, 'links into the manual would not work');
-  for (const page of ['dist/release/RELEASE-NOTES.md', 'docs/operate/install.md']) {
+  assert.ok(notes.split('\n').length <= 40, 'the notes fit one screen');
+  const filesNamed = { 'dist/release/RELEASE-NOTES.md': 3, 'docs/operate/install.md': 8 };
+  for (const [page, count] of Object.entries(filesNamed)) {
     const text = readFileSync(join(clone, page), 'utf8');
     const named = text.match(/lockstep[\w.-]*\d[\w.-]*\.(tgz|deb|rpm|tar\.gz|json)\b/g) ?? [];
-    assert.ok(named.length >= 6, page);
+    assert.equal(named.length, count, page);
     assert.deepEqual(
       named.filter((name) => !files.includes(name)),
       [],
