@@ -14,10 +14,10 @@ const lateAfterMs = 10_000;
 
 /** Lists jobs. The job whose whole name is the prefix also has its schedule and its history. */
 export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
-  const named = jobs.find(({ name }) => name === prefix);
+  const named = jobs.filter(({ name }) => name === prefix);
   const linesOf = (job: JobStatus): string[] => [
     printableText(job.name),
-    ...[...sentences(job), ...(job === named ? details(job) : [])].map((line) => `  ${line}`),
+    ...[...sentences(job), ...(named.includes(job) ? details(job) : [])].map((line) => `  ${line}`),
   ];
   return {
     json: jobs.map(reply),
@@ -25,8 +25,10 @@ export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
     table: () => [
       { head, rows: jobs.map(row) },
       ...jobs.flatMap((job) => unsaidProblems(job).map((problem) => problemLine(job, problem))),
-      ...(named === undefined ? [] : [scheduleLine(named.schedule)]),
-      ...(named?.history ? [{ head: historyHead, rows: named.history.map(historyRow) }] : []),
+      ...named.flatMap(({ schedule, history }) => [
+        scheduleLine(schedule),
+        ...(history ? [{ head: historyHead, rows: history.map(historyRow) }] : []),
+      ]),
     ],
   };
 }

@@ -89,8 +89,13 @@ const orders: Readonly<Record<string, Order>> = {
   },
   async remove(client, name) {
     const { removeJob } = await import('@lockstep/election');
+    const { jobsNamed } = await import('@lockstep/election/internal');
+    const [current, earlier] = await jobsNamed(client, name);
     await removeJob(client, name);
-    return { line: 'removed', facts: {} };
+    if (earlier === undefined) return { line: 'removed', facts: {} };
+    const place = ({ schedule }: JobStatus): string =>
+      schedule?.kind === 'command' ? 'under cron' : 'in Node';
+    return { line: `removed ${place(earlier)}; the job ${place(current)} stays`, facts: {} };
   },
 };
 
@@ -125,14 +130,14 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
 /** The user of a job may read its keys, but not all keys that begin with its name. Such a user gets this one job. */
 async function readableJobs(client: Client, prefix: string): Promise<readonly JobStatus[]> {
   const { DeniedError } = await import('@lockstep/client');
-  const { inspectJob, listJobs } = await import('@lockstep/election');
-  const { jobExists } = await import('@lockstep/election/internal');
+  const { listJobs } = await import('@lockstep/election');
+  const { jobExists, jobsNamed } = await import('@lockstep/election/internal');
   try {
     return await listJobs(client, { prefix });
   } catch (error) {
     if (!(error instanceof DeniedError)) throw error;
-    const job = prefix === '' ? undefined : await inspectJob(client, prefix).catch(() => undefined);
-    if (job !== undefined && jobExists(job)) return [job];
+    const named = prefix === '' ? [] : await jobsNamed(client, prefix).catch(() => []);
+    if (named.some(jobExists)) return named;
     const hint =
       'give the whole name of a job, or a prefix whose keys you may read, such as: lockstep jobs mail/';
     throw new DeniedError(error.code, `${error.message}\n  ${hint}`, { cause: error });

@@ -2,4 +2,4 @@
 export { CommandRuns } from './jobs/command-runs.ts';
 export { type JobProblem, jobProblems } from './jobs/job-problems.ts';
 export { isRun, remarkOn, subjectOf } from './jobs/job-results.ts';
-export { jobExists } from './jobs/job-status.ts';
+export { jobExists, jobsNamed } from './jobs/job-status.ts';

@@ -385,6 +385,39 @@ test('after a job has moved from a program to a crontab, its status is that of t
   assert.deepEqual([schedule?.kind, lastRun?.error], ['command', 'no such file']);
 });
 
+test('a command of the same name hides no job that has stopped before its first run', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  await new CommandRuns(client, 'job', 10_000).refuse('a', 'no such file', {});
+  const job = start(cluster.client(), { cron: '0 3 1 6 *', task: nothing });
+  const problems = async () =>
+    (await listJobs(client)).map((one) => [
+      one.schedule?.kind,
+      ...jobProblems(one, client.clock.wall()).map(({ kind }) => kind),
+    ]);
+  await cluster.advance(1_000);
+  assert.deepEqual(await problems(), [['cron'], ['command', 'failed']]);
+  await cluster.advanceUntil(job.stop());
+  assert.deepEqual(await problems(), [
+    ['cron', 'no-process'],
+    ['command', 'failed'],
+  ]);
+  await removeJob(client, 'job');
+  assert.deepEqual(await problems(), [['cron', 'no-process']]);
+});
+
+test('after a move to a crontab, the record of the program is removed first', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  const job = start(cluster.client(), { ...daily, task: nothing });
+  await cluster.advance(1_000);
+  await cluster.advanceUntil(job.stop());
+  await new CommandRuns(client, 'job', 10_000).refuse('a', 'no such file', {});
+  await removeJob(client, 'job');
+  const errors = (await listJobs(client)).map(({ lastRun }) => lastRun?.error);
+  assert.deepEqual(errors, ['no such file']);
+});
+
 test('a run of a command in the future needs attention', async (t) => {
   const client = (await startCluster(t, 1)).client();
   await new CommandRuns(client, 'job', 10_000).refuse('a', 'no such file', {});

@@ -2,14 +2,15 @@ import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
 import { jobOfKey } from '@lockstep/client/internal';
 import { queueOfEntry } from '@lockstep/locks/internal';
 import { ElectionKeys } from '../keys.ts';
-import { type JobStatus, jobExists, statusOf } from './job-status.ts';
+import { type JobStatus, jobExists, jobsNamed } from './job-status.ts';
 
 /** The number of jobs that are read at the same time. */
 const atOnce = 50;
 
 /**
  * Returns the jobs whose names begin with a prefix, in order; by default all. Reads every key with this prefix, but only the
- * values of jobs. @throws any error of a read.
+ * values of jobs. A name occurs twice if both a program and a crontab have used it.
+ * @throws any error of a read.
  */
 export async function listJobs(
   client: Client,
@@ -21,22 +22,22 @@ export async function listJobs(
     const name = queue?.kind === 'job' ? queue.name : jobOfKey(kv.wireKey);
     if (name !== undefined) names.add(name);
   }
-  const jobs = [...names].sort().flatMap((name) => keysOf(name) ?? []);
+  const jobs = [...names].sort().filter(isJobName);
   const found: JobStatus[] = [];
   for (let at = 0; at < jobs.length; at += atOnce) {
-    const some = jobs.slice(at, at + atOnce).map((keys) => statusOf(client, keys, call));
-    found.push(...(await Promise.all(some)));
+    const some = jobs.slice(at, at + atOnce).map((name) => jobsNamed(client, name, call));
+    found.push(...(await Promise.all(some)).flat());
   }
   // Other programs can use such keys too.
   return found.filter(jobExists);
 }
 
-/** Returns undefined if no job can have the name. */
-function keysOf(name: string): ElectionKeys | undefined {
+function isJobName(name: string): boolean {
   try {
-    return new ElectionKeys(name, 'job');
+    new ElectionKeys(name, 'job');
+    return true;
   } catch (error) {
-    if (error instanceof InvalidError) return undefined;
+    if (error instanceof InvalidError) return false;
     throw error;
   }
 }

@@ -6,10 +6,11 @@ import { ElectionKeys } from '../keys.ts';
 import { commandSuffix } from './command-runs.ts';
 import { pauseSuffix } from './job-pause.ts';
 import { recordSuffix } from './job-record-format.ts';
-import { jobExists, statusOf } from './job-status.ts';
+import { jobExists, jobsNamed } from './job-status.ts';
 
 /**
  * Deletes the record of a job that no program runs any more, with its history and its pause.
+ * If the job has moved between a program and a crontab, deletes the record of its earlier place.
  * @throws InvalidError if there is no such job, or a process still runs it; any error of a write.
  */
 export async function removeJob(
@@ -25,7 +26,8 @@ export async function removeJob(
       { prefix: keys.candidates },
       { ...call, keysOnly: true, sortTarget: 'create', sortOrder: 'descend', limit: 1 },
     );
-    const job = await statusOf(client, keys, call);
+    const [current, earlier] = await jobsNamed(client, name, call);
+    const job = earlier ?? current;
     const isCommand = job.schedule?.kind === 'command';
     if (job.lastRun?.state === 'running') throw invalid(inUse);
     if (!isCommand && (await readCandidates(client, keys, call)).candidates.length > 0)

@@ -2,7 +2,7 @@ import { type CallOptions, type Client, DeniedError } from '@lockstep/client';
 import type { ElectionCandidate } from '../candidate.ts';
 import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
-import { readCommand } from './command-runs.ts';
+import { commandSuffix, readCommand } from './command-runs.ts';
 import { CronSchedule, partsOfSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
 import {
@@ -76,16 +76,18 @@ export interface JobRunStatus {
 }
 
 /**
- * Returns the state of the {@link PeriodicJob} with this name, or else of the command that runs
- * under `lockstep lock NAME --once-within`. Of a job that does not exist, only `name` is defined.
+ * Returns the state of the {@link PeriodicJob} with this name, or of the command that runs under
+ * `lockstep lock NAME --once-within`. If both exist, returns the one that has a leader, or else the
+ * one that was used last. Of a job that does not exist, only `name` is defined.
  * @throws InvalidError if the name is invalid; any error of a read.
  */
-export function inspectJob(
+export async function inspectJob(
   client: Client,
   name: string,
   call: CallOptions = {},
 ): Promise<JobStatus> {
-  return statusOf(client, new ElectionKeys(name, 'job'), call);
+  const [current] = await jobsNamed(client, name, call);
+  return current;
 }
 
 export function jobExists(
@@ -94,26 +96,32 @@ export function jobExists(
   return (job.nextAt ?? job.lastRun ?? job.leader) !== undefined;
 }
 
-/** A role may permit the keys of only one kind of job. */
-export async function statusOf(
+/**
+ * A job may move from a program to a crontab, or back, so one name can have a record of each kind.
+ * Returns the job of {@link inspectJob}, and the other one if it exists.
+ * @throws InvalidError if the name is invalid; any error of a read.
+ */
+export async function jobsNamed(
   client: Client,
-  keys: ElectionKeys,
-  call: CallOptions,
-): Promise<JobStatus> {
-  const job = await periodicStatusOf(client, keys, undefined, call).catch(denial);
-  if (!(job instanceof DeniedError) && job.leader !== undefined) return job;
-  const command = await commandStatusOf(client, keys.name, call).catch(denial);
-  const hasCommand = !(command instanceof DeniedError) && jobExists(command);
-  if (job instanceof DeniedError) {
-    if (hasCommand) return command;
-    throw job;
+  name: string,
+  call: CallOptions = {},
+): Promise<readonly [current: JobStatus, ...others: JobStatus[]]> {
+  const keys = new ElectionKeys(name, 'job');
+  // A role may permit the keys of only one kind of job.
+  const [job, command] = await Promise.all([
+    periodicStatusOf(client, keys, undefined, call).catch(denial),
+    commandStatusOf(client, name, call).catch(denial),
+  ]);
+  if (command instanceof DeniedError || !jobExists(command)) {
+    if (job instanceof DeniedError) throw job;
+    return [job];
   }
-  // A job may have moved from a program to a crontab, or back.
-  return hasCommand && lastStartOf(command) >= lastStartOf(job) ? command : job;
-}
-
-function lastStartOf({ lastRun }: JobStatus): number {
-  return lastRun?.startedAt.getTime() ?? 0;
+  if (job instanceof DeniedError || !jobExists(job)) return [command];
+  if (job.leader !== undefined) return [job, command];
+  const revisionOf = async (suffix: string): Promise<number> =>
+    (await client.get(name + suffix, call))?.modRevision ?? 0;
+  const isJobNewer = (await revisionOf(recordSuffix)) > (await revisionOf(commandSuffix));
+  return isJobNewer ? [job, command] : [command, job];
 }
 
 /** Returns a DeniedError, and throws any other error. */
