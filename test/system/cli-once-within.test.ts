@@ -69,15 +69,25 @@ describe('a command under cron', () => {
     assert.match(stderr, /no member answers.*the command was not run/s);
   });
 
-  test('a host that has waited for the store skips a command whose start has expired meanwhile', async (t) => {
-    const words = ['lock', 'f', '--once-within', '10m'];
-    const [running, proxy] = await inOutage(t, words);
-    await running.said('no member answers; still waiting');
-    await member.at(...words, '--', 'true');
-    await member.client.delete('f.once/start');
-    proxy.restore();
-    const { exitCode, stderr } = await running.done;
-    assert.equal(exitCode, 0);
-    assert.match(stderr, /another host started it/);
-  });
+  for (const [minutesAgo, isSkipped] of [
+    [0, true],
+    [9, true],
+    [11, false],
+  ]) {
+    test(`a host that has waited for the store ${isSkipped ? 'skips' : 'runs'} a command that had started ${minutesAgo} of 10 minutes before`, async (t) => {
+      const name = `f${minutesAgo}`;
+      const words = ['lock', name, '--once-within', '10m'];
+      const [running, proxy] = await inOutage(t, words);
+      await running.said('no member answers; still waiting');
+      await member.at(...words, '--', 'true');
+      await member.client.delete(`${name}.once/start`);
+      const { value } = await member.client.get(`${name}.once/runs`);
+      const earlier = value.replace(/\b\d{13}\b/g, (ms) => String(ms - minutesAgo * 60_000));
+      await member.client.put(`${name}.once/runs`, earlier);
+      proxy.restore();
+      const { exitCode, stderr } = await running.done;
+      assert.equal(exitCode, isSkipped ? 0 : 3);
+      assert.equal(/another host started it/.test(stderr), isSkipped, stderr);
+    });
+  }
 });

@@ -73,7 +73,7 @@ export class FirstStart {
       await this.missed();
       throw this.#startedBy(kvs[0]);
     }
-    const isLate = isRetry || Date.now() - this.#beganAt >= this.#halfMs;
+    const isLate = isRetry || Date.now() - this.#beganAt >= this.#withinMs / 2;
     if (isLate && (await this.#wasStartedMeanwhile(call))) throw this.#startedBy(undefined);
     const end = new AbortController();
     const watch = this.#client.watch({
@@ -92,14 +92,14 @@ export class FirstStart {
     return () => end.abort();
   }
 
-  get #halfMs(): number {
-    return (this.#limit.ttl * 1_000) / 2;
+  get #withinMs(): number {
+    return this.#limit.ttl * 1_000;
   }
 
-  /** The key of a host whose clock is ahead may have expired while this host waited for the store. */
+  /** The key of another host's start may have expired while this host waited for the store. */
   async #wasStartedMeanwhile(call: CallOptions): Promise<boolean> {
     const runs = await this.#runs();
-    return runs.hasStartedSince(this.#beganAt - this.#halfMs, call).catch((error: unknown) => {
+    return runs.hasStartedSince(this.#beganAt - this.#withinMs, call).catch((error: unknown) => {
       // A role may permit only the key of the start.
       if (error instanceof DeniedError) return false;
       throw error;
@@ -149,7 +149,7 @@ export class FirstStart {
 
   async #runs(): Promise<CommandRuns> {
     const { CommandRuns } = await import('@lockstep/election/internal');
-    return new CommandRuns(this.#client, this.#name, this.#limit.ttl * 1_000);
+    return new CommandRuns(this.#client, this.#name, this.#withinMs);
   }
 
   /** Records that the command is not run, if the run of an earlier time is the reason. */
@@ -179,7 +179,7 @@ export class FirstStart {
   #isOver(start: KeyValue | undefined): boolean {
     if (start === undefined) return true;
     const [, time = ''] = timeInRecord.exec(printable(start.valueBytes)) ?? [];
-    return Date.now() - Date.parse(time) >= 2 * this.#limit.ttl * 1_000;
+    return Date.now() - Date.parse(time) >= 2 * this.#withinMs;
   }
 
   #startedBy(kv: KeyValue | undefined): AlreadyStarted {
