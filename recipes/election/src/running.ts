@@ -68,7 +68,7 @@ const shortTermMs = 1_000;
 const shortLossesMax = 10;
 
 interface Candidacy<Value> {
-  campaign(call: { readonly signal: AbortSignal }): Promise<Term<Value>>;
+  campaign(call: { readonly signal: AbortSignal; onQueued(): void }): Promise<Term<Value>>;
   /** Names the task if it is cut off. A job names its runs instead. */
   readonly workName: string | undefined;
 }
@@ -87,22 +87,27 @@ export async function runTerms<Value>(
   if (signal?.aborted !== true) closing.throwIfAborted();
   let failures = 0;
   let shortLosses = 0;
+  let hasJoined = false;
+  const joined = (): void => {
+    hasJoined = true;
+  };
   while (!isStopped()) {
     // The code after `run` may close what the first step of the stop still needs.
     if (stopping.aborted) return untilAborted(new LinkedController(signal, closing).signal);
     let term: Term<Value>;
     try {
       term = await new LinkedController(signal, stopping).during((end) =>
-        campaign({ signal: end }),
+        campaign({ signal: end, onQueued: joined }),
       );
     } catch (error) {
       if (isStopped() || stopping.aborted) continue;
-      if (restart === 'never' || isFinal(error)) throw error;
+      if (restart === 'never' || isFinal(error, hasJoined)) throw error;
       onError(error);
       const ms = backoffMs(failures++, backoffMsBase, backoffMsMax);
       await pause(clock, ms * clock.random(), signal);
       continue;
     }
+    joined();
     failures = 0;
     const startedMs = clock.now();
     const { wasLost, reason, outcome, onlyStopped, metOutage } = await serve(
@@ -244,9 +249,8 @@ export function isStopReason(error: unknown, { aborted, reason }: AbortSignal): 
   return error === reason || (error instanceof Error && error.cause === reason);
 }
 
-/** Returns true for errors that a retry cannot fix. */
-function isFinal(error: unknown): boolean {
-  return [InvalidError, ClosedError, DeniedError, DecodeError].some(
-    (kind) => error instanceof kind,
-  );
+/** Returns true for errors that a retry cannot fix. A permission that the process had may come back. */
+function isFinal(error: unknown, hasJoined: boolean): boolean {
+  if (error instanceof DeniedError) return !hasJoined;
+  return [InvalidError, ClosedError, DecodeError].some((kind) => error instanceof kind);
 }

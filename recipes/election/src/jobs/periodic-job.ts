@@ -229,7 +229,8 @@ export class PeriodicJob {
    * when a running task has finished.
    * @param options `onError` is also called with errors of the task and missed runs. They do not change the schedule. By default,
    * they are emitted as process warnings with the name of the job.
-   * @throws InvalidError if `run` is already active; ClosedError if the client is closed.
+   * @throws InvalidError if `run` is already active; ClosedError if the client is closed; DeniedError if a permission is
+   * missing from the start.
    */
   async run(given: Omit<RunOptions, 'restart'> = {}): Promise<void> {
     const options = checkedOptions('job.run()', given, runRules);
