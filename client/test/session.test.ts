@@ -289,6 +289,20 @@ test('a session stays connected to its member when a keep-alive is rejected', as
   assert.equal(two.connectionsMade, 0);
 });
 
+test('a session that is lost because its login is refused says so', async (t) => {
+  const member = await startMember(t);
+  const clock = new FakeClock();
+  const client = connect(t, member, { clock });
+  const session = await Session.open(client);
+  member.failNext('lease.keepAlive', 'auth_failed', 'wrong password');
+  const refused = member.next('lease.keepAlive');
+  clock.advance(3_334);
+  await refused;
+  await client.get('a');
+  clock.advance(10_000);
+  assert.match(session.lost.reason.message, /the store refuses the user: wrong password/);
+});
+
 test('a keep-alive is sent before all waiting calls', async (t) => {
   const member = await startMember(t);
   const client = connect(t, member, { waitingCallsMax: 300 });

@@ -5,7 +5,14 @@ import { type Clock, systemClock } from '../clock.ts';
 import { addSession, tasksOf } from '../connection/life-cycle.ts';
 import type { Guard, GuardedLease } from '../connection/platform.ts';
 import { wireOf } from '../connection/wire.ts';
-import { AmbiguousError, ClosedError, invalid, LeaseLostError } from '../errors.ts';
+import {
+  AmbiguousError,
+  ClosedError,
+  DeniedError,
+  invalid,
+  LeaseLostError,
+  UnauthenticatedError,
+} from '../errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { checkTtl } from '../option-warnings.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
@@ -331,7 +338,10 @@ export class Session implements AsyncDisposable {
     this.#holds.poll();
     if (this.lost.aborted || this.#lifetime.remainingMs() > 0) return;
     const seconds = (this.ttlMs / 1_000).toString();
-    this.#onLost(`its lease of ${seconds} s was not renewed in time`);
+    const failure = this.#keepAlive.lastFailure;
+    const isRefused = failure instanceof UnauthenticatedError || failure instanceof DeniedError;
+    const why = isRefused ? `, because the store refuses the user: ${failure.message}` : '';
+    this.#onLost(`its lease of ${seconds} s was not renewed in time${why}`);
   }
 
   /** Ends the session if its lease may have expired; otherwise schedules the next check. */
