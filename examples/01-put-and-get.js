@@ -1,7 +1,7 @@
 // Write, read, update and delete a key. The update is refused if the key has changed since the read.
 import { Client, ConflictError } from 'lockstep/client';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 
 await client.put('greeting', 'hello');
 const read = await client.get('greeting');

@@ -1,7 +1,7 @@
 // Transfer an amount between two accounts in one transaction: both keys change, or neither.
 import { Client, codecs, Space } from 'lockstep/client';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 /** @type {Space<number>} */
 const accounts = new Space(client, 'accounts/', codecs.json());
 

@@ -1,7 +1,7 @@
 // Register a service under a key that is deleted when this program exits.
 import { Client, Session } from 'lockstep/client';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const session = await Session.open(client, { ttl: 5 });
 
 await client.put('services/web/host-1', '10.0.0.1:8080', { lease: session.leaseId });

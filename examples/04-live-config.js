@@ -1,7 +1,7 @@
 // Keep a current copy of the configuration in memory, and react to changes.
 import { Client, codecs, LiveCache, Space } from 'lockstep/client';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const config = new Space(client, 'config/', codecs.text);
 
 await config.put('color', 'blue');

@@ -2,7 +2,7 @@
 import { Client, op } from 'lockstep/client';
 import { LockLostError, Mutex } from 'lockstep/locks';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const mutex = new Mutex(client, 'nightly', { identity: 'host-1', ttl: 5 });
 
 await mutex.run(async ({ txn }) => {

@@ -11,7 +11,7 @@ if (process.send !== undefined) await work(process.argv[2]);
 else await superviseWorkers();
 
 async function work(name) {
-  const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+  const client = Client.fromEnv();
   await new Mutex(client, 'worker', { identity: name, ttl }).run(async ({ token, txn }) => {
     await txn().do(op.put('last-worker', name)).commit();
     process.send(token);
@@ -47,7 +47,7 @@ async function superviseWorkers() {
 }
 
 async function untilQueued() {
-  const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+  const client = Client.fromEnv();
   const watch = client.watch({ prefix: 'worker/', initial: true, noDelete: true });
   let entries = 0;
   for await (const _ of watch) if (++entries === 2) break;

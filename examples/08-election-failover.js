@@ -6,7 +6,7 @@ import { Client, op } from 'lockstep/client';
 import { Election } from 'lockstep/election';
 
 const name = 'examples/billing';
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const identity = process.argv[2];
 if (identity === undefined) await observe();
 else await campaign();

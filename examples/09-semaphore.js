@@ -2,7 +2,7 @@
 import { Client, Session } from 'lockstep/client';
 import { LimitMismatchError, Semaphore } from 'lockstep/locks';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const session = await Session.open(client, { ttl: 5 });
 const uploads = new Semaphore(session, 'uploads', { limit: 2 });
 

@@ -4,7 +4,7 @@ import { Mutex } from 'lockstep/locks';
 import { Fence, StaleTokenError } from 'lockstep/redis';
 import { createRedis } from './redis/create-redis.js';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const redis = createRedis();
 // The fence stores the largest token in Redis. Use the fence for all writes to the keys that the lock protects.
 const fence = new Fence(redis, 'report');

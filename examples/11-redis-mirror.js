@@ -3,7 +3,7 @@ import { Client, op } from 'lockstep/client';
 import { Mirror } from 'lockstep/redis';
 import { createRedis } from './redis/create-redis.js';
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 await client.put('config/color', 'blue');
 
 // The mirror can run in several processes. It owns all Redis keys that begin with `cfg:`.

@@ -2,7 +2,7 @@
 import { Client } from 'lockstep/client';
 import { ExecutionError, Redlock } from 'lockstep/redis'; // was: from 'redlock'
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const redlock = new Redlock(client, { retryCount: 3, retryDelay: 100 }); // was: new Redlock([redisA, redisB, redisC])
 
 // As with Redlock: a lock with a duration in milliseconds, which is extended and released explicitly.

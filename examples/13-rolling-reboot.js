@@ -4,7 +4,7 @@ import { Client } from 'lockstep/client';
 import { Agent, coordinate, Operator } from 'lockstep/reboot-coordinator';
 
 const fleet = 'examples/fleet';
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 await client.delete({ prefix: fleet });
 const operator = new Operator(client, { fleet, by: 'the example' });
 await operator.setGroup('web', { limit: { count: 1 }, soakMs: 100 });

@@ -28,7 +28,7 @@ tracingChannel('lockstep.wait').asyncEnd.subscribe(({ kind, name, outcome, durat
   if (outcome !== 'acquired') failures.add(1, { kind, name, outcome });
 });
 
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const nightly = new Mutex(client, 'nightly');
 await nightly.run(async () => {
   const other = new Mutex(client, 'nightly');

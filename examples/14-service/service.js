@@ -6,7 +6,7 @@ import { PeriodicJob } from 'lockstep/election';
 import { Mutex } from 'lockstep/locks';
 
 const { REPLICA = `replica ${process.pid}`, PORT = '8080', EVERY_MS = '60000' } = process.env;
-const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS });
+const client = Client.fromEnv();
 const log = (text) => console.log(`${REPLICA}: ${text}`);
 
 const server = createServer(async ({ url }, response) => {
