@@ -53,7 +53,8 @@ interface CodedError extends Error {
 }
 
 /** Returns whether no member has answered a request. */
-export function isSilence({ code }: { readonly code: unknown }): boolean {
+export function isSilence(error: unknown): boolean {
+  const code = error instanceof Error ? (error as CodedError).code : undefined;
   return code === 'unavailable' || code === 'deadline_exceeded';
 }
 
