@@ -38,7 +38,7 @@ async function add(first: Host, host: Host): Promise<string> {
 async function asRoot({ paths }: Host, ...words: string[]): Promise<string> {
   const env = variablesIn(readFileSync(paths.admin, 'utf8'));
   const { exitCode, stdout, stderr } = await lockstep(words, { env });
-  assert.equal(exitCode, 0, stderr);
+  assert.equal(exitCode, 0, `${stdout}${stderr}`);
   return stdout.toString();
 }
 
@@ -127,6 +127,38 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     assert.equal((await membersAt(a)).length, 3);
   });
 
+  test('the kept secrets and a backup bring back a store whose hosts are all lost', async (t) => {
+    const [a, next, b] = [await firstHost(t), await newHost(t), await newHost(t)];
+    await asRoot(a, 'put', 'color', 'blue');
+    const backup = a.path('backup.snap');
+    await asRoot(a, 'snapshot', 'save', backup);
+    for (const name of ['ca', 'caKey'] as const) cpSync(a.paths[name], next.paths[name]);
+    write(next.root, {
+      'etc/lockstep/admin.env': readFileSync(a.paths.admin, 'utf8').replaceAll(a.root, next.root),
+    });
+    await assertRefused(next, () => next.memberInit(next.address), /still answers.*invite/);
+    await destroy(a);
+    await next.interrupt('chown', () => next.memberInit(next.address));
+    await next.memberInit(next.address);
+    await next.stop(memberUnit);
+    await asRoot(next, 'snapshot', 'restore', backup, '--config', next.paths.member);
+    await next.memberInit(next.address);
+    assert.match(await add(next, b), /2 voters/);
+    assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
+  });
+
+  test('init and invite notice a new password, and a store that asks for none', async (t) => {
+    const [a, b] = [await firstHost(t), await newHost(t)];
+    const env = variablesIn(readFileSync(a.paths.admin, 'utf8'));
+    await lockstep(['user', 'passwd', 'root'], { env, input: 'another\n' });
+    await assert.rejects(a.invite(b.address), /refuses the login.*admin\.env/);
+    await assert.rejects(a.memberInit(a.address), /refuses the login.*admin\.env/);
+    const login = { LOCKSTEP_USER: 'root', LOCKSTEP_PASSWORD: 'another' };
+    assert.ok(decodeInvitation((await a.invite(b.address, login)).invitation), 'no invitation');
+    await lockstep(['auth', 'disable'], { env: { ...env, ...login } });
+    await assert.rejects(a.memberInit(a.address), /asks for no password/);
+  });
+
   test('a host moves to another address, once its member is removed', async (t) => {
     const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
     for (const host of [b, c]) await add(a, host);
@@ -140,6 +172,9 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     assert.match(String((await moved()).text), /3 voters, and survives/);
     const addresses = (await membersAt(a)).map(({ clientAddress }) => clientAddress);
     assert.deepEqual(addresses.sort(), [a.address, b.address, address].sort());
+    const stale = ['--cluster', '--endpoints', `${a.address},${c.address}`];
+    assert.doesNotMatch(await asRoot(a, 'health', ...stale), /unhealthy/);
+    assert.equal((await asRoot(a, 'status', ...stale)).trim().split('\n').length, 3);
   });
 
   test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {

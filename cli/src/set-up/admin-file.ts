@@ -1,4 +1,5 @@
-/** The file of variables with which root logs in on the first host. */
+/** The secrets of the first host: the file of variables with which root logs in, and the CA. */
+import { type Authority, readAuthority } from '../certificates/certificate.ts';
 import type { Access } from './access.ts';
 import { type PlannedFile, readIfAny, secretMode } from './changes.ts';
 import type { Paths } from './paths.ts';
@@ -25,4 +26,26 @@ export async function adminFile(paths: Paths, endpoints: readonly string[]): Pro
     text: known ? text : text.replace(/^export LOCKSTEP_ENDPOINTS=.*$/m, () => line),
     mode: secretMode,
   };
+}
+
+export function notFirstHost(missing: string, { settings }: Paths): Error {
+  return new Error(
+    `this host has no ${missing} from "lockstep member init": invite on the host where that ran, or put your copy of its ${settings} here`,
+  );
+}
+
+export async function authorityIn(paths: Paths): Promise<Authority> {
+  const [cert, key] = [await readIfAny(paths.ca), await readIfAny(paths.caKey)];
+  if (cert === undefined) throw notFirstHost(paths.ca, paths);
+  if (key === undefined) throw notFirstHost(paths.caKey, paths);
+  const authority = readAuthority({ cert, key });
+  if (authority !== undefined) return authority;
+  throw new Error(
+    `${paths.ca} and ${paths.caKey} are not the pair that init has made: restore them, or with your own CA, use "lockstep member add NAME --peer-address HOST:PORT"`,
+  );
+}
+
+export function outdatedPassword({ admin }: Paths, cause: Error): Error {
+  const message = `the store refuses the login: if root has a new password, put it into ${admin}`;
+  return new Error(message, { cause });
 }

@@ -5,11 +5,11 @@ import { rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Auth, LockstepError } from '@lockstep/client';
-import { createAuthority } from '../certificates/certificate.ts';
+import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
+import { type Authority, createAuthority } from '../certificates/certificate.ts';
 import { type Context, isSilence, UsageError, withClient } from '../shell/index.ts';
 import { type Access, contextOf } from './access.ts';
-import { adminAccess } from './admin-file.ts';
+import { adminAccess, adminFile, authorityIn, outdatedPassword } from './admin-file.ts';
 import { type Changes, type PlannedFile, publicMode, readIfAny, secretMode } from './changes.ts';
 import { hasExited, logOf, type Machine, memberUnit, startUnit } from './machine.ts';
 import {
@@ -60,7 +60,7 @@ export async function planMember(
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} has lost the settings of an earlier init: restore it; ${rejoin}; or to begin anew, delete ${paths.settings} and ${paths.data}`,
+        `${paths.member} has lost the settings of an earlier init: restore it; ${rejoin}; if all are lost, run "lockstep member init" with an empty ${paths.data}, and restore a backup; or to begin anew, delete ${paths.settings} and ${paths.data}`,
       );
     }
     checkSameAddress(paths, access, given);
@@ -82,9 +82,38 @@ export async function planMember(
     );
     if (foreign !== undefined) refuse(`this host has ${foreign}`);
   }
+  return { ...newMember(paths, await freeAddress(given, withOtherStore)), hasData };
+}
+
+/** Returns the access in the secrets of an earlier store, if this host has them and no member. */
+export async function keptAccess(paths: Paths): Promise<Access | undefined> {
+  const hasMember =
+    hasOwnSettings(await readIfAny(paths.member)) || (await namesIn(paths.data)).length > 0;
+  return hasMember ? undefined : adminAccess(paths);
+}
+
+/** Plans an empty store with the CA and the password of a lost one, so that its clients trust a restore. */
+export async function planSuccessor(
+  paths: Paths,
+  given: string | undefined,
+  kept: Access,
+): Promise<OwnMember> {
+  const ca = await authorityIn(paths);
+  const address = await freeAddress(given, 'stop that program');
+  const endpoints = [address.client];
+  // The settings are written last, so that an interrupted command comes here again.
+  const files = [
+    ...loginFiles(paths, address, ca, kept.login?.password ?? ''),
+    await adminFile(paths, endpoints),
+    firstSettings(paths, address),
+  ];
+  return { access: { ...kept, endpoints }, files, hasData: false };
+}
+
+async function freeAddress(given: string | undefined, ifTaken: string): Promise<MemberAddress> {
   const address = parseMemberAddress(given ?? (await ownAddress()), '--address');
-  await checkPorts(address, `choose another port with --address HOST:PORT; ${withOtherStore}`);
-  return { ...newMember(paths, address), hasData };
+  await checkPorts(address, `choose another port with --address HOST:PORT; ${ifTaken}`);
+  return address;
 }
 
 /** Returns whether these endpoints name the member that an earlier `init` has started here. */
@@ -114,24 +143,42 @@ function newMember(paths: Paths, address: MemberAddress): Omit<OwnMember, 'hasDa
     LOCKSTEP_PASSWORD: password,
   };
   const admin = Object.entries(variables).map((pair) => `export ${assignment(...pair)}`);
+  const files = [
+    firstSettings(paths, address),
+    { path: paths.ca, text: ca.cert, mode: publicMode },
+    { path: paths.caKey, text: ca.key, mode: secretMode },
+    ...loginFiles(paths, address, ca, password),
+    { path: paths.admin, text: marked(admin), mode: secretMode },
+  ];
+  const login = { name: 'root', password };
+  return { access: { endpoints: [address.client], ca: ca.cert, login }, files };
+}
+
+function firstSettings(paths: Paths, address: MemberAddress): PlannedFile {
+  return settingsFile(paths, { name: hostname().split('.')[0] || 'a', address });
+}
+
+/** Returns the files with which the member and root know each other. */
+function loginFiles(
+  paths: Paths,
+  address: MemberAddress,
+  ca: Authority,
+  password: string,
+): PlannedFile[] {
   const dropIn = [
     '# A new store requires this password from its first request.',
     '[Service]',
     `Environment=ETCD_ROOT_PASSWORD_FILE=${paths.rootPassword}`,
   ];
-  const marked = (lines: readonly string[]): string =>
-    [markOf('member init'), ...lines, ''].join('\n');
-  const files = [
-    settingsFile(paths, { name: hostname().split('.')[0] || 'a', address }),
-    { path: paths.ca, text: ca.cert, mode: publicMode },
-    { path: paths.caKey, text: ca.key, mode: secretMode },
+  return [
     ...certificateFiles(paths, memberCertificate(ca, address)),
     { path: paths.rootPassword, text: `${password}\n`, ...ofMember },
     { path: paths.dropIn, text: marked(dropIn), mode: publicMode },
-    { path: paths.admin, text: marked(admin), mode: secretMode },
   ];
-  const login = { name: 'root', password };
-  return { access: { endpoints: [address.client], ca: ca.cert, login }, files };
+}
+
+function marked(lines: readonly string[]): string {
+  return [markOf('member init'), ...lines, ''].join('\n');
 }
 
 /** Writes the files, starts the service, and resolves when the member answers. */
@@ -159,6 +206,7 @@ export async function startMember(
       });
       return;
     } catch (error) {
+      if (error instanceof UnauthenticatedError) throw outdatedPassword(machine.paths, error);
       if (!(error instanceof LockstepError) || !(error.retryable || isSilence(error))) throw error;
       if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
         const log = await logOf(machine, memberUnit);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -76,15 +76,15 @@ function asInPage(output: string, admin: Machine): string {
     .replace(/[\d.]+ k?B, hash [\da-f]{8}/, '1.2 kB, hash 5f3a9c1e');
 }
 
-/** Runs the job of the crontab as cron does: with the variables of that file alone. */
+/** Runs the job of the crontab as cron does: without the variables of a shell. */
 async function assertCronSavesBackup(admin: Machine): Promise<void> {
   const file = join(admin.folder, 'etc/cron.d/lockstep-backup');
-  assert.equal(statSync(file).mode & 0o777, 0o600);
+  assert.doesNotMatch(readFileSync(file, 'utf8'), /PASSWORD/, 'everybody can read this file');
   const backups = () => readdirSync(join(admin.folder, 'srv/backups')).sort();
   const before = backups();
   assert.equal(before.length, 1);
   const job = readFileSync(file, 'utf8').replace(/^0 \* \* \* \* +root +/m, '');
-  const cron = admin.start(`set -a\n${job}`);
+  const cron = admin.start(job);
   assert.equal(await cron.exit, '0', cron.describe());
   assert.equal(backups().length, 2);
 }

@@ -8,15 +8,21 @@ import {
   Maintenance,
   type MemberInfo,
   Members,
+  UnauthenticatedError,
 } from '@lockstep/client';
-import { type Authority, readAuthority } from '../../certificates/certificate.ts';
+import type { Authority } from '../../certificates/certificate.ts';
 import { contextOf } from '../../set-up/access.ts';
-import { adminAccess, adminFile } from '../../set-up/admin-file.ts';
-import { Changes, readIfAny } from '../../set-up/changes.ts';
+import {
+  adminAccess,
+  adminFile,
+  authorityIn,
+  notFirstHost,
+  outdatedPassword,
+} from '../../set-up/admin-file.ts';
+import { Changes } from '../../set-up/changes.ts';
 import { type Machine, requireRoot } from '../../set-up/machine.ts';
 import { type MemberAddress, parseMemberAddress } from '../../set-up/member-address.ts';
 import { memberCertificate } from '../../set-up/member-files.ts';
-import type { Paths } from '../../set-up/paths.ts';
 import { type Answer, type Context, isSilence, withClient } from '../../shell/index.ts';
 import { encodeInvitation, type Invitation } from './invitation.ts';
 import { statusOf } from './standing.ts';
@@ -46,12 +52,14 @@ export async function invite(given: Context, operand: string, machine: Machine):
   const authority = await authorityIn(paths);
   // A kept copy of the file may name only members that are gone.
   const named = given.endpointsFrom === undefined ? [] : given.endpoints;
-  const context = contextOf(given, {
-    ...access,
-    endpoints: [...new Set([...named, ...access.endpoints])],
-  });
+  const context = {
+    ...contextOf(given, { ...access, endpoints: [...new Set([...named, ...access.endpoints])] }),
+    auth: given.auth ?? access.login,
+  };
   return withClient(context, async (client) => {
-    const members = await listed(context, client);
+    const members = await listed(context, client).catch((error: unknown) => {
+      throw error instanceof UnauthenticatedError ? outdatedPassword(paths, error) : error;
+    });
     const { state, member, notes } = await placeFor({ context, client, address }, members);
     const endpoints = members.flatMap(({ clientAddress }) => clientAddress || []);
     const all = [...endpoints, address.client];
@@ -70,23 +78,6 @@ export async function invite(given: Context, operand: string, machine: Machine):
     });
     return { json: { memberId: member.memberId, invitation }, text: [invitation], notes };
   });
-}
-
-function notFirstHost(missing: string, { settings }: Paths): Error {
-  return new Error(
-    `this host has no ${missing} from "lockstep member init": invite on the host where that ran, or put your copy of its ${settings} here`,
-  );
-}
-
-async function authorityIn(paths: Paths): Promise<Authority> {
-  const [cert, key] = [await readIfAny(paths.ca), await readIfAny(paths.caKey)];
-  if (cert === undefined) throw notFirstHost(paths.ca, paths);
-  if (key === undefined) throw notFirstHost(paths.caKey, paths);
-  const authority = readAuthority({ cert, key });
-  if (authority !== undefined) return authority;
-  throw new Error(
-    `${paths.ca} and ${paths.caKey} are not the pair that init has made: restore them, or with your own CA, use "lockstep member add NAME --peer-address HOST:PORT"`,
-  );
 }
 
 function listed({ endpoints }: Context, client: Client): Promise<readonly MemberInfo[]> {
