@@ -221,3 +221,12 @@ test('watch says why it does not continue at a member of another cluster', async
   );
   assert.match(running.output(), /^lockstep: connection lost /);
 });
+
+test('watch -- CMD says that a replaced store may have lost keys without an event', async (t) => {
+  const running = await watching(t, 'a', '--prefix', '--', 'sh', '-c', 'echo "got $LOCKSTEP_KEY"');
+  for (const key of ['a1', 'a2', 'a3']) running.member.put(key, '1');
+  await running.said(/got a3/);
+  const next = await running.member.replace({ historyId: '2' });
+  t.after(() => next.stop());
+  await running.said(/the store was replaced.*vanished get an event only with --initial/);
+});

@@ -1,9 +1,16 @@
-import { type Client, Maintenance, type WatchEvent, type WatchRequest } from '@lockstep/client';
+import {
+  type Client,
+  Maintenance,
+  type Watch,
+  type WatchEvent,
+  type WatchRequest,
+} from '@lockstep/client';
 import { HookCommand } from '../hook/hook-command.ts';
 import type { HookPolicy } from '../hook/hook-options.ts';
 import { RunQueue } from '../hook/run-queue.ts';
-import { type Context, exitCodes, printable, untilStopped, warn } from '../shell/index.ts';
+import { type Context, exitCodes, type Io, printable, untilStopped, warn } from '../shell/index.ts';
 import { eventEnvironment } from './event-environment.ts';
+import { warnIfReplaced } from './replaced-store.ts';
 
 export interface EventHook {
   readonly words: readonly string[];
@@ -30,7 +37,7 @@ export async function runHook(
         : next;
       warn(io, `the command failed ${describe(event)}: ${failure}${then}`);
     };
-    const hook = { run, report, signal, exitOnError };
+    const hook = { io, run, report, signal, exitOnError };
     const mergesEvents = policy.settleMs > 0 || policy.retries;
     const isOk = mergesEvents
       ? await runForLatest(client, request, { ...hook, policy })
@@ -41,6 +48,7 @@ export async function runHook(
 }
 
 interface Hook {
+  readonly io: Io;
   /** @returns why the command failed; undefined on success. */
   run(event: WatchEvent): Promise<string | undefined>;
   report(event: WatchEvent, failure: string, next?: string): void;
@@ -51,7 +59,7 @@ interface Hook {
 /** If the buffer is full while the command runs, the client pauses the watch. */
 async function runForEach(client: Client, request: WatchRequest, hook: Hook): Promise<boolean> {
   const { signal, exitOnError } = hook;
-  for await (const event of client.watch({ ...request, signal })) {
+  for await (const event of eventsOf(client.watch({ ...request, signal }), hook)) {
     const failure = await hook.run(event);
     if (failure !== undefined) hook.report(event, failure);
     if (signal.aborted) return true;
@@ -74,7 +82,7 @@ async function runForLatest(
   signal.addEventListener('abort', stop, { once: true });
   const watch = client.watch({ ...request, signal, overflow: 'latest' });
   const reading = (async (): Promise<void> => {
-    for await (const event of watch) {
+    for await (const event of eventsOf(watch, hook)) {
       const { keyBytes, valueBytes } = event.kv;
       const key = policy.settleMs > 0 ? '' : Buffer.from(keyBytes).toString('latin1');
       await queue.add(key, event, keyBytes.length + valueBytes.length);
@@ -96,6 +104,13 @@ async function runForLatest(
   }
   await reading;
   return true;
+}
+
+async function* eventsOf(watch: Watch, { io }: Hook): AsyncGenerator<WatchEvent, void, undefined> {
+  for await (const item of watch.items()) {
+    if (item.type === 'events') yield* item.events;
+    else warnIfReplaced(io, item);
+  }
 }
 
 function describe({ type, kv, revision }: WatchEvent): string {

@@ -14,6 +14,7 @@ import {
   warn,
   wholeNumber,
 } from '../shell/index.ts';
+import { warnIfReplaced } from './replaced-store.ts';
 import { watchLines } from './reply-lines.ts';
 import { isFolderName, selection, selectionOptions } from './selection.ts';
 
@@ -155,10 +156,7 @@ export async function printEvents(
       });
     } else if (type === 'progress' && withProgress) {
       await show(context, { json: { progress: revision }, text: `progress notify: ${revision}\n` });
-    } else if (type === 'relisted' && item.reset !== undefined) {
-      const why = 'it was restored from a backup or had lost its data';
-      warn(context.io, `the store was replaced: ${why}; its keys are printed above`);
-    }
+    } else warnIfReplaced(context.io, item);
   }
 }
 

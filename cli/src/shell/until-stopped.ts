@@ -46,7 +46,7 @@ async function reportDisconnects({ io }: Context, client: Client): Promise<void>
     } else if (state === 'connecting' && lost === false) {
       lost = true;
       said = new Set([undefined, reason]);
-      warn(io, `connection lost (${reason}); reconnecting, no events will be missed`);
+      warn(io, `connection lost (${reason}); reconnecting`);
     } else if (state === 'connecting' && lost && !said.has(reason) && said.size < reasonsMax) {
       said.add(reason);
       warn(io, `still no connection (${reason})`);

@@ -1,0 +1,9 @@
+import type { WatchMark } from '@lockstep/client';
+import { type Io, warn } from '../shell/index.ts';
+
+export function warnIfReplaced(io: Io, item: WatchMark | { readonly type: 'events' }): void {
+  if (item.type !== 'relisted' || item.reset === undefined) return;
+  const why = 'it was restored from a backup or had lost its data';
+  const missed = item.complete ? '' : '; keys that have vanished get an event only with --initial';
+  warn(io, `the store was replaced: ${why}; each of its keys was delivered as a put${missed}`);
+}
