@@ -116,13 +116,13 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     given: CacheOptions & DecodeOptions = {},
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedOptions('LiveCache.open()', given, optionRules);
-    const leavesOut = isKeyOfTypes;
+    const owner = { leavesOut: isKeyOfTypes, beforeChanges: warnOfLoss };
     if (!('shape' in of))
-      return startCache(of, [range], options, { shape: (kv) => kv, leavesOut }).opened;
+      return startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
     const { keysOnly, onDecodeError } = options;
     const decode = keysOnly === true ? undefined : onDecodeError;
     const shape = (kv: KeyValue): Shaped | undefined => decoded(of.shape(kv), decode);
-    return startCache(of.client, [of.selector(range)], options, { shape, leavesOut }).opened;
+    return startCache(of.client, [of.selector(range)], options, { shape, ...owner }).opened;
   }
 
   constructor(source: CacheSource<Entry>) {
@@ -451,4 +451,12 @@ export function startCache<Shaped>(
 
 function warnOfRefusal({ message }: LockstepError): void {
   warn(`a LiveCache is stale, and keeps its values until the store serves it again: ${message}`);
+}
+
+function warnOfLoss({ isFirst, events }: KeyChanges): void {
+  const lost = isFirst ? events.filter(({ type }) => type === 'delete') : [];
+  if (lost.length === 0) return;
+  warn(
+    `the store was restored or has lost its data, so a LiveCache drops ${lost.length} of its keys, such as ${lost[0]?.key}`,
+  );
 }

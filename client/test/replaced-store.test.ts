@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { LiveCache, type Watch, WatchCompactedError } from '@lockstep/client';
 import { connect, iterate, startMember, take } from '../../test/support/clients.ts';
 import type { FakeMember } from '../../test/support/fake-member.ts';
+import { warningsOf } from '../../test/support/warnings.ts';
 
 /** Starts a member with revisions up to 21. */
 async function startOld(t: TestContext, historyId?: string): Promise<FakeMember> {
@@ -57,6 +58,7 @@ for (const { why, before, now } of replacements) {
     const old = await startOld(t, before);
     old.put('config/gone', '1');
     const client = connect(t, old);
+    const warnings = warningsOf(t);
     const cache = await LiveCache.open(client, { prefix: 'config/' });
     const watch = client.watch({ prefix: 'config/' });
     await watch.ready();
@@ -72,6 +74,7 @@ for (const { why, before, now } of replacements) {
     assert.equal(cache.get('config/gone'), undefined);
     assert.equal(cache.revision, 3);
     assert.equal(cache.isStale, false);
+    assert.match(String(warnings), /a LiveCache drops 1 of its keys, such as config\/gone/);
   });
 }
 
