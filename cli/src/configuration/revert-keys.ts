@@ -1,10 +1,11 @@
 import { type Client, DeniedError, KeyHistory } from '@lockstep/client';
 import { folderPrefix } from '@lockstep/client/internal';
+import { schemaKeyStart } from '@lockstep/client/protocol';
 import { type Comparison, keyIn, listed, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
-import { type Context, printable, printableText } from '../shell/index.ts';
+import { type Context, printable, printableText, withClient } from '../shell/index.ts';
 import { apply } from './apply.ts';
-import type { ApplyOptions } from './apply-options.ts';
+import { type ApplyOptions, revertOperands } from './apply-options.ts';
 
 export interface Past {
   /** The revision or the time to return to. */
@@ -44,9 +45,37 @@ export async function revertKeys(
         : comparison;
     });
   } catch (error) {
-    if (!(error instanceof ForgottenError)) throw error;
-    throw new Error(`${error.message}\nTo reset the keys that it still knows, add --partial.`);
+    if (error instanceof ForgottenError)
+      throw new Error(`${error.message}\nTo reset the keys that it still knows, add --partial.`);
+    if (isViolation(error) && until === undefined && !exact) {
+      const advice = withClient(context, (client) => withSchema(client, given, moment));
+      error.message += await advice.catch(() => '');
+    }
+    throw error;
   }
+}
+
+function isViolation(error: unknown): error is Error {
+  return error instanceof Error && 'code' in error && error.code === 'schema_violation';
+}
+
+/** Returns how to reset a schema that has changed since the moment, together with its values; otherwise ''. */
+async function withSchema(client: Client, given: string, moment: number | Date): Promise<string> {
+  const prefix = folderPrefix(given);
+  const revisionsSince = async (range: Range): Promise<number[]> => {
+    const options = { keysOnly: true, limit: 100_000 };
+    const { events } = await new KeyHistory(client).changes(range, options);
+    return events
+      .filter(
+        ({ revision, kv }) => (moment instanceof Date ? Number(kv.writtenAt) : revision) > +moment,
+      )
+      .map(({ revision }) => revision);
+  };
+  const ofSchema = await revisionsSince({ key: schemaKeyStart + prefix });
+  if (ofSchema.length === 0) return '';
+  const all = [...ofSchema, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
+  const command = `lockstep revert ${revertOperands({ prefix })} --change ${all[0]}-${all.at(-1)}`;
+  return `\n  the schema has changed since; to reset it too: ${command}`;
 }
 
 /** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the key `web`, or else the start of keys. */
