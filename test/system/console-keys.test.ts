@@ -9,6 +9,7 @@ import {
   ConsoleSuite,
   inFolderMenu,
   keyPanel,
+  replaceText,
   row,
   shows,
   textIn,
@@ -119,6 +120,11 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await suite.client.put('typed/.lockstep-document', shape(0));
     await shows(keyPanel(page).locator('.tag.type'), ['boolean']);
     assert.equal(await page.getByRole('switch', { checked: false }).count(), 2);
+    await page.locator('#edit').click();
+    await replaceText(page, 'False');
+    await shows(page.locator('#type-change'), ['The type changes from boolean to text.']);
+    await replaceText(page, 'true');
+    await shows(page.locator('#type-change'), []);
   });
 
   test('leaves the keys of locks, leases and reboots out until they are asked for', async (t) => {

@@ -40,6 +40,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
         ${formChoice('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
       </div>
       ${valueField('draft', { text, isJson: form === 'json', label, edited: (typed) => open.type(typed) })}
+      <div role="status">${typeChange(console, open, draft)}</div>
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.isOvertaken}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
@@ -50,6 +51,14 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
       ${verdictLine(open.refusal === undefined ? verdict : undefined)}
     </form>
     ${schemaBoxes(verdict)}`;
+}
+
+/** A program takes the text "False" for true. */
+function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft): unknown {
+  if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
+  const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];
+  if (was === undefined || will === undefined || was === will || was === 'text') return nothing;
+  return html`<p class="notice" id="type-change">The type changes from <strong>${was}</strong> to <strong>${will}</strong>.</p>`;
 }
 
 /** Warns that another client has written the key since the edit began. The user must decide whether to overwrite it. */

@@ -41,7 +41,10 @@ export class ValueTypes {
    * Returns the type that `LiveDocument` and an export give to a value, such as `text` or `boolean`.
    * Undefined for other bytes than text, until the shapes are read, and if the user may not read them.
    */
-  of({ wireKey: key, wireValue: text }: KeyValue): string | undefined {
+  of({
+    wireKey: key,
+    wireValue: text,
+  }: Pick<KeyValue, 'wireKey' | 'wireValue'>): string | undefined {
     if (typeof key !== 'string' || typeof text !== 'string') return undefined;
     if (isAlwaysText(text)) return 'text';
     const folders = foldersAbove(`${key}.`);
