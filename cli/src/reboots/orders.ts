@@ -197,8 +197,18 @@ lockstep reboot confirm web-1 --reason 'it has a new mainboard'`,
 lockstep reboot decommission web-1 --reason 'scaled down'`,
     run(context, { host, reason = '' }) {
       const done = 'is gone: its record and its slot are removed';
-      return toHost(context, host, { order: 'decommission', reason, done }, (operator, id) =>
-        operator.decommission(id, reason),
+      return toHost(
+        context,
+        host,
+        { order: 'decommission', reason, done },
+        async (operator, id) => {
+          const status = await operator.status().catch(() => undefined);
+          await operator.decommission(id, reason);
+          if (status?.hosts.some((one) => one.id === id && one.via === 'agent' && one.isAlive)) {
+            const cure = 'disable lockstep-reboot-agent.service there, and repeat this command';
+            warn(context.io, `its agent still runs, so the host will join again: ${cure}`);
+          }
+        },
       );
     },
   }),

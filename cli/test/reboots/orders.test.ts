@@ -109,7 +109,11 @@ describe('orders and history', () => {
   });
 
   test('decommission removes the host and its slot', async () => {
-    await writeHost(member.client, { id: 'w4', group: 'web', ...holding('42', 'rebooting') });
+    await writeHost(
+      member.client,
+      { id: 'w4', group: 'web', ...holding('42', 'rebooting') },
+      { isAlive: false },
+    );
     assert.deepEqual(await json(member, 'decommission', 'w4'), {
       order: 'decommission',
       host: 'w4',
@@ -214,7 +218,9 @@ describe('orders and history', () => {
     );
     const known = await readHost(member.client, 'w5');
     assert.deepEqual([known?.bootId, known?.grant?.id, known?.refused], ['b2', '43', undefined]);
-    await printed(member, 'decommission', 'w5');
+    const { stderr, exitCode } = await member.at('reboot', 'decommission', 'w5');
+    assert.match(stderr, /its agent still runs, so the host will join again/);
+    assert.equal(exitCode, 0);
   });
 
   test('groups set converts a typed window', async () => {

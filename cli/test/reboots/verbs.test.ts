@@ -111,7 +111,7 @@ describe('groups and fleet', () => {
 
   test('groups remove deletes a group without hosts', async () => {
     await printed(member, 'groups', 'set', 'old', '--limit', '1');
-    await writeHost(member.client, { id: 'o1', group: 'old' });
+    await writeHost(member.client, { id: 'o1', group: 'old' }, { isAlive: false });
     const remove = ['groups', 'remove', 'old'];
     const refused = await member.at('reboot', ...remove);
     assertEnds(refused, 1, /has 1 host, such as o1; .*lockstep reboot decommission o1/);
@@ -213,7 +213,7 @@ describe('status', () => {
     assert.match(shown, /asks for a reboot: evil \\x1b\[2J text\n/);
     assert.match(
       shown,
-      /why it does not reboot:\n {2}no coordinator runs: start .*\n {2}its agent is not connected: .*\n {2}w2 is not back in time, .*\n$/,
+      /why it does not reboot:\n {2}no coordinator runs: the agents elect .*\n {2}its agent is not connected: .*\n {2}w2 is not back in time, .*\n$/,
     );
     assert.match(
       await printed(member, 'status', 'web-1'),

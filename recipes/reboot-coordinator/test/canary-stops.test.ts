@@ -1,4 +1,4 @@
-/** An update stops for the whole fleet if its canary fails, stays red, leaves while red, or is rolled back. */
+/** An update stops for the whole fleet if its canary fails, stays red, is given up, or is rolled back. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import type { GroupPolicy } from '@lockstep/reboot-coordinator';
@@ -111,6 +111,39 @@ for (const canary of ['web', 'early']) {
     },
   );
 }
+
+const freeze = async (fleet, a, b) => {
+  await passV2(fleet, a, b);
+  a.killAgent();
+};
+const neverBoot = async (fleet, a, b) => {
+  Object.assign(a.habits, { installed: 'v2', returns: false });
+  await fleet.inState('a', 'rebooting');
+  b.habits.installed = 'v2';
+};
+for (const [how, die, order] of [
+  ['freezes in its canary time', freeze, 'decommission'],
+  ['is not back from its reboot', neverBoot, 'decommission'],
+  ['is not back from its reboot', neverBoot, 'release'],
+]) {
+  test(`${order} of a canary that ${how} stops the update`, async (t) => {
+    const { fleet, a, b } = await start(t, 'web', { limit: { count: 2 } });
+    await die(fleet, a, b);
+    await fleet.pass(2 * minuteMs);
+    assert.deepEqual(await stopsOf(fleet), []);
+    await fleet.run(fleet.operator[order]('a', 'it is dead'));
+    await fleet.pass(2 * minuteMs);
+    assert.deepEqual([await stopsOf(fleet), b.running], [['v2'], 'v1']);
+  });
+}
+
+test('a green canary that leaves in an orderly way blames no update', async (t) => {
+  const { fleet, a, b } = await start(t, 'web');
+  await passV2(fleet, a, b);
+  a.stopAgent();
+  await fleet.until(({ hosts }) => hosts.length === 1);
+  assert.deepEqual(await stopsOf(fleet), []);
+});
 
 test('a short red restarts the canary time, and a red after that time blames nothing', async (t) => {
   const { fleet, a, b } = await start(t, 'early');

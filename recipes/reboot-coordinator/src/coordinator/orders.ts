@@ -15,6 +15,7 @@ import { policyDefaults } from '../policy/records/settings.ts';
 import { decodeHolds, encodeStop, type Holds } from '../policy/records/stops.ts';
 import { encodeHost, orderedReason } from '../policy/records/stored-host.ts';
 import { readFailure, readOrder, readVersionHold } from '../policy/records/stored-records.ts';
+import { lostSlotFailure } from '../policy/steps/loss.ts';
 import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';
 import { forgiven, requested } from '../policy/steps/requests.ts';
 import { released } from '../policy/steps/slots.ts';
@@ -254,11 +255,16 @@ export class Orders {
   async release(host: string, reason: string, call: CallOptions): Promise<void> {
     if (reason.trim() === '')
       throw invalid('a release requires a reason, which is recorded in the history');
+    const { client, keys, clock } = this.#store;
+    const isAlive = (await client.get(keys.alive(host), call)) !== undefined;
+    const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;
     await this.#store.change(
       host,
       ({ host: known }) => {
         if (known === undefined) throw unknownHost(host);
-        return released(known, this.#store.clock.now(), reason);
+        const at = clock.now();
+        const failure = isPaused ? undefined : lostSlotFailure(known, { at, isAlive });
+        return { ...released(known, at, reason), failure };
       },
       { by: this.#by, ...call },
     );

@@ -1,8 +1,9 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/fault.ts';
+import { decodeHost } from '../policy/records/stored-host.ts';
 import { readHostOf } from '../policy/records/stored-records.ts';
-import { redCanaryFailure } from '../policy/steps/canary-time.ts';
+import { removalFailure } from '../policy/steps/loss.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
@@ -13,8 +14,6 @@ export interface HostRemoval {
   /** The revision of the record, to remove the host only if it is unchanged. */
   readonly revision?: number | undefined;
 }
-
-const leftRed = 'it has left the fleet while red in its canary time';
 
 /**
  * Deletes the record of a host, and releases its slot. A pause of the host lasts, because an operator may be repairing the host.
@@ -38,7 +37,10 @@ export async function removeHost(
     const pause = `its pause lasts until lockstep reboot resume --host ${host}`;
     const reason = [why, isPaused ? pause : ''].filter((text) => text !== '').join('; ');
     const at = clock.now();
-    const failure = isPaused ? undefined : record && redCanaryFailure(record, leftRed, at);
+    const isAlive = (await client.get(keys.alive(host), call)) !== undefined;
+    const failure = isPaused
+      ? undefined
+      : record && ifValid(() => removalFailure(decodeHost(record), { at, isAlive }));
     const pace = JSON.stringify({ releasedAt: at });
     const reply = await client.txn(
       {

@@ -65,5 +65,5 @@ export function pausedBlock(what: string, order: Order, scope: string, timeZone:
 export const noCoordinator: Block = {
   kind: 'no_coordinator',
   message:
-    'no coordinator runs: start "lockstep reboot serve", or an agent without --no-coordinate; if one of them runs, read its log',
+    'no coordinator runs: the agents elect one within a minute; if not, read their log, or start an agent without --no-coordinate, or "lockstep reboot serve"',
 };

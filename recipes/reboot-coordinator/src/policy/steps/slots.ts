@@ -266,7 +266,7 @@ export function overdue(
 }
 
 /** Returns the failure that counts, with what it blames: a new kernel if one was booted, and the installed packages. */
-function countedFailure(
+export function countedFailure(
   host: RegisteredHost,
   phase: Holding,
   { at, reason, blames }: Pick<Failed, 'at' | 'reason' | 'blames'>,
