@@ -16,6 +16,7 @@ import type { OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderOf, whyNotOrdered } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
+import { mustLetOthersDrain } from './spares.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
@@ -36,7 +37,7 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const obstacle = await obstacleFor(own, context);
   if (until.aborted) return;
   if (obstacle !== undefined || own.unknownNeed !== undefined) await noteDoubt(obstacle, context);
-  if (obstacle !== undefined) {
+  if (obstacle !== undefined || (await mustLetOthersDrain(own, context))) {
     await record.nextChange(settings.checkEveryMs);
     return;
   }

@@ -102,7 +102,10 @@ export interface Stopped {
 export interface Installer {
   /** @param isDecisive whether the installation follows, so that the list must not be out of date. */
   pending(signal: AbortSignal, isDecisive?: boolean): Promise<PendingUpdates>;
-  /** Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on. */
+  /**
+   * Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on.
+   * A package that is pending again after a success counts as downgraded.
+   */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
 }
@@ -153,6 +156,8 @@ export interface Host {
   checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
   isLast?(signal: AbortSignal): Promise<boolean>;
+  /** Returns how many other hosts could take over its work now. Without this method, the limits alone decide. */
+  spares?(signal: AbortSignal): Promise<number>;
   /**
    * Moves work off the host before a reboot.
    * @param calledOff aborts when the reboot will not follow, also after the drain has resolved. A
@@ -260,6 +265,10 @@ export class CompleteHost implements Host {
 
   async isLast(signal: AbortSignal): Promise<boolean> {
     return (await this.#host.isLast?.(signal)) === true;
+  }
+
+  async spares(signal: AbortSignal): Promise<number> {
+    return (await this.#host.spares?.(signal)) ?? Infinity;
   }
 
   async drain(...given: Parameters<Host['drain']>): Promise<HookResult> {

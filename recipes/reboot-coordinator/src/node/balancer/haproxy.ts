@@ -4,8 +4,8 @@ import { shownPage } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
 import { type Balancer, type Time, until, type Work } from './balancer.ts';
-import type { Connection } from './connections.ts';
-import { type OwnNames, ownRows, rowName, rowText, soleBackends, stateOfRow } from './own-rows.ts';
+import { type Connection, isLoopback } from './connections.ts';
+import { type OwnNames, ownRows, rowName, rowText, sparesOf, stateOfRow } from './own-rows.ts';
 import type { Reading, ServerRow } from './statistics-page.ts';
 
 /** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
@@ -34,8 +34,8 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** Whether no other server of its backend serves. */
-  readonly isLast: boolean;
+  /** How many other servers of its backend serve; infinite if that does not matter. */
+  readonly spares: number;
 }
 
 /**
@@ -99,9 +99,26 @@ export class Haproxy implements Balancer {
   /** Returns why a drain would leave a backend without a server. The limits know nothing of backends. */
   async whyNeeded(signal: AbortSignal): Promise<string | undefined> {
     const view = await this.#read(signal);
-    const last = view.kind === 'seen' ? view.rows.find(({ isLast }) => isLast) : undefined;
+    const last = view.kind === 'seen' ? view.rows.find(({ spares }) => spares === 0) : undefined;
     if (last === undefined) return undefined;
     return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: add one, or leave that backend out with "stats scope"`;
+  }
+
+  /** Returns how many other servers serve in the smallest backend of this host. */
+  async spares(signal: AbortSignal): Promise<number> {
+    const view = await this.#read(signal);
+    return Math.min(...(view.kind === 'seen' ? view.rows : []).map(({ spares }) => spares));
+  }
+
+  /** Returns why a reboot would take the other servers off the network. On loopback, each host has its own HAProxy. */
+  async whyOnlyBalancer(signal: AbortSignal): Promise<string | undefined> {
+    const view = await this.#recent(signal);
+    if (view.kind === 'unseen') return undefined;
+    const { addresses } = this.#options.own();
+    const isHere = view.from.every((from) => !isLoopback(from) && addresses.includes(from));
+    const shared = view.rows.find(({ spares }) => spares < Infinity);
+    if (!isHere || shared === undefined) return undefined;
+    return `HAProxy at ${shared.at} runs on this host, so a reboot interrupts the site: choose the time with lockstep reboot now HOST`;
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
@@ -219,8 +236,8 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
       return { kind: 'unseen', why };
     }
     const at = new URL(reading.page).host;
-    const sole = soleBackends(reading.rows, found);
-    rows.push(...found.map((row) => ({ ...row, at, isLast: sole.includes(row.backend) })));
+    const spares = sparesOf(reading.rows, found);
+    rows.push(...found.map((row) => ({ ...row, at, spares: spares.get(row.backend) ?? Infinity })));
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };

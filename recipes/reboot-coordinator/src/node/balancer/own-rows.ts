@@ -50,16 +50,21 @@ export function stateOfRow({ status, weight }: ServerRow): RowState {
 }
 
 /**
- * Returns the backends in which only these rows serve. A site without any other server has none,
- * because its owner knows that a reboot interrupts it.
+ * Returns for each backend in which these rows serve how many other servers serve there. Empty for a
+ * host that shares no backend, because its owner knows that a reboot interrupts it.
  */
-export function soleBackends(rows: readonly ServerRow[], own: readonly ServerRow[]): string[] {
+export function sparesOf(
+  rows: readonly ServerRow[],
+  own: readonly ServerRow[],
+): ReadonlyMap<string, number> {
   const backends = new Set(own.map(({ backend }) => backend));
   const others = rows.filter((row) => backends.has(row.backend) && !own.includes(row));
-  const servedIn = (some: readonly ServerRow[]): Set<string> =>
-    new Set(some.filter((row) => stateOfRow(row) === 'serving').map(({ backend }) => backend));
-  const covered = servedIn(others);
-  return others.length === 0 ? [] : [...servedIn(own)].filter((backend) => !covered.has(backend));
+  if (others.length === 0) return new Map();
+  const serves = (row: ServerRow): boolean => stateOfRow(row) === 'serving';
+  const spares = others.filter(serves);
+  const countIn = (backend: string): number =>
+    spares.filter((row) => row.backend === backend).length;
+  return new Map(own.filter(serves).map(({ backend }) => [backend, countIn(backend)]));
 }
 
 export function rowName({ backend, name }: ServerRow): string {

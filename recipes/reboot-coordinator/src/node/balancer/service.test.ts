@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { virtualTime } from '../../../test/support/virtual-time.ts';
+import { yieldsToOrder } from '../../policy/steps/unknown-need.ts';
 import { Service } from './service.ts';
 
 const { signal } = new AbortController();
@@ -21,6 +22,7 @@ function hostWith(options = {}) {
     row: {},
     otherRows: [],
     isAway: false,
+    pageAddress: '10.0.0.1',
     reads: 0,
   };
   const open = (all) => all.filter(([from, to]) => from <= time.ms && time.ms < to);
@@ -48,7 +50,7 @@ function hostWith(options = {}) {
       read: async () => {
         world.reads++;
         if (world.isAway) return { kind: 'unreadable', why: 'cannot read the page' };
-        return { kind: 'read', from: '10.0.0.1', rows: [row(), ...world.otherRows] };
+        return { kind: 'read', from: world.pageAddress, rows: [row(), ...world.otherRows] };
       },
     },
     ...options,
@@ -181,6 +183,26 @@ describe('a host behind a statistics page', () => {
     }
     world.otherRows = [];
     assert.deepEqual(await service.drain(signal, onWait), done);
+  });
+
+  test('counts the other servers of the smallest backend', async () => {
+    const { world, service, row } = hostWithPage();
+    const other = (name, backend) => ({ ...row(), name, backend, address: undefined });
+    assert.equal(await service.spares(signal), Infinity);
+    const api = [{ ...row(), backend: 'api' }, other('b', 'api')];
+    world.otherRows = [other('b', 'web'), other('c', 'web'), ...api];
+    assert.equal(await service.spares(signal), 1);
+  });
+
+  test('reboots the host of the only HAProxy only on an order', async () => {
+    const { world, service, row } = hostWithPage();
+    world.otherRows = [{ ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } }];
+    assert.equal(await service.obstacle(signal), undefined);
+    world.pageAddress = '10.0.1.1';
+    await service.rotation(signal, true);
+    const found = await service.obstacle(signal);
+    assert.match(found.why, /runs on this host.*lockstep reboot now/);
+    assert.ok(yieldsToOrder(found), found.cause);
   });
 
   test('does not take the requests of a sticky session for one endless request', async () => {

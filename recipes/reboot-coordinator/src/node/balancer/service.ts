@@ -161,10 +161,15 @@ export class Service {
       return why === undefined ? undefined : { cause: 'in-use', why };
     }
     // A drain that is repeated waits for the balancers itself.
-    const why = this.isServing
-      ? await this.#firstReason((one) => one.whyUndrainable(signal))
-      : undefined;
-    return why === undefined ? undefined : { cause: 'no-balancer', why };
+    if (!this.isServing) return undefined;
+    const why = await this.#firstReason((one) => one.whyUndrainable(signal));
+    if (why !== undefined) return { cause: 'no-balancer', why };
+    const whyOnly = await this.#pages?.haproxy.whyOnlyBalancer(signal);
+    return whyOnly === undefined ? undefined : { cause: 'no-fallback', why: whyOnly };
+  }
+
+  async spares(signal: AbortSignal): Promise<number> {
+    return (await this.#pages?.haproxy.spares(signal)) ?? Infinity;
   }
 
   /** Tells the balancers to send no requests, and waits for the open ones. */

@@ -295,6 +295,10 @@ export class LinuxHost implements Host {
     this.#service.setPages(pages, name);
   }
 
+  spares(signal: AbortSignal): Promise<number> {
+    return this.#service.spares(signal);
+  }
+
   inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {
     return this.#service.rotation(signal, isDecisive);
   }

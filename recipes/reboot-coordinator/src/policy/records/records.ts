@@ -102,7 +102,10 @@ export interface Failure {
   readonly version?: string | undefined;
 }
 
-/** `in-use`: a drained host gets requests. `no-fallback`: the kernel to which a trial would return is missing. */
+/**
+ * `in-use`: a drained host gets requests. `no-fallback`: nothing could take over, because the kernel to which a
+ * trial would return is missing, or the host runs the only balancer.
+ */
 export type ObstacleCause =
   | 'installing'
   | 'half-installed'

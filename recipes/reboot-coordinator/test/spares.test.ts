@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { startFleet } from './support/fleet.ts';
+
+test('the last two hosts of a backend do not begin their drains together', async (t) => {
+  const fleet = await startFleet(t, { members: 1 });
+  await fleet.group('web', { limit: { count: 2 } });
+  const machines = fleet.addGroup('web', 2);
+  const serving = new Set(machines);
+  let fewest = serving.size;
+  for (const machine of machines) {
+    const [drain, undrain] = [machine.drain.bind(machine), machine.undrain.bind(machine)];
+    const spares = async () => [...serving].filter((one) => one !== machine).length;
+    Object.assign(machine, {
+      spares,
+      async drain() {
+        if ((await spares()) === 0) return { isDone: false, why: 'it is the last one' };
+        // The balancer hears of a drain a little later.
+        await new Promise((resolve) => fleet.cluster.clock.after(2_000, resolve));
+        serving.delete(machine);
+        fewest = Math.min(fewest, serving.size);
+        return drain();
+      },
+      undrain() {
+        serving.add(machine);
+        return undrain();
+      },
+    });
+  }
+  await fleet.pass(60_000);
+  for (const machine of machines) machine.habits.installed = 'v2';
+  await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'), 1_800_000);
+  assert.equal(fewest, 1);
+});
