@@ -284,3 +284,57 @@ test('a host that does not return from an ordered reboot stops its group, and no
   await fleet.inState('a', 'overdue');
   assert.deepEqual(await stopsOf(fleet), ['web']);
 });
+
+test('a package that is downgraded before the checks have passed is stopped', async (t) => {
+  const { fleet, a, b } = await start(t, 'web');
+  const state = offer(a, ['libc=2']);
+  await fleet.inState('a', 'verifying');
+  state.pending = ['libc=2'];
+  const ofB = offer(b, ['libc=2']);
+  await fleet.pass(canaryForMs + 2 * minuteMs);
+  assert.deepEqual([await stopsOf(fleet), ofB.pending], [['libc=2'], ['libc=2']]);
+});
+
+test('a canary whose service has died counts as down until that service runs', async (t) => {
+  const { fleet, a, b } = await start(t, 'web');
+  a.habits.services = ['nginx', 'worker'];
+  await passV2(fleet, a, b);
+  a.habits.services = ['nginx'];
+  await fleet.pass(3 * verifyWithinMs);
+  assert.deepEqual(await stopsOf(fleet), ['v2']);
+  assert.match((await fleet.host('a')).unfit, /worker/);
+  a.habits.services = ['nginx', 'worker'];
+  await fleet.pass(2 * minuteMs);
+  const { unfit, trying } = await fleet.host('a');
+  assert.deepEqual([unfit, trying], [undefined, undefined]);
+});
+
+test('an undrain that fails blames the update only if a check fails too', async (t) => {
+  for (const isRed of [false, true]) {
+    const { fleet, a } = await start(t, 'web');
+    const isBroken = () => a.running === 'v2';
+    Object.assign(a.habits, {
+      installed: 'v2',
+      isReady: () => ({ isGreen: true }),
+      undrains: () => (isBroken() ? { isDone: false, why: 'no start' } : { isDone: true }),
+      checks: () => (isBroken() && isRed ? { isGreen: false, why: 'dead' } : { isGreen: true }),
+    });
+    await fleet.inState('a', 'failed');
+    await fleet.pass(5_000);
+    assert.deepEqual(await stopsOf(fleet), isRed ? ['v2'] : []);
+  }
+});
+
+test('a host that is written off after its canary time holds up no later update', async (t) => {
+  const { fleet, a, b } = await start(t, 'web', { writeOff: 1 });
+  offer(a, ['nginx=2']);
+  await fleet.inState('a', 'done');
+  offer(b, ['nginx=2']);
+  await fleet.inState('b', 'done');
+  await fleet.pass(canaryForMs + minuteMs);
+  b.killAgent();
+  await fleet.pass(2 * minuteMs);
+  const ofA = offer(a, ['libc=2']);
+  await fleet.pass(3 * minuteMs);
+  assert.deepEqual(ofA.pending, []);
+});

@@ -35,8 +35,6 @@ export interface UpdateHooks {
 /** Asks the host whether it needs a reboot, and keeps the request in its record up to date. */
 export class RequestUpdates {
   #hasAnswer = false;
-  /** The time of the last installation whose packages were then seen to be installed. */
-  #confirmedAt: number | undefined;
 
   async run(own: RegisteredHost, context: AgentContext, hooks: UpdateHooks): Promise<void> {
     const { record, until, store, settings, retryPause } = context;
@@ -55,7 +53,7 @@ export class RequestUpdates {
       const what = isObstacle ? 'no reboot for now' : 'cannot determine whether a reboot is needed';
       return hooks.report(`${what}: ${found.why}`);
     }
-    await this.#noteDowngrade(own, found.packages ?? [], context);
+    await noteDowngrade(own, found.packages ?? [], context);
     await hooks.beforeRequest(found.needed === 'yes');
     const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
     const outdated = found.needed === 'no' ? found.outdated : undefined;
@@ -75,18 +73,6 @@ export class RequestUpdates {
       hooks.report(`${packages ? '' : 'reboot needed: '}${reason}; waiting for a slot`);
     }
     if (phase?.kind === 'idle' && was.kind === 'waiting') hooks.report('reboot no longer needed');
-  }
-
-  /** A package that has never left the list was not downgraded: its installation has had no effect. */
-  async #noteDowngrade(
-    own: RegisteredHost,
-    pending: readonly string[],
-    { record, store }: AgentContext,
-  ): Promise<void> {
-    const at = store.clock.now();
-    if (downgraded(own, pending, at) === undefined) this.#confirmedAt = own.installed?.at;
-    else if (own.installed?.at === this.#confirmedAt)
-      await record.change((now) => downgraded(now, pending, at));
   }
 
   /** Asks the host. While its answer is late, the host must not count as patched. */
@@ -113,6 +99,16 @@ export class RequestUpdates {
     this.#hasAnswer = true;
     return found.value;
   }
+}
+
+async function noteDowngrade(
+  own: RegisteredHost,
+  pending: readonly string[],
+  { record, store }: AgentContext,
+): Promise<void> {
+  const at = store.clock.now();
+  if (downgraded(own, pending, at) !== undefined)
+    await record.change((now) => downgraded(now, pending, at));
 }
 
 function waitsByOrder(host: RegisteredHost | undefined): boolean {

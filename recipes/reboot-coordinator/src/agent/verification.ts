@@ -10,7 +10,7 @@ import {
   slotOf,
   stateOf,
 } from '../policy/records/phases.ts';
-import { policyDefaults } from '../policy/records/settings.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
 import { greenSince, withVersion } from '../policy/steps/green-time.ts';
 import { checked, checkedAfterUpdate, withProof } from '../policy/steps/health.ts';
 import {
@@ -101,7 +101,9 @@ export class Verification {
       if (undrained.isDone) return true;
       const reason = `undraining failed: ${undrained.why}`;
       if (undrained.cause === 'notReady' || clock.now() >= timeoutAt) {
-        const blames = undrained.cause === 'notReady' ? 'update' : 'nothing';
+        const isAtFault = undrained.cause === 'notReady' || (await this.#hasRedCheck());
+        if (until.aborted) return false;
+        const blames = isAtFault ? 'update' : 'nothing';
         if (blames === 'update' && (await this.#fallsBack(reason))) return false;
         await this.#fail({ reason, isInService: false, blames });
         await pause(clock, settings.pollMs, until);
@@ -157,8 +159,7 @@ export class Verification {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
       const policy = await policyOf(own, this.#context);
       const soakMs = policy?.soakMs ?? policyDefaults.soakMs;
-      const [checks, { services }] = [checksOf(policy, own.id), own.phase.slot];
-      const found = await examine({ checks, services, isDecisive: true }, this.#context);
+      const found = await this.#examine(policy);
       if (until.aborted) return false;
       const now = clock.now();
       if (shown.changeTo(found)) {
@@ -182,6 +183,17 @@ export class Verification {
       if (until.aborted) return false;
       if (slotOf((await record.read()).phase)?.id !== this.#grant) return false;
     }
+  }
+
+  #examine(policy: GroupPolicy | undefined): Promise<Red | undefined> {
+    const { id, phase } = this.#own;
+    const { services } = phase.slot;
+    return examine({ checks: checksOf(policy, id), services, isDecisive: true }, this.#context);
+  }
+
+  /** An undrain that starts the service fails if the update has broken that service. */
+  async #hasRedCheck(): Promise<boolean> {
+    return (await this.#examine(await policyOf(this.#own, this.#context)))?.cause === 'check';
   }
 
   /** Ends the trial of a kernel on which the host fails, unless a person is at work on the host. */

@@ -112,8 +112,14 @@ function lastUpdates(
     Math.max(updatedAt(host), host.record.running?.since ?? 0) + forMs;
   const passed = hosts.filter((host) => useOf(host) !== 'lost' && endOf(host) <= now);
   const passedAt = latest(passed.map(updatedAt));
+  // An agent ends its canary time only when that has passed, so a later death is no trial.
+  const hasDiedLater = (host: FleetHost): boolean =>
+    endOf(host) <= now &&
+    !isConnected(host) &&
+    host.record.group === canary &&
+    host.record.trying === undefined;
   const trying = hosts
-    .filter((host) => updatedAt(host) > passedAt && !isHolding(host.phase))
+    .filter((host) => updatedAt(host) > passedAt && !isHolding(host.phase) && !hasDiedLater(host))
     .reduce<FleetHost | undefined>(
       (first, host) => (first && endOf(first) <= endOf(host) ? first : host),
       undefined,

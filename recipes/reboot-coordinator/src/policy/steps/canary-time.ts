@@ -22,7 +22,7 @@ export function withCanaryTime(
   { slot, request }: Holding,
   { version: running, canaryForMs: forMs }: NewBoot,
 ): RegisteredHost {
-  const { trying: earlier } = host;
+  const earlier = isTrying(host.trying) ? host.trying : undefined;
   const isNewVersion = running !== slot.version;
   const isUpdate = isNewVersion
     ? !isOlder(host, running, slot.version)
@@ -38,10 +38,17 @@ export function withCanaryTime(
   };
 }
 
+type Trying = NonNullable<RegisteredHost['trying']>;
+
+/** A canary time that has failed has no time left. It lasts only to require its services, until the host is repaired. */
+export function isTrying(trying: Trying | undefined): trying is Trying {
+  return trying !== undefined && trying.forMs > 0;
+}
+
 /** Notes since when the checks fail in the canary time; undefined if they pass, or blame no update. */
 export function withRedSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
   const { trying } = host;
-  return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
+  return isTrying(trying) ? { ...host, trying: { ...trying, redSince } } : host;
 }
 
 /** The result of the checks of a host without a slot. */
@@ -68,12 +75,13 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
     return hasPassed ? { host: { ...host, trying: undefined } } : undefined;
   }
   // A single red check does not turn the host red.
-  if (health.kind !== 'red') return undefined;
+  if (health.kind !== 'red' || trying.forMs === 0) return undefined;
   if (redSince === undefined) return { host: withRedSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `it has stayed red in its canary time: ${fault}`;
   const failure = redCanaryFailure(host, reason, at);
-  return { host: { ...host, trying: undefined }, kind: 'failed', reason, failure };
+  const over = { ...trying, forMs: 0, redSince: undefined };
+  return { host: { ...host, trying: over }, kind: 'failed', reason, failure };
 }
 
 /** Returns the failure of a host that is red in its canary time; undefined for any other host. */

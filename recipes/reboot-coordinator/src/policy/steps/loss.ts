@@ -1,6 +1,6 @@
 /** A host that is given up before it has shown that its update works blames that update. */
 import { isHolding, type RegisteredHost } from '../records/phases.ts';
-import { redCanaryFailure } from './canary-time.ts';
+import { isTrying, redCanaryFailure } from './canary-time.ts';
 import { countedFailure } from './slots.ts';
 import type { Step } from './step.ts';
 
@@ -31,7 +31,7 @@ function lostCanaryFailure(host: RegisteredHost, { at, isAlive }: Loss): Step['f
   const { id, name = id, trying, leftAt } = host;
   const red = redCanaryFailure(host, `${name} has left the fleet while red in its canary time`, at);
   // An agent that has announced its stop was not killed by the update.
-  if (red !== undefined || trying === undefined || isAlive || leftAt !== undefined) return red;
+  if (red !== undefined || !isTrying(trying) || isAlive || leftAt !== undefined) return red;
   const reason = `${name} fell silent in its canary time, and was removed`;
   return {
     id: `silent-${at}-${id}`,
