@@ -45,7 +45,16 @@ describe('groups and fleet', () => {
     assert.match(shown, /^ {2}gap +90s$/m);
     assert.match(shown, /^ {2}soak +30s \(default\)$/m);
     const more = ['--limit', '20%', '--soak', '0', '--overdue-after', '2h', '--priority', '-1'];
-    await printed(member, 'groups', 'set', 'web', ...more, '--check', 'key:apps/{id}');
+    const set = await member.at(
+      'reboot',
+      'groups',
+      'set',
+      'web',
+      ...more,
+      '--check',
+      'key:apps/{id}',
+    );
+    assert.match(set.stderr, /agents from "lockstep reboot join" may not read that key/);
     assert.deepEqual(await json(member, 'groups', 'get', 'web'), {
       name: 'web',
       limit: { percent: 20 },

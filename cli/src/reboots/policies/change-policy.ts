@@ -51,9 +51,17 @@ export async function changeGroup(
     if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
     if (preview !== undefined && preview.raises.length > 0) warnHowToTakeBack(io, policy, name);
     for (const warning of await pageWarnings(change.balancers)) warn(io, warning);
+    warnOfRefusedChecks(io, change.checks);
     warnIfNeverOpen(context, `the group ${name}`, [await operator.fleetPolicy(), policy]);
     return exitCodes.ok;
   });
+}
+
+function warnOfRefusedChecks(io: Context['io'], checks: readonly string[] = []): void {
+  const refused = checks.find((check) => /^(command|key):/.test(check));
+  if (refused === undefined) return;
+  const why = refused.startsWith('key:') ? 'may not read that key' : 'run no command of a policy';
+  warn(io, `agents from "lockstep reboot join" ${why}, so their hosts will count as down`);
 }
 
 /** Returns undefined if the user may change policies, but not read the hosts. */
