@@ -8,6 +8,7 @@ import type { MemberInfo } from '@lockstep/client';
 import { decodeInvitation, encodeInvitation } from '../../cli/src/cluster/set-up/invitation.ts';
 import { knownMembersFile } from '../../cli/src/reboots/agent/known-members.ts';
 import { localAccess } from '../../cli/src/reboots/set-up/local-access.ts';
+import { forgetEndpoint } from '../../cli/src/set-up/admin-file.ts';
 import { agentUnit, memberUnit } from '../../cli/src/set-up/machine.ts';
 import { variablesIn } from '../../cli/src/set-up/settings-file.ts';
 import { lockstep } from '../support/command.ts';
@@ -172,9 +173,10 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     assert.match(String((await moved()).text), /3 voters, and survives/);
     const addresses = (await membersAt(a)).map(({ clientAddress }) => clientAddress);
     assert.deepEqual(addresses.sort(), [a.address, b.address, address].sort());
-    const stale = ['--cluster', '--endpoints', `${a.address},${c.address}`];
-    assert.doesNotMatch(await asRoot(a, 'health', ...stale), /unhealthy/);
-    assert.equal((await asRoot(a, 'status', ...stale)).trim().split('\n').length, 3);
+    assert.equal(await forgetEndpoint(a, c.address), false, 'the last invitation has dropped it');
+    assert.equal(await forgetEndpoint(a, b.address), true);
+    const { LOCKSTEP_ENDPOINTS } = variablesIn(readFileSync(a.paths.admin, 'utf8'));
+    assert.equal(LOCKSTEP_ENDPOINTS, `${a.address},${address}`);
   });
 
   test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {

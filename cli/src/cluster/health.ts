@@ -6,7 +6,6 @@ import {
   describeFailure,
   exitCodes,
   type Io,
-  isSilence,
   UsageError,
   type Verb,
   verb,
@@ -15,7 +14,6 @@ import {
 import {
   type CheckedCluster,
   clusterToCheck,
-  goneSentence,
   type Ids,
   isOtherName,
   separateClusters,
@@ -33,8 +31,6 @@ interface Probe {
   readonly finding: Finding;
   /** Who has answered. */
   readonly header: Ids | undefined;
-  /** Whether nothing has answered. */
-  readonly isSilent: boolean;
 }
 
 /** @param path the words of the verb in its examples: it is also part of the group `endpoint`. */
@@ -57,18 +53,12 @@ export function healthVerb(path: string): Verb {
       if (alive) return aliveness(context);
       const checked = await clusterToCheck(context, cluster);
       const endpoints = [...checked.endpoints, ...checked.unlisted];
-      const all = await Promise.all(endpoints.map((one) => probe(context, one)));
-      const gone = all.filter(
-        ({ finding, isSilent }) => isSilent && checked.unlisted.includes(finding.endpoint),
+      const probes = (await Promise.all(endpoints.map((one) => probe(context, one)))).filter(
+        ({ finding, header }) =>
+          header === undefined ||
+          !finding.healthy ||
+          !isOtherName(checked, finding.endpoint, header),
       );
-      const probes = all
-        .filter((one) => !gone.includes(one))
-        .filter(
-          ({ finding, header }) =>
-            header === undefined ||
-            !finding.healthy ||
-            !isOtherName(checked, finding.endpoint, header),
-        );
       const findings = [...withIdsChecked(probes, checked), ...hiddenFaults(checked)];
       const ids = probes.flatMap(({ finding, header }) =>
         header === undefined ? [] : [[finding.endpoint, header.clusterId] as const],
@@ -80,21 +70,24 @@ export function healthVerb(path: string): Verb {
           head: ['endpoint', 'healthy', 'took', 'reason'],
           rows: findings.map(cells),
         }),
-        warnings: [
-          ...gone.map(({ finding }) => goneSentence(finding.endpoint)),
-          ...separateClusters(ids),
-        ],
+        warnings: separateClusters(ids),
         exitCode: findings.every(({ healthy }) => healthy) ? exitCodes.ok : exitCodes.refused,
       };
     },
   });
 }
 
+const unlistedSentence =
+  'no started member has this address: if it was removed, take it out of your endpoints';
+
 /** A member is not healthy just because something answers at its address. */
 function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Finding[] {
   const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
   return probes.map(({ finding, header }, at) => {
-    if (header === undefined) return finding;
+    if (header === undefined) {
+      const isUnlisted = checked.unlisted.includes(finding.endpoint);
+      return isUnlisted ? { ...finding, reason: `${unlistedSentence}; ${finding.reason}` } : finding;
+    }
     if (checked.unlisted.includes(finding.endpoint))
       return { ...finding, healthy: false, reason: finding.reason || strangerSentence(checked) };
     const member = members[at];
@@ -131,19 +124,17 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   const start = performance.now();
   let reason = '';
   let header: Ids | undefined;
-  let isSilent = false;
   try {
     const check = (client: Client): Promise<[Ids, string]> =>
       Promise.all([read(client), secondStore(client)]);
     [header, reason] = await withClient(context, check, { endpoints: [endpoint] });
   } catch (error) {
-    isSilent = isSilence(error);
     // Join the lines for a table cell.
     const { message } = describeFailure(error, { endpoints: [endpoint] });
     reason = message.replace(/\n\s*\(/g, ' (').replace(/\n\s*/g, '; ');
   }
   const tookMs = Math.round((performance.now() - start) * 10) / 10;
-  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header, isSilent };
+  return { finding: { endpoint, healthy: reason === '', tookMs, reason }, header };
 }
 
 /** Returns '' if the member knows of no second store. */

@@ -162,13 +162,23 @@ lockstep member remove 127.0.0.1:4014`,
           const member = findMember(list, target);
           if (target !== member.memberId) refuseReplaced(list, target, member.memberId);
           const result = await members.remove(member.memberId);
-          return { json: result, text: `member ${memberTitle(member)} is removed\n` };
+          const notes = await forget(context, member);
+          return { json: result, text: `member ${memberTitle(member)} is removed\n`, notes };
         }),
     }),
     recover,
     writes,
   ],
 });
+
+/** Keeps the file of `member init` true, from which the checks and the backups take their endpoints. */
+async function forget({ io }: Context, { clientAddress }: MemberInfo): Promise<string[]> {
+  const { thisMachine } = await import('../set-up/machine.ts');
+  const { forgetEndpoint } = await import('../set-up/admin-file.ts');
+  const machine = thisMachine(io.env);
+  const isForgotten = await forgetEndpoint(machine, clientAddress);
+  return isForgotten ? [`took ${clientAddress} out of ${machine.paths.admin}`] : [];
+}
 
 async function withMembers<Result>(
   context: Context,

@@ -4,7 +4,6 @@ import {
   type Context,
   counted,
   describeFailure,
-  isSilence,
   type Place,
   type Verb,
   verb,
@@ -45,10 +44,6 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
           status: await withClient(context, (client) => new Maintenance(client).status(), use),
         };
       } catch (error) {
-        if (isSilence(error) && checked.unlisted.includes(endpoint)) {
-          warn(context.io, goneSentence(endpoint));
-          return undefined;
-        }
         const failure = describeFailure(error, { endpoints: [endpoint] });
         warn(context.io, failure.message);
         exitCode = failure.exitCode;
@@ -107,11 +102,6 @@ export function isOtherName(checked: CheckedCluster, endpoint: string, answered:
   if (!checked.unlisted.includes(endpoint) || answered.clusterId !== checked.clusterId)
     return false;
   return checked.members.some(({ memberId }) => memberId === answered.memberId);
-}
-
-/** An unlisted endpoint at which nothing answers, such as that of a removed member, is no fault of the cluster. */
-export function goneSentence(endpoint: string): string {
-  return `${endpoint} is no member, and does not answer: take it out of your endpoints`;
 }
 
 export function strangerSentence({ members }: CheckedCluster): string {

@@ -1,7 +1,8 @@
 /** The secrets of the first host: the file of variables with which root logs in, and the CA. */
 import { type Authority, readAuthority } from '../certificates/certificate.ts';
 import type { Access } from './access.ts';
-import { type PlannedFile, readIfAny, secretMode } from './changes.ts';
+import { Changes, type PlannedFile, readIfAny, secretMode } from './changes.ts';
+import type { Machine } from './machine.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, variablesIn } from './settings-file.ts';
 
@@ -28,6 +29,16 @@ export async function adminFile(paths: Paths, endpoints: readonly string[]): Pro
   };
 }
 
+/** Takes the address of a removed member out of the file. Returns false if this host has no such line. */
+export async function forgetEndpoint(machine: Machine, address: string): Promise<boolean> {
+  const { endpoints = [] } = (machine.isRoot && (await adminAccess(machine.paths))) || {};
+  const others = endpoints.filter((one) => one !== address);
+  if (others.length === endpoints.length || others.length === 0) return false;
+  const file = await adminFile(machine.paths, others);
+  await Changes.make(machine, (changes) => changes.write(file));
+  return true;
+}
+
 export function notFirstHost(missing: string, { settings }: Paths): Error {
   return new Error(
     `this host has no ${missing} from "lockstep member init": invite on the host where that ran, or put your copy of its ${settings} here`,
@@ -46,6 +57,6 @@ export async function authorityIn(paths: Paths): Promise<Authority> {
 }
 
 export function outdatedPassword({ admin }: Paths, cause: Error): Error {
-  const message = `the store refuses the login: if root has a new password, put it into ${admin}`;
+  const message = `the store refuses the login: if root has a new password, put it into ${admin}, and read that file into your shell again`;
   return new Error(message, { cause });
 }

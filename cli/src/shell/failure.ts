@@ -53,8 +53,7 @@ interface CodedError extends Error {
 }
 
 /** Returns whether no member has answered a request. */
-export function isSilence(error: unknown): boolean {
-  const code = error instanceof Error ? (error as CodedError).code : undefined;
+export function isSilence({ code }: { readonly code: unknown }): boolean {
   return code === 'unavailable' || code === 'deadline_exceeded';
 }
 
