@@ -137,13 +137,14 @@ describe('the set-up of a store', { concurrency: 2 }, () => {
     write(next.root, {
       'etc/lockstep/admin.env': readFileSync(a.paths.admin, 'utf8').replaceAll(a.root, next.root),
     });
-    await assertRefused(next, () => next.memberInit(next.address), /still answers.*invite/);
+    const restore = (file) => () => next.memberInit(next.address, file);
+    await assertRefused(next, restore(backup), /still answers.*invite/);
     await destroy(a);
-    await next.interrupt('chown', () => next.memberInit(next.address));
-    await next.memberInit(next.address);
-    await next.stop(memberUnit);
-    await asRoot(next, 'snapshot', 'restore', backup, '--config', next.paths.member);
-    await next.memberInit(next.address);
+    await assertRefused(next, restore(undefined), /if other members run.*init --restore/);
+    await assertRefused(next, restore(a.path('missing.snap')), /missing\.snap/);
+    await next.interrupt('chown', restore(backup));
+    await restore(backup)();
+    await assertRefused(next, restore(backup), /holds a store/);
     assert.match(await add(next, b), /2 voters/);
     assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
   });

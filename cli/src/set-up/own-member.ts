@@ -60,7 +60,7 @@ export async function planMember(
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} has lost the settings of an earlier init: restore it; ${rejoin}; if all are lost, run "lockstep member init" with an empty ${paths.data}, and restore a backup; or to begin anew, delete ${paths.settings} and ${paths.data}`,
+        `${paths.member} has lost the settings of an earlier init: restore it; ${rejoin}; if all are lost, run "lockstep member init --restore BACKUP"; or to begin anew, delete ${paths.settings} and ${paths.data}`,
       );
     }
     checkSameAddress(paths, access, given);
@@ -85,14 +85,7 @@ export async function planMember(
   return { ...newMember(paths, await freeAddress(given, withOtherStore)), hasData };
 }
 
-/** Returns the access in the secrets of an earlier store, if this host has them and no member. */
-export async function keptAccess(paths: Paths): Promise<Access | undefined> {
-  const hasMember =
-    hasOwnSettings(await readIfAny(paths.member)) || (await namesIn(paths.data)).length > 0;
-  return hasMember ? undefined : adminAccess(paths);
-}
-
-/** Plans an empty store with the CA and the password of a lost one, so that its clients trust a restore. */
+/** Plans the member for the backup of a lost store. It has the CA of that store, which the clients trust. */
 export async function planSuccessor(
   paths: Paths,
   given: string | undefined,
@@ -101,7 +94,6 @@ export async function planSuccessor(
   const ca = await authorityIn(paths);
   const address = await freeAddress(given, 'stop that program');
   const endpoints = [address.client];
-  // The settings are written last, so that an interrupted command comes here again.
   const files = [
     ...loginFiles(paths, address, ca, kept.login?.password ?? ''),
     await adminFile(paths, endpoints),
@@ -181,11 +173,17 @@ function marked(lines: readonly string[]): string {
   return [markOf('member init'), ...lines, ''].join('\n');
 }
 
+interface Start {
+  readonly machine: Machine;
+  readonly changes: Changes;
+  readonly beforeStart?: (() => Promise<void>) | undefined;
+}
+
 /** Writes the files, starts the service, and resolves when the member answers. */
 export async function startMember(
   context: Context,
   { access, files, hasData }: OwnMember,
-  { machine, changes }: { readonly machine: Machine; readonly changes: Changes },
+  { machine, changes, beforeStart }: Start,
 ): Promise<void> {
   const { data } = machine.paths;
   if (files.length > 0) changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
@@ -196,6 +194,7 @@ export async function startMember(
       for (const name of await namesIn(data)) await rm(join(data, name), { recursive: true });
     });
   }
+  await beforeStart?.();
   await startUnit(machine, memberUnit);
   const end = Date.now() + startMsMax;
   for (;;) {

@@ -75,7 +75,7 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
 }
 
 /** Returns the settings that `serve` would have, without the other members. @throws ConfigError */
-async function soleConfigOf(io: Io, options: object): Promise<MemberConfig> {
+export async function soleConfigOf(io: Io, options: object): Promise<MemberConfig> {
   if ('initialCluster' in options && options.initialCluster !== undefined) {
     throw new UsageError('--config restores one member alone, so it excludes --initial-cluster');
   }

@@ -58,7 +58,7 @@ export class Machine {
       .replaceAll('10.0.0.', '127.0.0.')
       .replaceAll(/:(2379|2380)\b/g, (_, port) => `:${this.#firstPort + Number(port) - 2379}`)
       .replaceAll('/usr/bin/lockstep', 'lockstep')
-      .replaceAll(/(?<=[ [])\/(etc|srv|var|usr)\//g, `${this.folder}/$1/`);
+      .replaceAll(/(?<=[ [=])\/(etc|srv|var|usr)\//g, `${this.folder}/$1/`);
   }
 
   /** Starts commands in a shell without variables. */

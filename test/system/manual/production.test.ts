@@ -141,6 +141,8 @@ test('the recipe for an own CA leads to three members with TLS and users', async
     admin.type('LOCKSTEP_USER= LOCKSTEP_PASSWORD= lockstep get a'),
     /user name is empty/,
   );
+  await admin.type(blocks.find(({ code }) => code.includes('cron.d')).code);
+  await assertCronSavesBackup(admin);
 });
 
 test('the page for production leads to three members with TLS, users, backups and metrics', async (t) => {

@@ -71,8 +71,8 @@ export class SetUpHost implements Machine {
     return join(contextWith({}, input), { token, options }, this);
   }
 
-  memberInit(address: string): Promise<Answer> {
-    return memberInit(contextWith({}), address, this);
+  memberInit(address: string, restore?: string): Promise<Answer> {
+    return memberInit(contextWith({}), { address, restore }, this);
   }
 
   async invite(address: string, env: Record<string, string> = {}) {

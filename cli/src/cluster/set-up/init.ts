@@ -1,31 +1,37 @@
 /** Starts the first member of a store. */
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { contextOf } from '../../set-up/access.ts';
+import { adminAccess, notFirstHost } from '../../set-up/admin-file.ts';
 import { Changes } from '../../set-up/changes.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../set-up/machine.ts';
-import {
-  keptAccess,
-  type OwnMember,
-  planMember,
-  planSuccessor,
-  startMember,
-} from '../../set-up/own-member.ts';
+import { namesIn } from '../../set-up/member-files.ts';
+import { type OwnMember, planMember, planSuccessor, startMember } from '../../set-up/own-member.ts';
+import type { Paths } from '../../set-up/paths.ts';
 import { type Answer, type Context, withClient } from '../../shell/index.ts';
+import { soleConfigOf } from '../../snapshots/restore.ts';
 import { standingOf, statusAt } from './standing.ts';
+
+export interface InitOptions {
+  readonly address?: string | undefined;
+  /** The path of a backup. */
+  readonly restore?: string | undefined;
+}
 
 export async function init(
   given: Context,
-  address: string | undefined,
+  options: InitOptions,
   machine: Machine,
 ): Promise<Answer> {
   requireRoot(machine);
   await requireUnit(machine, memberUnit);
   const { paths } = machine;
-  const member = await plan(given, address, machine);
+  const member = await plan(given, options, machine);
   const endpoints = member.access.endpoints.slice(0, 1);
   const access = { ...member.access, endpoints };
   const written = await Changes.make(machine, async (changes) => {
-    await startMember(given, { ...member, access }, { machine, changes });
+    const { restore: file } = options;
+    const beforeStart = file === undefined ? undefined : () => restore(given, file, paths);
+    await startMember(given, { ...member, access }, { machine, changes, beforeStart });
     return changes.written;
   });
   const context = contextOf(given, access);
@@ -48,25 +54,39 @@ export async function init(
 
 async function plan(
   context: Context,
-  address: string | undefined,
+  { address, restore }: InitOptions,
   machine: Machine,
 ): Promise<OwnMember> {
-  const kept = await keptAccess(machine.paths);
-  if (kept === undefined) {
+  const { paths } = machine;
+  if (restore === undefined) {
     return planMember(
       machine,
       address,
       'to grow a store that was set up by hand, use "lockstep member add NAME --peer-address HOST:PORT"',
     );
   }
+  if ((await namesIn(paths.data)).length > 0) {
+    throw new Error(
+      `${paths.data} holds a store, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
+    );
+  }
+  const kept = await adminAccess(paths);
+  if (kept === undefined) throw notFirstHost(paths.admin, paths);
   const statuses = await Promise.all(
     kept.endpoints.map((endpoint) => statusAt(contextOf(context, kept), endpoint)),
   );
   const running = kept.endpoints.filter((_, at) => statuses[at] !== undefined);
-  if (running.length === 0) return planSuccessor(machine.paths, address, kept);
+  if (running.length === 0) return planSuccessor(paths, address, kept);
   throw new Error(
-    `the store of ${machine.paths.admin} still answers at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
+    `the store of ${paths.admin} still answers at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
   );
+}
+
+async function restore({ io }: Context, file: string, { member }: Paths): Promise<void> {
+  const config = await soleConfigOf(io, { config: member });
+  const { restoreBackup } = await import('@lockstep/server/backup');
+  const { walSegmentBytes: segmentBytes } = config;
+  await restoreBackup({ ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true });
 }
 
 /** A restored backup, or a person, may have turned authentication off. */

@@ -14,11 +14,13 @@ export const setUpVerbs = [
     options: {
       '--address <address>':
         'HOST or HOST:PORT at which other hosts reach the member (the address of the default route)',
+      '--restore <file>':
+        'after the loss of all members: begin with this backup, and the kept secrets in /etc/lockstep',
     },
     examples: 'lockstep member init --address 10.0.0.1',
-    async run(context, { address }) {
+    async run(context, options) {
       const { init } = await import('./init.ts');
-      return init(context, address, await machineOf(context));
+      return init(context, options, await machineOf(context));
     },
   }),
   verb({
