@@ -454,7 +454,9 @@ function warnOfRefusal({ message }: LockstepError): void {
 }
 
 function warnOfLoss({ isFirst, events }: KeyChanges): void {
-  const lost = isFirst ? events.filter(({ type }) => type === 'delete') : [];
+  const lost = isFirst
+    ? events.filter(({ type, kv }) => type === 'delete' && !isKeyOfTypes(kv))
+    : [];
   if (lost.length === 0) return;
   warn(
     `the store was restored or has lost its data, so a LiveCache drops ${lost.length} of its keys, such as ${lost[0]?.key}`,

@@ -54,11 +54,11 @@ export class LostKeys {
       const all = [...this.#keys.values(), ...before()];
       const [was, is] = [this.#history?.historyId, history?.historyId];
       // A store without such ids shows its loss by an empty folder.
-      const isNewStore =
-        was !== undefined && is !== undefined && was !== is && !isStoreRestored(this.#client);
+      const isNewStore = was !== undefined && is !== undefined && was !== is;
       const isEmptied = (folder: string): boolean =>
         hasValues(all, folder) && !hasValues(puts, folder);
-      const lost = isNewStore || this.#folders.some(isEmptied) ? all : [];
+      const isLoss = isNewStore || this.#folders.some(isEmptied);
+      const lost = isLoss && !isStoreRestored(this.#client) ? all : [];
       this.#keys = new Map(
         lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
       );

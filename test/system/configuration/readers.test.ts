@@ -193,7 +193,7 @@ test('a reader is current while it may read its folder, and otherwise stale with
   for (const {
     arguments: [text],
   } of warned.mock.calls)
-    assert.match(text, /is stale|cannot tell/);
+    assert.match(text, /is stale|cannot tell|was restored/);
 });
 
 test('a lost right causes one warning with the reason, and open and waitFor reject', async (t) => {
@@ -325,4 +325,15 @@ test('readers that come late follow a restore, and keep the types of what is los
     [{ host: 'new', db, old: '1.20' }, db, true],
   );
   assert.deepEqual(await written(), [restored, false]);
+});
+
+test('a document follows a restore that lacks its whole folder', async (t) => {
+  t.mock.method(process, 'emitWarning', () => {});
+  await using store = await startStore();
+  await store.save();
+  await store.load({ maintenance: true });
+  await using client = ada(store.endpoints);
+  const live = await LiveDocument.open(client, 'config/');
+  await store.replace('restore');
+  await eventually(() => [live.value, live.isStale], [{}, false]);
 });
