@@ -4,6 +4,7 @@ import { AmbiguousError } from '@lockstep/client';
 import { GuardedWrite, planOf } from '@lockstep/editing';
 import { DocumentFile } from '@lockstep/editing/read';
 import { createTestCluster } from '@lockstep/server/testing';
+import { connect, startMember } from '../../test/support/clients.ts';
 
 for (const [what, isChanged] of [
   ['is written', false],
@@ -55,4 +56,18 @@ test('a change conflicts with a new type in its folder, but not with a change of
   await (await planned('d/a/', 'n: "1"')).run();
   await assert.rejects(number.run(), /d\/a\/.lockstep-document was written/);
   assert.equal(number.progress(new AmbiguousError('late')), 'the change may have been written');
+});
+
+test('a change is not written to a store that has lost its data, and has the same revisions again', async (t) => {
+  const old = await startMember(t);
+  old.historyId = '1';
+  old.put('a/color', 'blue');
+  const client = connect(t, old);
+  const file = new DocumentFile(Buffer.from('color: mine'), 'yaml', 'a/');
+  const plan = await planOf(client, await file.comparison(client, false, () => {}), () => {});
+  const next = await old.replace({ historyId: '2' });
+  t.after(() => next.stop());
+  next.put('a/color', 'theirs');
+  await assert.rejects(new GuardedWrite(client, plan).run(), /has lost its data/);
+  assert.equal((await client.get('a/color')).value, 'theirs');
 });

@@ -19,3 +19,16 @@ test('a key shows an earlier value only after it was deleted, not while it is re
   await cluster.advance(100);
   assert.deepEqual([open.state, open.shown?.value], ['absent', 'blue']);
 });
+
+test('a draft is overtaken by another value with the same revision', async (t) => {
+  await using cluster = await createTestCluster({ members: 1 });
+  const client = cluster.client();
+  const { header } = await client.put('color', 'theirs');
+  const open = new OpenKey(client, undefined, 'color', () => {});
+  t.after(() => open.close());
+  await cluster.advance(100);
+  open.edit();
+  assert.equal(open.isOvertaken, false);
+  open.resume({ ...open.draft, base: { modRevision: header.revision, wireValue: 'blue' } });
+  assert.equal(open.isOvertaken, true);
+});

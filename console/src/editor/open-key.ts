@@ -105,7 +105,7 @@ export class OpenKey {
       this.#draft !== undefined &&
       !this.#isBusy &&
       this.#state !== 'reading' &&
-      this.#kv?.modRevision !== this.#draft.base?.modRevision
+      !isSameVersion(this.#kv, this.#draft.base)
     );
   }
 
@@ -265,6 +265,7 @@ export class OpenKey {
     };
     const all = follow(this.#client, [arrayFromBytes(this.key)], { signal, retryAfter });
     for await (const { events, isFirst } of all) {
+      if (isFirst && this.#state !== 'reading') this.history.readAnew();
       if (isFirst && events.length === 0) {
         this.#kv = undefined;
         this.#state = 'absent';
@@ -285,4 +286,9 @@ export class OpenKey {
 
 export function valueIn(kv: KeyValue | undefined): ByteString {
   return kv === undefined ? emptyBytes : bytesOf(kv.wireValue);
+}
+
+/** A store that has lost its data uses its revisions again. */
+function isSameVersion(one: KeyValue | undefined, other: KeyValue | undefined): boolean {
+  return one?.modRevision === other?.modRevision && valueIn(one) === valueIn(other);
 }

@@ -50,6 +50,12 @@ export class KeyVersions {
     if (isAfterGap) this.#read().catch(() => {});
   }
 
+  /** Forgets the changes, which a restored store may not have. */
+  readAnew(): void {
+    this.#changes = [];
+    this.#read().catch(() => {});
+  }
+
   readMore(): void {
     this.#limit += changesPerRead;
     this.#read().catch(() => {});

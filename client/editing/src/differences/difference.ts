@@ -91,6 +91,8 @@ export interface Plan extends Compared {
   readonly retyped: readonly Retyped[];
   readonly transactions: readonly (readonly Change[])[];
   readonly room: Room;
+  /** Another object once the store was replaced, so that its revisions mean nothing. */
+  readonly history: object | undefined;
 }
 
 /** What one request to a store can hold. */

@@ -7,7 +7,7 @@ import {
   type Operation,
   type Selector,
 } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
+import { describedFolder, historyOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { listed, printable } from '../printable.ts';
@@ -53,6 +53,10 @@ export class GuardedWrite {
     await this.#verify(0);
     for (const changes of this.#plan.transactions) {
       signal?.throwIfAborted();
+      if (historyOf(this.#client) !== this.#plan.history)
+        throw new Error(
+          'the store was restored or has lost its data since the difference was shown',
+        );
       const values = await newValues(changes, this.#plan);
       const success = changes.map((change, at) => writeOf(change, values[at]));
       const revision = await this.#write(changes, success);

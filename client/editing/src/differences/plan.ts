@@ -1,4 +1,5 @@
 import type { Client } from '@lockstep/client';
+import { historyOf } from '@lockstep/client/internal';
 import {
   type Change,
   type Compared,
@@ -18,6 +19,7 @@ export async function planOf(
   show: (difference: Difference) => void | Promise<void>,
 ): Promise<Plan> {
   const compared: Compared = { revision: 0, kept: new Map() };
+  const earlier = historyOf(client);
   let changes: Change[] = [];
   const ofShapes: Difference[] = [];
   for await (const difference of differencesOf(client, comparison, compared)) {
@@ -29,7 +31,14 @@ export async function planOf(
   const { retyped = [], ignoresForm } = comparison;
   if (ignoresForm && retyped.length === 0 && ofShapes.length === changes.length) changes = [];
   const batches = await transactionsFor(client, changes, ofShapes);
-  return { ...compared, ...batches, comparison, changes, retyped };
+  return {
+    ...compared,
+    ...batches,
+    comparison,
+    changes,
+    retyped,
+    history: earlier ?? historyOf(client),
+  };
 }
 
 /** Returns for example "2 keys to add, 1 to delete". */
