@@ -57,23 +57,30 @@ test('revert of several changes refuses a key that a change between them has wri
   assertPrints(await run('get', 'app/', '--prefix'), 'app/a\n3\napp/b\n1\napp/c\n2\n');
 });
 
-test('revert names the command that also resets a schema which the old values violate', async (t) => {
-  const { member, run } = await start(t);
-  const schema = '.lockstep-schema/app/';
-  member.put('app/db', 'old');
-  await run('put', schema, '{"required": ["db"]}');
-  const { revision } = member.store;
-  await run('put', 'app/database', 'new');
-  await run('put', schema, '{"required": ["database"]}');
-  await run('put', 'app/database', 'newer');
-  const { exitCode, stderr } = await run('revert', 'app/', '--rev', `${revision}`, '--yes');
-  assert.equal(exitCode, 1);
-  const [, words = ''] = /violated.*to reset it too: lockstep (.*?)$/ms.exec(stderr) ?? [];
-  assert.equal(words, `revert app/ --change ${revision + 1}-${revision + 3}`, stderr);
-  await run(...words.split(' '), '--yes');
-  assertPrints(await run('get', 'app/', '--prefix'), 'app/db\nold\n');
-  assertPrints(await run('get', schema), `${schema}\n{"required": ["db"]}\n`);
-});
+for (const [given, advised] of [
+  ['app/', 'app/'],
+  ['app/db/', 'app/'],
+  ['', ''],
+]) {
+  test(`revert "${given}" names the command that also resets a schema which the old values violate`, async (t) => {
+    const { member, run } = await start(t);
+    const schema = '.lockstep-schema/shop/app/';
+    const requiring = (name) => `{"properties": {"db": {"required": ["${name}"]}}}`;
+    member.put('shop/app/db/host', 'old');
+    await run('put', schema, requiring('host'));
+    const { revision } = member.store;
+    await run('put', 'shop/app/db/url', 'new');
+    await run('put', schema, requiring('url'));
+    await run('put', 'shop/app/db/url', 'newer');
+    const { exitCode, stderr } = await run('revert', `shop/${given}`, `--rev=${revision}`, '--yes');
+    assert.equal(exitCode, 1);
+    const [, words = ''] = /violated.*to reset it too: lockstep (.*?)$/ms.exec(stderr) ?? [];
+    assert.equal(words, `revert shop/${advised} --change ${revision + 1}-${revision + 3}`, stderr);
+    await run(...words.split(' '), '--yes');
+    assertPrints(await run('get', 'shop/', '--prefix'), 'shop/app/db/host\nold\n');
+    assertPrints(await run('get', schema), `${schema}\n${requiring('host')}\n`);
+  });
+}
 
 test('revert --exact selects one key', async (t) => {
   const { member, run } = await start(t);

@@ -1,5 +1,5 @@
-import { type Client, DeniedError, KeyHistory } from '@lockstep/client';
-import { folderPrefix } from '@lockstep/client/internal';
+import { type Client, DeniedError, KeyHistory, type WatchEvent } from '@lockstep/client';
+import { folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { schemaKeyStart } from '@lockstep/client/protocol';
 import { type Comparison, keyIn, listed, type Range } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
@@ -59,23 +59,29 @@ function isViolation(error: unknown): error is Error {
   return error instanceof Error && 'code' in error && error.code === 'schema_violation';
 }
 
-/** Returns how to reset a schema that has changed since the moment, together with its values; otherwise ''. */
+/** Returns how to reset the schemas that have changed since the moment, together with their values; otherwise ''. */
 async function withSchema(client: Client, given: string, moment: number | Date): Promise<string> {
-  const prefix = folderPrefix(given);
   const revisionsSince = async (range: Range): Promise<number[]> => {
     const options = { keysOnly: true, limit: 100_000 };
-    const { events } = await new KeyHistory(client).changes(range, options);
-    return events
-      .filter(
-        ({ revision, kv }) => (moment instanceof Date ? Number(kv.writtenAt) : revision) > +moment,
-      )
-      .map(({ revision }) => revision);
+    const { events } = await new KeyHistory(client).changes(range, options).catch((error) => {
+      if (!(error instanceof DeniedError)) throw error;
+      return { events: [] };
+    });
+    const isLater = ({ revision, kv }: WatchEvent): boolean =>
+      (moment instanceof Date ? Number(kv.writtenAt) : revision) > +moment;
+    return events.filter(isLater).map(({ revision }) => revision);
   };
-  const ofSchema = await revisionsSince({ key: schemaKeyStart + prefix });
-  if (ofSchema.length === 0) return '';
-  const all = [...ofSchema, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
-  const command = `lockstep revert ${revertOperands({ prefix })} --change ${all[0]}-${all.at(-1)}`;
-  return `\n  the schema has changed since; to reset it too: ${command}`;
+  const own = folderPrefix(given);
+  // The schema of an outer folder can be reset only with all values of that folder.
+  for (const prefix of [...foldersAbove(own).filter((one) => one !== '' && one !== own), own]) {
+    const key = schemaKeyStart + prefix;
+    const ofSchemas = await revisionsSince(prefix === own ? { prefix: key } : { key });
+    if (ofSchemas.length === 0) continue;
+    const all = [...ofSchemas, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
+    const command = `lockstep revert ${revertOperands({ prefix })} --change ${all[0]}-${all.at(-1)}`;
+    return `\n  the schema has changed since; to reset it too: ${command}`;
+  }
+  return '';
 }
 
 /** `web` is the folder `web/` if that has keys, or had them at the moment. Otherwise it is the key `web`, or else the start of keys. */
