@@ -53,11 +53,11 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
     ${schemaBoxes(verdict)}`;
 }
 
-/** A program takes the text "False" for true. */
+/** A program takes the text "False" for true, and the number 1.10 for 1.1. */
 function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft): unknown {
   if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
   const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];
-  if (was === undefined || will === undefined || was === will || was === 'text') return nothing;
+  if (was === undefined || will === undefined || was === will) return nothing;
   return html`<p class="notice" id="type-change">The type changes from <strong>${was}</strong> to <strong>${will}</strong>.</p>`;
 }
 
