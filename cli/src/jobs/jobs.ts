@@ -45,7 +45,7 @@ lockstep jobs mail/ --output table`,
     if (order === undefined) return list(context, prefix, check);
     const { name, give } = order;
     const { line, facts } = await withClient(context, async (client) => {
-      if (prefix !== 'remove') await refuseCommand(client, name);
+      if (prefix !== 'remove') await refuseCommand(client, name, prefix);
       return give(client, name, context);
     });
     return { json: { name, ...facts }, text: `${printableText(name)}: ${line}\n` };
@@ -90,18 +90,18 @@ const orders: Readonly<Record<string, Order>> = {
   async remove(client, name) {
     const { removeJob } = await import('@lockstep/election');
     const { jobsNamed } = await import('@lockstep/election/internal');
-    const [current, earlier] = await jobsNamed(client, name);
+    const [, command] = await jobsNamed(client, name);
     await removeJob(client, name);
-    if (earlier === undefined) return { line: 'removed', facts: {} };
-    const place = ({ schedule }: JobStatus): string =>
-      schedule?.kind === 'command' ? 'under cron' : 'in Node';
-    return { line: `removed ${place(earlier)}; the job ${place(current)} stays`, facts: {} };
+    return { line: command ? 'removed in Node; the job under cron stays' : 'removed', facts: {} };
   },
 };
 
-async function refuseCommand(client: Client, name: string): Promise<void> {
+async function refuseCommand(client: Client, name: string, order: string): Promise<void> {
   const { inspectJob } = await import('@lockstep/election');
-  if ((await inspectJob(client, name)).schedule?.kind !== 'command') return;
+  const { jobsNamed } = await import('@lockstep/election/internal');
+  const job =
+    order === 'resume' ? (await jobsNamed(client, name))[0] : await inspectJob(client, name);
+  if (job.schedule?.kind !== 'command') return;
   throw new UsageError(
     `${JSON.stringify(name)} is a command that cron starts: run or pause it on its hosts`,
   );

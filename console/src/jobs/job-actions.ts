@@ -15,7 +15,7 @@ export function jobActions(job: JobStatus): Action[] {
     ...(isUnused ? [remove(job)] : []),
   ];
   return rechecked(actions, async (client) =>
-    jobActions(await (await recipes.load()).inspectJob(client, job.name)),
+    jobActions((await (await recipes.load()).jobsNamed(client, job.name))[0]),
   );
 }
 

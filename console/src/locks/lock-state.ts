@@ -29,7 +29,7 @@ export function clientText({
 
 /** @throws any error of a read. */
 export async function lockStateOf(client: Client, { name, kind }: QueueId): Promise<LockState> {
-  const { inspectElection, inspectJob, inspectMutex, inspectRwLock, inspectSemaphore } =
+  const { inspectElection, inspectMutex, inspectRwLock, inspectSemaphore, jobsNamed } =
     await recipes.load();
   if (kind === 'semaphore') {
     const { inUse, limit, holders, waiting } = await inspectSemaphore(client, name);
@@ -40,7 +40,8 @@ export async function lockStateOf(client: Client, { name, kind }: QueueId): Prom
     const mode = holders[0]?.mode === 'write' ? 'writing' : 'reading';
     return { title: `lock for ${mode}`, holders, waiting };
   }
-  const job = kind === 'job' ? await inspectJob(client, name) : undefined;
+  // Of two jobs with one name, this is the one that a removal takes.
+  const [job] = kind === 'job' ? await jobsNamed(client, name) : [];
   if (job?.schedule?.kind === 'command') return { title: 'command', holders: [], waiting: [], job };
   if (kind === 'election' || kind === 'job') {
     const { leader, waiting } = await inspectElection(client, name);

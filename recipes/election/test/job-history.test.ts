@@ -397,25 +397,14 @@ test('a command of the same name hides no job that has stopped before its first 
     ]);
   await cluster.advance(1_000);
   assert.deepEqual(await problems(), [['cron'], ['command', 'failed']]);
+  await assert.rejects(removeJob(client, 'job'), /still runs.*delete the key job\.once\/runs/);
   await cluster.advanceUntil(job.stop());
   assert.deepEqual(await problems(), [
     ['cron', 'no-process'],
     ['command', 'failed'],
   ]);
   await removeJob(client, 'job');
-  assert.deepEqual(await problems(), [['cron', 'no-process']]);
-});
-
-test('after a move to a crontab, the record of the program is removed first', async (t) => {
-  const cluster = await startCluster(t, 1);
-  const client = cluster.client();
-  const job = start(cluster.client(), { ...daily, task: nothing });
-  await cluster.advance(1_000);
-  await cluster.advanceUntil(job.stop());
-  await new CommandRuns(client, 'job', 10_000).refuse('a', 'no such file', {});
-  await removeJob(client, 'job');
-  const errors = (await listJobs(client)).map(({ lastRun }) => lastRun?.error);
-  assert.deepEqual(errors, ['no such file']);
+  assert.deepEqual(await problems(), [['command', 'failed']]);
 });
 
 test('a run of a command in the future needs attention', async (t) => {

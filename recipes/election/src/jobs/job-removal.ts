@@ -10,7 +10,7 @@ import { jobExists, jobsNamed } from './job-status.ts';
 
 /**
  * Deletes the record of a job that no program runs any more, with its history and its pause.
- * If the job has moved between a program and a crontab, deletes the record of its earlier place.
+ * A command under cron with the same name stays, because nothing tells whether a crontab still has it.
  * @throws InvalidError if there is no such job, or a process still runs it; any error of a write.
  */
 export async function removeJob(
@@ -20,14 +20,14 @@ export async function removeJob(
 ): Promise<void> {
   const keys = new ElectionKeys(name, 'job');
   const shown = JSON.stringify(name);
-  const inUse = `a process still runs the job ${shown}; remove the job from its program first`;
   for (;;) {
     const { kvs } = await client.range(
       { prefix: keys.candidates },
       { ...call, keysOnly: true, sortTarget: 'create', sortOrder: 'descend', limit: 1 },
     );
-    const [current, earlier] = await jobsNamed(client, name, call);
-    const job = earlier ?? current;
+    const [job, command] = await jobsNamed(client, name, call);
+    const ofCommand = `; to forget only its runs under cron, delete the key ${name}${commandSuffix}`;
+    const inUse = `a process still runs the job ${shown}; remove the job from its program first${command ? ofCommand : ''}`;
     const isCommand = job.schedule?.kind === 'command';
     if (job.lastRun?.state === 'running') throw invalid(inUse);
     if (!isCommand && (await readCandidates(client, keys, call)).candidates.length > 0)

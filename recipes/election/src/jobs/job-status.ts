@@ -2,7 +2,7 @@ import { type CallOptions, type Client, DeniedError } from '@lockstep/client';
 import type { ElectionCandidate } from '../candidate.ts';
 import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
-import { commandSuffix, readCommand } from './command-runs.ts';
+import { readCommand } from './command-runs.ts';
 import { CronSchedule, partsOfSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
 import {
@@ -78,7 +78,7 @@ export interface JobRunStatus {
 /**
  * Returns the state of the {@link PeriodicJob} with this name, or of the command that runs under
  * `lockstep lock NAME --once-within`. If both exist, returns the one that has a leader, or else the
- * one that was used last. Of a job that does not exist, only `name` is defined.
+ * one that has run last. Of a job that does not exist, only `name` is defined.
  * @throws InvalidError if the name is invalid; any error of a read.
  */
 export async function inspectJob(
@@ -86,8 +86,13 @@ export async function inspectJob(
   name: string,
   call: CallOptions = {},
 ): Promise<JobStatus> {
-  const [current] = await jobsNamed(client, name, call);
-  return current;
+  const [job, command] = await jobsNamed(client, name, call);
+  if (command === undefined || job.leader !== undefined) return job;
+  return lastStartOf(command) >= lastStartOf(job) ? command : job;
+}
+
+function lastStartOf({ lastRun }: JobStatus): number {
+  return lastRun?.startedAt.getTime() ?? 0;
 }
 
 export function jobExists(
@@ -98,14 +103,14 @@ export function jobExists(
 
 /**
  * A job may move from a program to a crontab, or back, so one name can have a record of each kind.
- * Returns the job of {@link inspectJob}, and the other one if it exists.
+ * Returns both if both exist, the job of the program first.
  * @throws InvalidError if the name is invalid; any error of a read.
  */
 export async function jobsNamed(
   client: Client,
   name: string,
   call: CallOptions = {},
-): Promise<readonly [current: JobStatus, ...others: JobStatus[]]> {
+): Promise<readonly [JobStatus, ...JobStatus[]]> {
   const keys = new ElectionKeys(name, 'job');
   // A role may permit the keys of only one kind of job.
   const [job, command] = await Promise.all([
@@ -116,12 +121,7 @@ export async function jobsNamed(
     if (job instanceof DeniedError) throw job;
     return [job];
   }
-  if (job instanceof DeniedError || !jobExists(job)) return [command];
-  if (job.leader !== undefined) return [job, command];
-  const revisionOf = async (suffix: string): Promise<number> =>
-    (await client.get(name + suffix, call))?.modRevision ?? 0;
-  const isJobNewer = (await revisionOf(recordSuffix)) > (await revisionOf(commandSuffix));
-  return isJobNewer ? [job, command] : [command, job];
+  return job instanceof DeniedError || !jobExists(job) ? [command] : [job, command];
 }
 
 /** Returns a DeniedError, and throws any other error. */
