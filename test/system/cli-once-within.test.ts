@@ -4,6 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Auth, Client } from '@lockstep/client';
+import { Election } from '@lockstep/election';
+import { CommandRuns } from '@lockstep/election/internal';
+import { Mutex } from '@lockstep/locks';
 import { type Running, startLockstep } from '../support/command.ts';
 import { CommandedMember } from '../support/commanded-member.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
@@ -69,6 +73,17 @@ describe('a command under cron', () => {
     assert.match(stderr, /no member answers.*the command was not run/s);
   });
 
+  test('a host that gets the lock late skips a command whose start it has not seen', async () => {
+    const lock = await new Mutex(member.client, 'g').acquire();
+    const words = ['lock', 'g', '--once-within', '2s', '--', 'sh', '-c', 'exit 3'];
+    const running = startLockstep(words, { env: member.env, errorIsTerminal: true });
+    await running.said('waiting for');
+    await new CommandRuns(member.client, 'g', 2_000).start(lock.token, 'other', {});
+    await sleep(1_100);
+    await lock.release();
+    assert.equal((await running.done).exitCode, 0);
+  });
+
   for (const [minutesAgo, isSkipped] of [
     [0, true],
     [9, true],
@@ -90,4 +105,39 @@ describe('a command under cron', () => {
       assert.equal(/another host started it/.test(stderr), isSkipped, stderr);
     });
   }
+});
+
+describe('a waiting command', () => {
+  const member = new CommandedMember();
+
+  test('outlasts a role that is missing for a while', async (t) => {
+    const open = new Auth(member.client);
+    await open.addRole('shop');
+    await open.grantPermission('shop', 'readwrite', { prefix: 'shop/' });
+    for (const name of ['root', 'shop']) {
+      await open.addUser(name, 'secret');
+      await open.grantRole(name, name);
+    }
+    await open.enable();
+    const endpoints = member.env.LOCKSTEP_ENDPOINTS;
+    const root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
+    t.after(() => root.close());
+    const [lock, term] = [
+      await new Mutex(root, 'shop/a').acquire(),
+      await new Election(root, 'shop/b').campaign(),
+    ];
+    const options = ['--user', 'shop:secret', '--ttl', '4', '--', 'sh', '-c', 'exit 3'];
+    const commands = [
+      ['lock', 'shop/a', '--once-within', '1m'],
+      ['elect', 'shop/b', 'value'],
+    ].map((words) => startLockstep([...words, ...options], { env: member.env }));
+    for (const prefix of ['shop/a/', 'shop/b/'])
+      while ((await root.range({ prefix })).count < 2) await sleep(50);
+    await sleep(1_000);
+    await new Auth(root).revokeRole('shop', 'shop');
+    await Promise.all(commands.map((command) => command.said('still waiting')));
+    await new Auth(root).grantRole('shop', 'shop');
+    await Promise.all([lock.release(), term.resign()]);
+    for (const { done } of commands) assert.equal((await done).exitCode, 3, (await done).stderr);
+  });
 });

@@ -60,7 +60,9 @@ async function elected(
     timer = setTimeout(late, Math.max(1, waitMs - store.passedMs));
   }
   try {
-    const term = await stayInQueue(context.io, client, signal, () => election.campaign({ signal }));
+    const term = await stayInQueue(context.io, client, signal, (onQueued) =>
+      election.campaign({ signal, onQueued }),
+    );
     signal.throwIfAborted();
     return term;
   } finally {

@@ -1,4 +1,10 @@
-import { type CallOptions, type Client, InvalidError, Session } from '@lockstep/client';
+import {
+  type CallOptions,
+  type Client,
+  DeniedError,
+  InvalidError,
+  Session,
+} from '@lockstep/client';
 import type { Lock, Lockable } from '@lockstep/locks';
 import { queueOfEntry } from '@lockstep/locks/internal';
 import { type Context, exitCodes, warn } from '../shell/index.ts';
@@ -120,16 +126,22 @@ async function acquireWithRetries(
   const { request, target, waiting } = attempt;
   const { wait, waitMs } = request.waitTime;
   let session = await store.untilAnswered(open);
-  const enter = async (): Promise<Acquired> => {
+  const enter = async (onQueued: () => void): Promise<Acquired> => {
     if (session.remainingMs() <= 0) session = await open({ signal: waiting.signal });
-    return { session, lock: await acquire(context, session, attempt) };
+    try {
+      return { session, lock: await acquire(context, session, attempt, onQueued) };
+    } catch (error) {
+      // An entry that this user may no longer delete must end with its lease.
+      if (error instanceof DeniedError) await session.close();
+      throw error;
+    }
   };
   const late = (): void =>
     waiting.abort(new NotFree(`${target.title} was not free within ${wait}`));
   const leftMs = (waitMs ?? 0) - store.passedMs;
   const timer = waitMs === undefined ? undefined : setTimeout(late, Math.max(1, leftMs));
   try {
-    if (request.tries) return await enter();
+    if (request.tries) return await enter(() => {});
     return await stayInQueue(context.io, session.client, waiting.signal, enter);
   } finally {
     clearTimeout(timer);
@@ -137,7 +149,12 @@ async function acquireWithRetries(
 }
 
 /** @throws NotFree; the signal's reason, or any error of a write. */
-async function acquire({ io }: Context, session: Session, attempt: Attempt): Promise<Lock> {
+async function acquire(
+  { io }: Context,
+  session: Session,
+  attempt: Attempt,
+  onQueued: () => void,
+): Promise<Lock> {
   const { request, target, waiting } = attempt;
   const { title } = target;
   const { signal } = waiting;
@@ -164,6 +181,7 @@ async function acquire({ io }: Context, session: Session, attempt: Attempt): Pro
     return await lockable.acquire({
       signal,
       onQueued: (position) => {
+        onQueued();
         queued(position).catch(() => {}); // `acquire` fails with the same error.
       },
     });

@@ -73,8 +73,7 @@ export class FirstStart {
       await this.missed();
       throw this.#startedBy(kvs[0]);
     }
-    const isLate = isRetry || Date.now() - this.#beganAt >= this.#withinMs / 2;
-    if (isLate && (await this.#wasStartedMeanwhile(call))) throw this.#startedBy(undefined);
+    if (isRetry || this.#isLate) await this.#refuseIfStartedMeanwhile(call);
     const end = new AbortController();
     const watch = this.#client.watch({
       key: this.#key,
@@ -87,7 +86,8 @@ export class FirstStart {
       for await (const { kv } of watch) waiting.abort(this.#startedBy(kv));
     };
     follow().catch((error: unknown) => {
-      if (!end.signal.aborted) waiting.abort(error);
+      // Without the watch, `record` still finds the start of another host.
+      if (!end.signal.aborted && !(error instanceof DeniedError)) waiting.abort(error);
     });
     return () => end.abort();
   }
@@ -96,14 +96,20 @@ export class FirstStart {
     return this.#limit.ttl * 1_000;
   }
 
-  /** The key of another host's start may have expired while this host waited for the store. */
-  async #wasStartedMeanwhile(call: CallOptions): Promise<boolean> {
+  get #isLate(): boolean {
+    return Date.now() - this.#beganAt >= this.#withinMs / 2;
+  }
+
+  /** The key of another host's start may have expired while this host could not reach the store. */
+  async #refuseIfStartedMeanwhile(call: CallOptions): Promise<void> {
     const runs = await this.#runs();
-    return runs.hasStartedSince(this.#beganAt - this.#withinMs, call).catch((error: unknown) => {
+    const since = this.#beganAt - this.#withinMs;
+    const wasStarted = await runs.hasStartedSince(since, call).catch((error: unknown) => {
       // A role may permit only the key of the start.
       if (error instanceof DeniedError) return false;
       throw error;
     });
+    if (wasStarted) throw this.#startedBy(undefined);
   }
 
   /** Records the start of the command under the lock. @throws AlreadyStarted; LockLostError; any error of a write. */
@@ -112,6 +118,7 @@ export class FirstStart {
     const patient = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
     const earlier = await this.#client.get(this.#key, patient());
     if (!this.#isOver(earlier)) throw this.#startedBy(earlier);
+    if (this.#isLate) await this.#refuseIfStartedMeanwhile(patient());
     const host = this.#identity || processName();
     // Gives up before an outage could cost the lock.
     const ms = Math.ceil(Math.min(historyMsMax, 0.8 * lock.remainingMs()));

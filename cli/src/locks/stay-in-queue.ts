@@ -1,32 +1,38 @@
-import { type Client, LeaseLostError, pause } from '@lockstep/client';
+import { type Client, DeniedError, LeaseLostError, pause } from '@lockstep/client';
 import { isOutage } from '@lockstep/locks/internal';
 import { type Io, warn } from '../shell/index.ts';
 
 const retryMs = 500;
 
 /**
- * Repeats a wait whose lease has expired, also while no member answers. A first attempt without an
- * answer fails, see `StoreWait`.
+ * Repeats a wait whose lease has expired, also while no member answers, or a permission that it had
+ * is missing. A first attempt without an answer fails, see `StoreWait`.
  */
 export async function stayInQueue<Result>(
   io: Io,
   { clock }: Client,
   signal: AbortSignal,
-  wait: () => Promise<Result>,
+  wait: (onQueued: () => void) => Promise<Result>,
 ): Promise<Result> {
-  let state: 'first attempt' | 'lease lost' | 'outage' = 'first attempt';
+  let state: 'first attempt' | 'queued' | 'outage' | 'denied' = 'first attempt';
+  const onQueued = (): void => {
+    state = 'queued';
+  };
   for (;;) {
     try {
-      return await wait();
+      return await wait(onQueued);
     } catch (error) {
       if (error instanceof LeaseLostError) {
         warn(io, `lost the position in the queue, and entered it again: ${error.message}`);
-        state = 'lease lost';
+        state = 'queued';
         continue;
       }
-      if (state === 'first attempt' || !isOutage(error)) throw error;
-      if (state !== 'outage') warn(io, 'no member answers; still waiting');
-      state = 'outage';
+      const isDenied = error instanceof DeniedError;
+      if (state === 'first attempt' || !(isDenied || isOutage(error))) throw error;
+      const next = isDenied ? 'denied' : 'outage';
+      const why = isDenied ? error.message : 'no member answers';
+      if (state !== next) warn(io, `${why}; still waiting`);
+      state = next;
       await pause(clock, retryMs, signal);
       signal.throwIfAborted();
     }
