@@ -338,3 +338,46 @@ test('a host that is written off after its canary time holds up no later update'
   await fleet.pass(3 * minuteMs);
   assert.deepEqual(ofA.pending, []);
 });
+
+test('the removal of a silent host blames no update that another host has passed', async (t) => {
+  const { fleet, a, b } = await start(t, 'web');
+  await passV2(fleet, a, b);
+  await fleet.inState('b', 'done');
+  b.killAgent();
+  await fleet.pass(2 * minuteMs);
+  await fleet.run(fleet.operator.decommission('b', 'scaled in'));
+  assert.deepEqual(await stopsOf(fleet), []);
+});
+
+test('a downgraded package that is on hold is stopped', async (t) => {
+  const { fleet, a } = await start(t, 'web');
+  offer(a, ['libc=2']);
+  await fleet.inState('a', 'done');
+  a.installer.downgraded = async (packages) => packages;
+  await fleet.pass(2 * minuteMs);
+  assert.deepEqual(await stopsOf(fleet), ['libc=2']);
+});
+
+test('a package that an installation leaves counts neither as tried nor as downgraded', async (t) => {
+  const { fleet, a } = await start(t, 'web');
+  const state = offer(a, ['kept=2', 'libc=2']);
+  a.installer.install = async () => {
+    state.pending = ['kept=2'];
+    return { isDone: true };
+  };
+  const { hosts } = await fleet.until(({ hosts }) => hosts[0].installed !== undefined);
+  await fleet.pass(2 * minuteMs);
+  assert.deepEqual([hosts[0].installed.packages, await stopsOf(fleet)], [['libc=2'], []]);
+});
+
+test('a service that an update has killed must run after the next reboot too', async (t) => {
+  const { fleet, a, b } = await start(t, 'web');
+  a.habits.services = ['nginx', 'worker'];
+  await passV2(fleet, a, b);
+  a.habits.services = ['nginx'];
+  await fleet.pass(3 * verifyWithinMs);
+  a.habits.installed = 'v3';
+  await fleet.run(fleet.operator.now('a'));
+  await fleet.inState('a', 'failed');
+  assert.match((await fleet.host('a')).failure.reason, /worker/);
+});

@@ -32,3 +32,26 @@ test('the last two hosts of a backend do not begin their drains together', async
   await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'), 1_800_000);
   assert.equal(fewest, 1);
 });
+
+test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {
+  const fleet = await startFleet(t, { members: 1 });
+  await fleet.group('web', { limit: { count: 1 } });
+  const machine = fleet.add('a', { group: 'web' });
+  let packages = [];
+  const install = async () => {
+    [packages, machine.habits.installed] = [[], 'v2'];
+    return { isDone: true };
+  };
+  Object.assign(machine, {
+    obstacle: async () => ({ cause: 'only-balancer', why: 'HAProxy runs on it' }),
+    installer: { pending: async () => ({ packages }), install, isRunning: async () => false },
+  });
+  await fleet.pass(120_000);
+  assert.equal((await fleet.host('a')).unknownNeed, undefined);
+  packages = ['linux=v2'];
+  await fleet.pass(900_000);
+  assert.deepEqual([packages, machine.running], [[], 'v1']);
+  assert.equal((await fleet.host('a')).unknownNeed.why, 'HAProxy runs on it');
+  await fleet.run(fleet.operator.now('a'));
+  await fleet.until(({ hosts }) => hosts[0].version === 'v2');
+});

@@ -102,12 +102,11 @@ export interface Stopped {
 export interface Installer {
   /** @param isDecisive whether the installation follows, so that the list must not be out of date. */
   pending(signal: AbortSignal, isDecisive?: boolean): Promise<PendingUpdates>;
-  /**
-   * Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on.
-   * A package that is pending again after a success counts as downgraded.
-   */
+  /** Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on. */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
+  /** Returns those of these packages of which the host has an older version. Without this method, only pending ones count. */
+  downgraded?(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]>;
 }
 
 /** Of a host whose `reboot` starts a new kernel only once. Any further boot returns to the kernel that was kept. */

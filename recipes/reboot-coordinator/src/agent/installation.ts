@@ -1,7 +1,7 @@
 /** The phase `installing`: a drained host installs its updates. */
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import type { Holder } from '../policy/records/phases.ts';
-import { failed, installed, verifying } from '../policy/steps/slots.ts';
+import { failed, installed, verifying, withoutPending } from '../policy/steps/slots.ts';
 import { type AgentContext, changeInSlot, factsOf, isUnderRepair, newBootOf } from './context.ts';
 import type { PendingUpdates } from './host.ts';
 
@@ -32,6 +32,7 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
     );
     return;
   }
+  const left = (await pendingUpdates(context, true)).packages;
   const order = await store.client.get(store.keys.now(own.id), { signal: until });
   const needsReboot = order !== undefined || (await host.needsReboot(until)).needed === 'yes';
   if (until.aborted) return;
@@ -39,9 +40,10 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   const mayReboot = needsReboot && bootId === own.phase.slot.bootId;
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   const boot = await newBootOf(own, context);
-  await changeInSlot(grant, context, (now, at) =>
-    mayReboot && now.phase.kind === 'installing'
+  await changeInSlot(grant, context, (found, at) => {
+    const now = withoutPending(found, left);
+    return mayReboot && now.phase.kind === 'installing'
       ? installed(now, grant, at)
-      : verifying(now, { ...boot, at }),
-  );
+      : verifying(now, { ...boot, at });
+  });
 }

@@ -101,14 +101,18 @@ export class RequestUpdates {
   }
 }
 
+/** A package that a person has downgraded is pending again, unless it is on hold. */
 async function noteDowngrade(
   own: RegisteredHost,
   pending: readonly string[],
-  { record, store }: AgentContext,
+  { record, store, settings, until }: AgentContext,
 ): Promise<void> {
-  const at = store.clock.now();
-  if (downgraded(own, pending, at) !== undefined)
-    await record.change((now) => downgraded(now, pending, at));
+  const [at, installed] = [store.clock.now(), own.installed?.packages ?? []];
+  if (downgraded(own, installed, at) === undefined) return;
+  const older = (await settings.host.installer?.downgraded?.(installed, until)) ?? [];
+  const lacking = [...pending, ...older];
+  if (downgraded(own, lacking, at) !== undefined)
+    await record.change((now) => downgraded(now, lacking, at));
 }
 
 function waitsByOrder(host: RegisteredHost | undefined): boolean {
@@ -127,7 +131,8 @@ async function find(own: RegisteredHost, context: AgentContext): Promise<Finding
   const canRunOrder = isOrdered && !(await wouldBootStopped(stopped, context));
   const pending = canRunOrder ? { packages: [] } : await pendingUpdates(context);
   // After the sources, because a package asks for the reboot before its installation has ended.
-  const obstacle = await obstacleFor(own, context);
+  const reboots = need.needed === 'yes' && pending.packages.length === 0;
+  const obstacle = await obstacleFor(own, context, reboots);
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
   if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
@@ -148,10 +153,12 @@ function withUpdates(need: Need, { packages, fault, heldBack }: PendingUpdates):
 
 /** Returns what on the host speaks against a reboot now, and is not overridden by an order for this very host. */
 export async function obstacleFor(
-  { id }: RegisteredHost,
+  { id, phase }: RegisteredHost,
   context: AgentContext,
+  reboots = requestOf(phase)?.packages === undefined,
 ): Promise<Obstacle | undefined> {
   const obstacle = await context.settings.host.obstacle(context.until);
+  if (obstacle?.cause === 'only-balancer' && !reboots) return undefined;
   if (obstacle === undefined || !yieldsToOrder(obstacle)) return obstacle;
   return (await orderOf(id, context)) === undefined ? obstacle : undefined;
 }

@@ -14,14 +14,20 @@ export async function mustLetOthersDrain(own: Holder, context: AgentContext): Pr
   return earlier > 0 && (await settings.host.spares(until)) <= earlier;
 }
 
-/** Counts the hosts with an earlier slot whose drain has not ended. */
-async function earlierDrains({ phase }: Holder, { store, until }: AgentContext): Promise<number> {
+/** Counts the hosts behind the same balancer that have an earlier slot, and whose drain has not ended. */
+async function earlierDrains(own: Holder, { store, until }: AgentContext): Promise<number> {
+  const call = { signal: until };
   let count = 0;
   try {
-    for await (const { what, text } of store.records(store.keys.hosts, { signal: until })) {
+    const policies = await store.readPolicies(call);
+    const pagesOf = (group: string): readonly string[] => policies.get(group)?.balancers ?? [];
+    const isNeighbour = (group: string): boolean =>
+      group === own.group || pagesOf(group).some((page) => pagesOf(own.group).includes(page));
+    for await (const { what, text } of store.records(store.keys.hosts, call)) {
       const record = what.kind === 'host' ? ifValid(() => readHostOf(what.host, text)) : undefined;
-      const isBeforeReboot = record?.state === 'granted' || record?.state === 'draining';
-      if (isBeforeReboot && Number(record.grant?.id) < Number(phase.slot.id)) count++;
+      if (record?.state !== 'granted' && record?.state !== 'draining') continue;
+      if (isNeighbour(record.group) && Number(record.grant?.id) < Number(own.phase.slot.id))
+        count++;
     }
   } catch (error) {
     // The role of a single agent may read only its own record.

@@ -245,7 +245,8 @@ function blindnessOf(host: HostView, phase: Phase, now: number): HostProblem | u
 function doubtOf({ unknownNeed: need }: HostView, now: number): HostProblem | undefined {
   if (need === undefined) return undefined;
   const { cause, since, why } = need;
-  const kind = cause === 'outdated' || cause === 'no-balancer' ? cause : 'cannot-tell';
+  const isOutdated = cause === 'outdated' || cause === 'only-balancer';
+  const kind = isOutdated ? 'outdated' : cause === 'no-balancer' ? cause : 'cannot-tell';
   return { kind, since, why, needsPerson: needsPerson(need, now) };
 }
 

@@ -5,7 +5,15 @@ import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
 import { type Balancer, type Time, until, type Work } from './balancer.ts';
 import { type Connection, isLoopback } from './connections.ts';
-import { type OwnNames, ownRows, rowName, rowText, sparesOf, stateOfRow } from './own-rows.ts';
+import {
+  type OwnNames,
+  othersBeside,
+  ownRows,
+  rowName,
+  rowText,
+  servingHosts,
+  stateOfRow,
+} from './own-rows.ts';
 import type { Reading, ServerRow } from './statistics-page.ts';
 
 /** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
@@ -34,7 +42,9 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** How many other servers of its backend serve; infinite if that does not matter. */
+  /** Whether other hosts are in a backend of this host. */
+  readonly isShared: boolean;
+  /** How many other hosts serve in its backend; infinite if that does not matter. */
   readonly spares: number;
 }
 
@@ -104,21 +114,25 @@ export class Haproxy implements Balancer {
     return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: add one, or leave that backend out with "stats scope"`;
   }
 
-  /** Returns how many other servers serve in the smallest backend of this host. */
+  /** Returns how many other hosts serve in the smallest backend of this host. */
   async spares(signal: AbortSignal): Promise<number> {
     const view = await this.#read(signal);
     return Math.min(...(view.kind === 'seen' ? view.rows : []).map(({ spares }) => spares));
   }
 
-  /** Returns why a reboot would take the other servers off the network. On loopback, each host has its own HAProxy. */
+  /** Returns why a reboot would take the other servers off the network. */
   async whyOnlyBalancer(signal: AbortSignal): Promise<string | undefined> {
+    const { pages, own } = this.#options;
+    // With such a URL, each host has an HAProxy of its own.
+    const isOfEach = (page: string): boolean =>
+      /^(localhost$|127\.|\[::1\])/.test(new URL(page).hostname);
+    if (pages.some(isOfEach)) return undefined;
     const view = await this.#recent(signal);
     if (view.kind === 'unseen') return undefined;
-    const { addresses } = this.#options.own();
-    const isHere = view.from.every((from) => !isLoopback(from) && addresses.includes(from));
-    const shared = view.rows.find(({ spares }) => spares < Infinity);
+    const isHere = view.from.every((from) => isLoopback(from) || own().addresses.includes(from));
+    const shared = view.rows.find(({ isShared }) => isShared);
     if (!isHere || shared === undefined) return undefined;
-    return `HAProxy at ${shared.at} runs on this host, so a reboot interrupts the site: choose the time with lockstep reboot now HOST`;
+    return `it needs a reboot, which interrupts the site, because HAProxy at ${shared.at} runs on it: choose the time with lockstep reboot now HOST`;
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
@@ -236,8 +250,12 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
       return { kind: 'unseen', why };
     }
     const at = new URL(reading.page).host;
-    const spares = sparesOf(reading.rows, found);
-    rows.push(...found.map((row) => ({ ...row, at, spares: spares.get(row.backend) ?? Infinity })));
+    const others = othersBeside(reading.rows, found);
+    const isShared = others.length > 0;
+    // The owner of a host that shares no backend knows that a reboot interrupts it.
+    const sparesOf = (row: ServerRow): number =>
+      isShared && stateOfRow(row) === 'serving' ? servingHosts(others, row.backend) : Infinity;
+    rows.push(...found.map((row) => ({ ...row, at, isShared, spares: sparesOf(row) })));
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };

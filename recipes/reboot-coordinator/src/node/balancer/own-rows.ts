@@ -49,22 +49,16 @@ export function stateOfRow({ status, weight }: ServerRow): RowState {
   return /^(UP|no check)/.test(status) && weight > 0 ? 'serving' : 'held';
 }
 
-/**
- * Returns for each backend in which these rows serve how many other servers serve there. Empty for a
- * host that shares no backend, because its owner knows that a reboot interrupts it.
- */
-export function sparesOf(
-  rows: readonly ServerRow[],
-  own: readonly ServerRow[],
-): ReadonlyMap<string, number> {
+/** Returns the other rows in the backends of these rows. */
+export function othersBeside(rows: readonly ServerRow[], own: readonly ServerRow[]): ServerRow[] {
   const backends = new Set(own.map(({ backend }) => backend));
-  const others = rows.filter((row) => backends.has(row.backend) && !own.includes(row));
-  if (others.length === 0) return new Map();
-  const serves = (row: ServerRow): boolean => stateOfRow(row) === 'serving';
-  const spares = others.filter(serves);
-  const countIn = (backend: string): number =>
-    spares.filter((row) => row.backend === backend).length;
-  return new Map(own.filter(serves).map(({ backend }) => [backend, countIn(backend)]));
+  return rows.filter((row) => backends.has(row.backend) && !own.includes(row));
+}
+
+/** Counts the hosts that serve in a backend. A host may have a row for each of its ports. */
+export function servingHosts(rows: readonly ServerRow[], backend: string): number {
+  const serving = rows.filter((row) => row.backend === backend && stateOfRow(row) === 'serving');
+  return new Set(serving.map(({ address, name }) => address?.host ?? name)).size;
 }
 
 export function rowName({ backend, name }: ServerRow): string {

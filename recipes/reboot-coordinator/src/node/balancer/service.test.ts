@@ -185,24 +185,32 @@ describe('a host behind a statistics page', () => {
     assert.deepEqual(await service.drain(signal, onWait), done);
   });
 
-  test('counts the other servers of the smallest backend', async () => {
+  test('counts the other hosts of the smallest backend', async () => {
     const { world, service, row } = hostWithPage();
     const other = (name, backend) => ({ ...row(), name, backend, address: undefined });
     assert.equal(await service.spares(signal), Infinity);
     const api = [{ ...row(), backend: 'api' }, other('b', 'api')];
     world.otherRows = [other('b', 'web'), other('c', 'web'), ...api];
     assert.equal(await service.spares(signal), 1);
+    const ofPort = (port) => ({ ...other(`b${port}`, 'web'), address: { host: '10.0.1.2', port } });
+    world.otherRows = [ofPort(1), ofPort(2)];
+    assert.equal(await service.spares(signal), 1);
   });
 
   test('reboots the host of the only HAProxy only on an order', async () => {
     const { world, service, row } = hostWithPage();
     world.otherRows = [{ ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } }];
-    assert.equal(await service.obstacle(signal), undefined);
-    world.pageAddress = '10.0.1.1';
-    await service.rotation(signal, true);
-    const found = await service.obstacle(signal);
-    assert.match(found.why, /runs on this host.*lockstep reboot now/);
-    assert.ok(yieldsToOrder(found), found.cause);
+    assert.equal(await service.asOnlyBalancer(signal), undefined);
+    await service.drain(signal, onWait);
+    for (const address of ['10.0.1.1', '127.0.1.1']) {
+      world.pageAddress = address;
+      await service.rotation(signal, true);
+      const found = await service.asOnlyBalancer(signal);
+      assert.match(found.why, /interrupts the site.*lockstep reboot now/);
+      assert.ok(yieldsToOrder(found), found.cause);
+    }
+    service.setPages(['http://127.0.0.1:8404/'], 'web-1');
+    assert.equal(await service.asOnlyBalancer(signal), undefined);
   });
 
   test('does not take the requests of a sticky session for one endless request', async () => {

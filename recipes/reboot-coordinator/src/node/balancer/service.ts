@@ -161,11 +161,15 @@ export class Service {
       return why === undefined ? undefined : { cause: 'in-use', why };
     }
     // A drain that is repeated waits for the balancers itself.
-    if (!this.isServing) return undefined;
-    const why = await this.#firstReason((one) => one.whyUndrainable(signal));
-    if (why !== undefined) return { cause: 'no-balancer', why };
-    const whyOnly = await this.#pages?.haproxy.whyOnlyBalancer(signal);
-    return whyOnly === undefined ? undefined : { cause: 'no-fallback', why: whyOnly };
+    const why = this.isServing
+      ? await this.#firstReason((one) => one.whyUndrainable(signal))
+      : undefined;
+    return why === undefined ? undefined : { cause: 'no-balancer', why };
+  }
+
+  async asOnlyBalancer(signal: AbortSignal): Promise<Obstacle | undefined> {
+    const why = await this.#pages?.haproxy.whyOnlyBalancer(signal);
+    return why === undefined ? undefined : { cause: 'only-balancer', why };
   }
 
   async spares(signal: AbortSignal): Promise<number> {

@@ -358,8 +358,10 @@ export class LinuxHost implements Host {
     const found =
       (ofPackages?.cause === 'installing' ? ofPackages : (ofService ?? ofPackages)) ??
       (await this.trialBoot?.obstacle());
-    const why = found === undefined ? await this.#whyBooting(signal) : undefined;
-    return why === undefined ? found : { cause: 'booting', why };
+    if (found !== undefined) return found;
+    const why = await this.#whyBooting(signal);
+    // The last one hides no other, because an installation ignores it.
+    return why === undefined ? this.#service.asOnlyBalancer(signal) : { cause: 'booting', why };
   }
 
   async #whyBooting(signal: AbortSignal): Promise<string | undefined> {

@@ -30,6 +30,9 @@ const plain = {
   NEEDRESTART_SUSPEND: '1',
 };
 
+/** Unless it is told otherwise, apt takes a name that it does not know for a pattern. */
+const exactPolicy = 'apt-cache -o APT::Cmd::Pattern-Only=true policy';
+
 /** After a power failure, apt refuses to work until dpkg has finished its steps, and the dependencies fit again. */
 const installation = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --audit | grep -q .; then
   dpkg --force-confold --configure -a
@@ -57,9 +60,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   const leaveOut = async (stopped: readonly string[], signal: AbortSignal): Promise<LeftOut> => {
     const names = stopped.flatMap((one) => /^([a-z\d][a-z\d+.:-]*)=/.exec(one)?.[1] ?? []);
     if (names.length === 0) return { packages: [], env: {} };
-    // Unless it is told otherwise, apt takes a name that it does not know for a pattern.
-    const line = 'apt-cache -o APT::Cmd::Pattern-Only=true policy';
-    const policy = await run(line, [...new Set(names)], signal);
+    const policy = await run(exactPolicy, [...new Set(names)], signal);
     if (policy.code !== 0) throw new Error(`apt-cache policy: ${failureOf(policy)}`);
     const offered = versionsIn(policy.output).filter(
       ({ name, installed, candidate }) =>
@@ -103,6 +104,8 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
         ? { ...found, packages }
         : { packages: [], fault: `apt-cache policy: ${failureOf(policy)}` };
     },
+    downgraded: (packages, signal) =>
+      downgradedAmong(packages, (line, words) => run(line, words, signal)),
     installation: async (stopped, signal) => ({
       words: ['sh', '-c', installation],
       env: { ...plain, ...(await leaveOut(stopped, signal)).env },
@@ -120,6 +123,22 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       return { isDone: false, hasBegun, why: `unattended-upgrade: ${endText(end)}` };
     },
   };
+}
+
+async function downgradedAmong(
+  packages: readonly string[],
+  run: (line: string, words: readonly string[]) => Promise<CommandEnd>,
+): Promise<string[]> {
+  const wanted = new Map(packages.map((one) => one.split('=') as [string, string]));
+  const policy = await run(exactPolicy, [...wanted.keys()]);
+  const older: string[] = [];
+  for (const { name, installed } of versionsIn(policy.output)) {
+    const version = wanted.get(name);
+    if (version === undefined || [version, '(none)'].includes(installed)) continue;
+    const compared = await run('dpkg --compare-versions', [installed, 'lt', version]);
+    if (compared.code === 0) older.push(`${name}=${version}`);
+  }
+  return older;
 }
 
 /** apt reads the file of `APT_CONFIG` first, and its own files add to the list. */

@@ -1,5 +1,5 @@
 /** Updates through a command of the operator. `LOCKSTEP_PHASE` tells it whether to `list` or to `install` them. */
-import { namesText, oneLine } from '../host/sentence.ts';
+import { oneLine } from '../host/sentence.ts';
 import { failureOf, runShell } from '../host/shell-command.ts';
 import { endText, listBytesMax, listMsMax, type PackageSystem } from './package-system.ts';
 
@@ -30,13 +30,7 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
       words: ['sh', '-c', 'eval "`printenv LOCKSTEP_INSTALL`"'],
       env: { LOCKSTEP_PHASE: 'install', LOCKSTEP_INSTALL: line },
     }),
-    async resultOf(end, { packages, stopped }, signal) {
-      if (end.code !== 0) return { isDone: false, hasBegun: true, why: endText(end) };
-      const listed = await this.list(stopped, signal);
-      const left = listed.packages.filter((one) => packages.includes(one));
-      if (left.length === 0) return { isDone: true };
-      const why = `the command still lists ${namesText(left)}`;
-      return { isDone: false, hasBegun: left.length < packages.length, why };
-    },
+    resultOf: async (end) =>
+      end.code === 0 ? { isDone: true } : { isDone: false, hasBegun: true, why: endText(end) },
   };
 }

@@ -51,21 +51,12 @@ test(
   },
 );
 
-test('a command that succeeds and still lists the packages has failed', onLinux, async (t) => {
-  const installer = installerOf(new FakeRoot(t), 'echo a=2');
-  assert.deepEqual(await installer.install({ ...facts, packages: ['a=2'] }, t.signal), {
-    isDone: false,
-    hasBegun: false,
-    why: 'the command still lists a=2',
-  });
-});
-
 test(
   'an installation that a boot has interrupted runs again, and one that was killed does not',
   onLinux,
   async (t) => {
     const root = new FakeRoot(t);
-    const line = '[ $LOCKSTEP_PHASE = list ] && exit; echo >>runs; test -e booted || kill -9 $PPID';
+    const line = 'echo >>runs; test -e booted || kill -9 $PPID';
     for (const _ of [1, 2])
       assert.match(
         JSON.stringify(await installerOf(root, line).install(facts, t.signal)),

@@ -46,6 +46,7 @@ export class LinuxInstaller implements Installer {
   /** Why the last refresh has failed. A single failure after a success is ordinary, and is not kept. */
   #fault: string | undefined;
   #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
+  #older: { readonly stamp: string; readonly packages: readonly string[] } | undefined;
   #stopped: readonly string[] = [];
   /** When this installer itself last changed the files of the package manager. */
   #ownChangeAt = 0;
@@ -85,6 +86,15 @@ export class LinuxInstaller implements Installer {
     const { pending } = listed;
     if (pending.fault !== undefined) this.#refreshAt = Math.min(this.#refreshAt, now() + retryMs);
     return { ...pending, fault: pending.fault ?? this.#fault };
+  }
+
+  async downgraded(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+    const { system } = this.#options;
+    const stamp = `${await system.changedAt()} ${packages}`;
+    if (this.#older?.stamp === stamp) return this.#older.packages;
+    const older = (await system.downgraded?.(packages, signal)) ?? [];
+    if (!signal.aborted) this.#older = { stamp, packages: older };
+    return older;
   }
 
   async install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {

@@ -103,8 +103,8 @@ export interface Failure {
 }
 
 /**
- * `in-use`: a drained host gets requests. `no-fallback`: nothing could take over, because the kernel to which a
- * trial would return is missing, or the host runs the only balancer.
+ * `in-use`: a drained host gets requests. `no-fallback`: the kernel to which a trial would return is missing.
+ * `only-balancer`: the site is down while the host reboots; this holds back no installation.
  */
 export type ObstacleCause =
   | 'installing'
@@ -112,7 +112,8 @@ export type ObstacleCause =
   | 'booting'
   | 'no-balancer'
   | 'in-use'
-  | 'no-fallback';
+  | 'no-fallback'
+  | 'only-balancer';
 
 /** `unanswered`: the sources still run. `outdated`: they ask for no reboot, although the host has a newer version installed. */
 export type DoubtCause = ObstacleCause | 'unanswered' | 'outdated';

@@ -151,6 +151,13 @@ export function installing(host: RegisteredHost, grant: string, at: number): Ste
   return { host: { ...withAttempt(host), phase: next }, kind: 'installing' };
 }
 
+/** Notes that the installation has left these packages as they were. They count neither as tried nor as downgraded. */
+export function withoutPending(host: RegisteredHost, pending: readonly string[]): RegisteredHost {
+  const phase = holding(host);
+  const installed = phase.slot.installed?.filter((one) => !pending.includes(one));
+  return { ...host, phase: { ...phase, slot: { ...phase.slot, installed } } };
+}
+
 /** Lets a host whose installation asks for a reboot drain again. */
 export function installed(host: RegisteredHost, grant: string, at: number): Step {
   const phase = held(host, grant, ['installing']);
@@ -280,7 +287,7 @@ export function countedFailure(
   const failure = { id, at, reason, version: isUpdate ? booted : undefined };
   if (blames === 'kernel')
     return { ...failure, packages: kernelsAmong(packages), isFallback: true };
-  if (packages === undefined) return failure;
+  if (packages === undefined || packages.length === 0) return failure;
   return {
     ...failure,
     packages,

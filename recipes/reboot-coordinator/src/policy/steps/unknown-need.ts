@@ -24,6 +24,7 @@ const rules: Readonly<Record<DoubtCause, Rule>> = {
   'no-balancer': { holdsBack: 'always', quietMs: hourMs },
   'in-use': { holdsBack: 'always', quietMs: hourMs },
   'no-fallback': { holdsBack: 'unless ordered', quietMs: 0 },
+  'only-balancer': { holdsBack: 'unless ordered', quietMs: 0 },
   outdated: { holdsBack: 'no', quietMs: 0 },
 };
 
