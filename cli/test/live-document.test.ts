@@ -230,3 +230,22 @@ describe('a change of the password', () => {
     assert.deepEqual(live.value, { color: 'red' });
   });
 });
+
+test('a document keeps its values if a gateway, which knows no history, has an empty store', async (t) => {
+  t.mock.method(process, 'emitWarning', () => {});
+  const old = await startMember(t);
+  old.historyId = undefined;
+  old.put('flags/maintenance', 'true');
+  const client = connect(t, old);
+  const live = await LiveDocument.open(client, 'flags/');
+  const next = await old.replace({
+    clusterId: '78',
+    formerClusterIds: [old.clusterId],
+    historyId: undefined,
+  });
+  t.after(() => next.stop());
+  for (const key of ['a', 'b', 'c']) next.put(key, '');
+  await client.get('a');
+  await live.waitFor(next.store.revision);
+  assert.deepEqual([live.value, live.isStale], [{ maintenance: true }, true]);
+});

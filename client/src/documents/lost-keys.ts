@@ -58,7 +58,9 @@ export class LostKeys {
       const isEmptied = (folder: string): boolean =>
         hasValues(all, folder) && !hasValues(puts, folder);
       const isLoss = isNewStore || this.#folders.some(isEmptied);
-      const lost = isLoss && !isStoreRestored(this.#client) ? all : [];
+      // A gateway has no such ids, and cannot tell a restore from a loss.
+      const isRestored = (was ?? is) !== undefined && isStoreRestored(this.#client);
+      const lost = isLoss && !isRestored ? all : [];
       this.#keys = new Map(
         lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
       );
