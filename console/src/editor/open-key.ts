@@ -216,7 +216,10 @@ export class OpenKey {
   async delete(): Promise<void> {
     const seen = this.#toDelete;
     this.#toDelete = undefined;
-    if (seen !== undefined) await this.#write({ seen, value: undefined, outcome: 'is deleted' });
+    if (seen === undefined) return;
+    const isReplaced = seen.modRevision === this.#kv?.modRevision && !isSameVersion(seen, this.#kv);
+    if (isReplaced) this.#refuse('Nothing was deleted, because the key has another value by now.');
+    else await this.#write({ seen, value: undefined, outcome: 'is deleted' });
   }
 
   close(): void {
