@@ -1,6 +1,6 @@
 import type { Members } from '@lockstep/client';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { type Context, group, UsageError, verb, withClient } from '../shell/index.ts';
+import { type Context, group, UsageError, verb, warn, withClient } from '../shell/index.ts';
 import { recover } from './member-recover.ts';
 import { writes } from './member-writes.ts';
 import { setUpVerbs } from './set-up/verbs.ts';
@@ -172,12 +172,14 @@ lockstep member remove 127.0.0.1:4014`,
 });
 
 /** Keeps the file of `member init` true, from which the checks and the backups take their endpoints. */
-async function forget({ io }: Context, { clientAddress }: MemberInfo): Promise<string[]> {
+async function forget({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
   const { thisMachine } = await import('../set-up/machine.ts');
   const { forgetEndpoint } = await import('../set-up/admin-file.ts');
   const machine = thisMachine(io.env);
-  const isForgotten = await forgetEndpoint(machine, clientAddress);
-  return isForgotten ? [`took ${clientAddress} out of ${machine.paths.admin}`] : [];
+  const isForgotten = await forgetEndpoint(machine, peerAddress).catch((error: Error) => {
+    warn(io, `${machine.paths.admin} is unchanged: ${error.message}`);
+  });
+  return isForgotten ? [`took its address out of ${machine.paths.admin}`] : [];
 }
 
 async function withMembers<Result>(

@@ -3,6 +3,7 @@ import { type Authority, readAuthority } from '../certificates/certificate.ts';
 import type { Access } from './access.ts';
 import { Changes, type PlannedFile, readIfAny, secretMode } from './changes.ts';
 import type { Machine } from './machine.ts';
+import { parseMemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, variablesIn } from './settings-file.ts';
 
@@ -29,10 +30,12 @@ export async function adminFile(paths: Paths, endpoints: readonly string[]): Pro
   };
 }
 
-/** Takes the address of a removed member out of the file. Returns false if this host has no such line. */
-export async function forgetEndpoint(machine: Machine, address: string): Promise<boolean> {
+/** Takes a removed member out of the file. One that has never started has only a peer address. Returns false if the file lacks it. */
+export async function forgetEndpoint(machine: Machine, peerAddress: string): Promise<boolean> {
   const { endpoints = [] } = (machine.isRoot && (await adminAccess(machine.paths))) || {};
-  const others = endpoints.filter((one) => one !== address);
+  const others = endpoints.filter(
+    (one) => parseMemberAddress(one, machine.paths.admin).peer !== peerAddress,
+  );
   if (others.length === endpoints.length || others.length === 0) return false;
   const file = await adminFile(machine.paths, others);
   await Changes.make(machine, (changes) => changes.write(file));
@@ -57,6 +60,6 @@ export async function authorityIn(paths: Paths): Promise<Authority> {
 }
 
 export function outdatedPassword({ admin }: Paths, cause: Error): Error {
-  const message = `the store refuses the login: if root has a new password, put it into ${admin}, and read that file into your shell again`;
+  const message = `the store refuses the login: put the password that root has in this store or backup into ${admin}, and read that file into your shell again`;
   return new Error(message, { cause });
 }
