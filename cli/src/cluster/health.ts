@@ -86,7 +86,9 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Find
   return probes.map(({ finding, header }, at) => {
     if (header === undefined) {
       const isUnlisted = checked.unlisted.includes(finding.endpoint);
-      return isUnlisted ? { ...finding, reason: `${unlistedSentence}; ${finding.reason}` } : finding;
+      return isUnlisted
+        ? { ...finding, reason: `${unlistedSentence}; ${finding.reason}` }
+        : finding;
     }
     if (checked.unlisted.includes(finding.endpoint))
       return { ...finding, healthy: false, reason: finding.reason || strangerSentence(checked) };

@@ -30,7 +30,11 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
   assert.equal(/^\*\*(Node .*)\.\*\*$/m.exec(notes)?.[1], unmaintained);
   assert.match(notes, /^## From 1\.2 to 1\.3\n\n\S/m);
-  assert.doesNotMatch(notes, /^## From 1\.[01] /m, 'the notes have the steps of this version alone');
+  assert.doesNotMatch(
+    notes,
+    /^## From 1\.[01] /m,
+    'the notes have the steps of this version alone',
+  );
   assert.doesNotMatch(notes, /\]\(/, 'links into the manual would not work');
   assert.ok(notes.split('\n').length <= 40, 'the notes fit one screen');
   const filesNamed = { 'dist/release/RELEASE-NOTES.md': 3, 'docs/operate/install.md': 8 };
