@@ -78,7 +78,8 @@ async function withSchema(client: Client, given: string, moment: number | Date):
     const ofSchemas = await revisionsSince(prefix === own ? { prefix: key } : { key });
     if (ofSchemas.length === 0) continue;
     const all = [...ofSchemas, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
-    const command = `lockstep revert ${revertOperands({ prefix })} --change ${all[0]}-${all.at(-1)}`;
+    const [folder, revisions] = [revertOperands({ prefix }), `${all[0]}-${all.at(-1)}`];
+    const command = `lockstep revert ${folder} --change ${revisions}`;
     return `\n  the schema has changed since; to reset it too: ${command}`;
   }
   return '';

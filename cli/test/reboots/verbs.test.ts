@@ -54,7 +54,7 @@ describe('groups and fleet', () => {
       '--check',
       'key:apps/{id}',
     );
-    assert.match(set.stderr, /agents from "lockstep reboot join" may not read that key/);
+    assert.match(set.stderr, /with the join token may not read that key/);
     assert.deepEqual(await json(member, 'groups', 'get', 'web'), {
       name: 'web',
       limit: { percent: 20 },

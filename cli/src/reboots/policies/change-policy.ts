@@ -61,7 +61,7 @@ function warnOfRefusedChecks(io: Context['io'], checks: readonly string[] = []):
   const refused = checks.find((check) => /^(command|key):/.test(check));
   if (refused === undefined) return;
   const why = refused.startsWith('key:') ? 'may not read that key' : 'run no command of a policy';
-  warn(io, `agents from "lockstep reboot join" ${why}, so their hosts will count as down`);
+  warn(io, `agents that have joined with the join token ${why}, so their hosts will count as down`);
 }
 
 /** Returns undefined if the user may change policies, but not read the hosts. */
