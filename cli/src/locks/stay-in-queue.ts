@@ -1,12 +1,12 @@
 import { type Client, DeniedError, LeaseLostError, pause } from '@lockstep/client';
-import { isOutage } from '@lockstep/locks/internal';
+import { isOutage, RightsGap } from '@lockstep/locks/internal';
 import { type Io, warn } from '../shell/index.ts';
 
 const retryMs = 500;
 
 /**
- * Repeats a wait whose lease has expired, also while no member answers, or a permission that it had
- * is missing. A first attempt without an answer fails, see `StoreWait`.
+ * Repeats a wait whose lease has expired, also while no member answers, or a permission is
+ * missing for a moment. A first attempt without an answer fails, see `StoreWait`.
  */
 export async function stayInQueue<Result>(
   io: Io,
@@ -15,7 +15,9 @@ export async function stayInQueue<Result>(
   wait: (onQueued: () => void) => Promise<Result>,
 ): Promise<Result> {
   let state: 'first attempt' | 'queued' | 'outage' | 'denied' = 'first attempt';
+  const rights = new RightsGap(clock);
   const onQueued = (): void => {
+    rights.permitted();
     state = 'queued';
   };
   for (;;) {
@@ -27,7 +29,7 @@ export async function stayInQueue<Result>(
         state = 'queued';
         continue;
       }
-      const isDenied = error instanceof DeniedError;
+      const isDenied = error instanceof DeniedError && rights.mayReturn();
       if (state === 'first attempt' || !(isDenied || isOutage(error))) throw error;
       const next = isDenied ? 'denied' : 'outage';
       const why = isDenied ? error.message : 'no member answers';

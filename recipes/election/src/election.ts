@@ -249,7 +249,7 @@ export class Election<Value = string> {
    *
    * After `resign` or `transferTo`, `run` resolves when the task has finished.
    * @throws the error of the task; InvalidError if `run` is already active; ClosedError if the client was closed before;
-   * DeniedError if a permission is missing from the start.
+   * DeniedError if a permission is missing from the start, or for 30 seconds.
    */
   async run(
     task: LeaderWork<Value> | LeaderCallbacks<Value>,

@@ -16,7 +16,7 @@ import {
   warn,
 } from '@lockstep/client/internal';
 import { LockLostError } from '@lockstep/locks';
-import { detectLoss, isOutage, Run, whenAborted } from '@lockstep/locks/internal';
+import { detectLoss, isOutage, RightsGap, Run, whenAborted } from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
 
 /**
@@ -87,27 +87,24 @@ export async function runTerms<Value>(
   if (signal?.aborted !== true) closing.throwIfAborted();
   let failures = 0;
   let shortLosses = 0;
-  let hasJoined = false;
-  const joined = (): void => {
-    hasJoined = true;
-  };
+  const rights = new RightsGap(clock);
   while (!isStopped()) {
     // The code after `run` may close what the first step of the stop still needs.
     if (stopping.aborted) return untilAborted(new LinkedController(signal, closing).signal);
     let term: Term<Value>;
     try {
       term = await new LinkedController(signal, stopping).during((end) =>
-        campaign({ signal: end, onQueued: joined }),
+        campaign({ signal: end, onQueued: () => rights.permitted() }),
       );
     } catch (error) {
       if (isStopped() || stopping.aborted) continue;
-      if (restart === 'never' || isFinal(error, hasJoined)) throw error;
+      if (restart === 'never' || isFinal(error, rights)) throw error;
       onError(error);
       const ms = backoffMs(failures++, backoffMsBase, backoffMsMax);
       await pause(clock, ms * clock.random(), signal);
       continue;
     }
-    joined();
+    rights.permitted();
     failures = 0;
     const startedMs = clock.now();
     const { wasLost, reason, outcome, onlyStopped, metOutage } = await serve(
@@ -249,8 +246,8 @@ export function isStopReason(error: unknown, { aborted, reason }: AbortSignal): 
   return error === reason || (error instanceof Error && error.cause === reason);
 }
 
-/** Returns true for errors that a retry cannot fix. A permission that the process had may come back. */
-function isFinal(error: unknown, hasJoined: boolean): boolean {
-  if (error instanceof DeniedError) return !hasJoined;
+/** Returns true for errors that a retry cannot fix. */
+function isFinal(error: unknown, rights: RightsGap): boolean {
+  if (error instanceof DeniedError) return !rights.mayReturn();
   return [InvalidError, ClosedError, DecodeError].some((kind) => error instanceof kind);
 }

@@ -30,6 +30,7 @@ export {
 export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run, runsOf } from './reentry.ts';
 export { Refusals } from './refusals.ts';
+export { RightsGap } from './rights-gap.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
 export {
   noDeadline,

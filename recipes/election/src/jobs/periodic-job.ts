@@ -230,7 +230,7 @@ export class PeriodicJob {
    * @param options `onError` is also called with errors of the task and missed runs. They do not change the schedule. By default,
    * they are emitted as process warnings with the name of the job.
    * @throws InvalidError if `run` is already active; ClosedError if the client is closed; DeniedError if a permission is
-   * missing from the start.
+   * missing from the start, or for 30 seconds.
    */
   async run(given: Omit<RunOptions, 'restart'> = {}): Promise<void> {
     const options = checkedOptions('job.run()', given, runRules);

@@ -1,0 +1,25 @@
+import type { Clock } from '@lockstep/client';
+
+/** Enough for an operator who revokes a role, and grants it again. */
+const gapMsMax = 30_000;
+
+/** Tells a waiter whether to try again after a DeniedError. */
+export class RightsGap {
+  readonly #clock: Pick<Clock, 'now'>;
+  #state: 'never permitted' | 'permitted' | { readonly deniedSince: number } = 'never permitted';
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+  }
+
+  permitted(): void {
+    this.#state = 'permitted';
+  }
+
+  /** Notes a denial. Returns false for a permission that was missing from the start, or for too long. */
+  mayReturn(): boolean {
+    if (this.#state === 'never permitted') return false;
+    if (this.#state === 'permitted') this.#state = { deniedSince: this.#clock.now() };
+    return this.#clock.now() - this.#state.deniedSince < gapMsMax;
+  }
+}
