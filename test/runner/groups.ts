@@ -126,6 +126,7 @@ export const groups: readonly Group[] = [
       'policy',
       'random',
       'restored-directory',
+      'revert',
       'rollouts',
       'scheduled-times',
       'schema',
