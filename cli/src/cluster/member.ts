@@ -162,7 +162,9 @@ lockstep member remove 127.0.0.1:4014`,
           const member = findMember(list, target);
           if (target !== member.memberId) refuseReplaced(list, target, member.memberId);
           const result = await members.remove(member.memberId);
-          const notes = await forget(context, member);
+          const atAddress = list.filter(({ peerAddress }) => peerAddress === member.peerAddress);
+          // A member shares its address with its replacement.
+          const notes = atAddress.length > 1 ? [] : await forget(context, member);
           return { json: result, text: `member ${memberTitle(member)} is removed\n`, notes };
         }),
     }),
