@@ -1,8 +1,6 @@
 /** The limits know nothing of backends, so two hosts with a slot may be the last two of one. */
 import { DeniedError } from '@lockstep/client';
-import { ifValid } from '../policy/fault.ts';
 import type { Holder } from '../policy/records/phases.ts';
-import { readHostOf } from '../policy/records/stored-records.ts';
 import type { AgentContext } from './context.ts';
 
 /** Returns whether hosts with an earlier slot may yet take away all that could stand in for this host. */
@@ -23,9 +21,8 @@ async function earlierDrains(own: Holder, { store, until }: AgentContext): Promi
     const pagesOf = (group: string): readonly string[] => policies.get(group)?.balancers ?? [];
     const isNeighbour = (group: string): boolean =>
       group === own.group || pagesOf(group).some((page) => pagesOf(own.group).includes(page));
-    for await (const { what, text } of store.records(store.keys.hosts, call)) {
-      const record = what.kind === 'host' ? ifValid(() => readHostOf(what.host, text)) : undefined;
-      if (record?.state !== 'granted' && record?.state !== 'draining') continue;
+    for await (const record of store.hosts(call)) {
+      if (record.state !== 'granted' && record.state !== 'draining') continue;
       if (isNeighbour(record.group) && Number(record.grant?.id) < Number(own.phase.slot.id))
         count++;
     }

@@ -81,10 +81,7 @@ async function isFirstWithUpdate(
   host: HostRecord,
   call: CallOptions,
 ): Promise<boolean> {
-  for await (const { what, text } of store.records(store.keys.hosts, call)) {
-    const other = what.kind === 'host' ? ifValid(() => readHostOf(what.host, text)) : undefined;
-    if (other !== undefined && sharesUpdate(host, other)) return false;
-  }
+  for await (const other of store.hosts(call)) if (sharesUpdate(host, other)) return false;
   return true;
 }
 

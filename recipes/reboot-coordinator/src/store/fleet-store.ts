@@ -12,7 +12,7 @@ import { ifValid, PolicyError } from '../policy/fault.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import type { FleetKey, FleetKeys } from '../policy/records/keys.ts';
 import { type RegisteredHost, requestOf, slotOf } from '../policy/records/phases.ts';
-import type { HistoryEntry } from '../policy/records/records.ts';
+import type { HistoryEntry, HostRecord } from '../policy/records/records.ts';
 import type { GroupPolicy } from '../policy/records/settings.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
@@ -94,6 +94,14 @@ export class FleetStore {
       }
     }
     return policies;
+  }
+
+  /** Yields the records of all hosts, and skips those that are invalid. @throws any error of a call. */
+  async *hosts(call: CallOptions): AsyncGenerator<HostRecord> {
+    for await (const { what, text } of this.records(this.keys.hosts, call)) {
+      const record = what.kind === 'host' ? ifValid(() => readHostOf(what.host, text)) : undefined;
+      if (record !== undefined) yield record;
+    }
   }
 
   /** Yields the records below a prefix, and skips keys that are none. @throws any error of a call. */

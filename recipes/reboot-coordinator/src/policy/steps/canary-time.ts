@@ -75,7 +75,7 @@ export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | 
     return hasPassed ? { host: { ...host, trying: undefined } } : undefined;
   }
   // A single red check does not turn the host red.
-  if (health.kind !== 'red' || trying.forMs === 0) return undefined;
+  if (health.kind !== 'red' || !isTrying(trying)) return undefined;
   if (redSince === undefined) return { host: withRedSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `it has stayed red in its canary time: ${fault}`;
