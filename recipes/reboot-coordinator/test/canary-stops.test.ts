@@ -305,8 +305,8 @@ test('a canary whose service has died counts as down until that service runs', a
   assert.match((await fleet.host('a')).unfit, /worker/);
   a.habits.services = ['nginx', 'worker'];
   await fleet.pass(2 * minuteMs);
-  const { unfit, trying } = await fleet.host('a');
-  assert.deepEqual([unfit, trying], [undefined, undefined]);
+  const { unfit, trying, services } = await fleet.host('a');
+  assert.deepEqual([unfit, trying, services], [undefined, undefined, undefined]);
 });
 
 test('an undrain that fails blames the update only if a check fails too', async (t) => {

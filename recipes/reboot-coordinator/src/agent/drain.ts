@@ -53,7 +53,7 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const isHeldUp = given && (await wouldBootStopped(await holdBackStopped(context), context));
   const order = isHeldUp ? undefined : given;
   // A service that the last update has killed must run after this one.
-  const names = [...new Set([...services.names, ...(own.trying?.services ?? [])])];
+  const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
     draining(order === undefined ? host : withoutPackages(host, order), grant, at, names),
   );

@@ -42,14 +42,14 @@ export class Fitness {
     const { settings, until, store, identity } = context;
     const { checkEveryMs, onEvent } = settings;
     if (isHolding(own.phase)) return steadyMs;
-    const { health, trying } = own;
+    const { health, trying, services } = own;
     const session = identity.session.leaseId;
     const [checks, isDecisive] = [checksOf(policy, own.id), isAsked(health, session)];
     const found = own.isDrained
       ? stillDrained
-      : await examine({ checks, services: trying?.services, isDecisive }, context);
+      : await examine({ checks, services, isDecisive }, context);
     if (until.aborted) return steadyMs;
-    if (trying !== undefined)
+    if ((trying ?? services) !== undefined)
       await followCanaryTime(own, own.isDrained ? undefined : found, context);
     const now = store.client.clock.now();
     this.#red = found === undefined ? 0 : this.#red + 1;

@@ -203,19 +203,17 @@ export interface HostRecord {
   readonly updatedAt?: number | undefined;
   /** The packages of the last installation inside a slot that has succeeded, and when the host was back in service. */
   readonly installed?: { readonly at: number; readonly packages: readonly string[] } | undefined;
-  /**
-   * Set during the host's canary time: the update that it tries, the services that must keep
-   * running, for how long, and since when its checks fail. Missing before 1.3.
-   */
+  /** Set during the host's canary time: the update that it tries, for how long, and since when its checks fail. Missing before 1.3. */
   readonly trying?:
     | {
         readonly version: string;
         readonly packages?: readonly string[] | undefined;
-        readonly services?: readonly string[] | undefined;
         readonly forMs: number;
         readonly redSince?: number | undefined;
       }
     | undefined;
+  /** The services that must keep running: in the canary time, and after a failed one until the host is repaired. */
+  readonly services?: readonly string[] | undefined;
   /** For how long the host was green on the versions of earlier boots, the newest version first. */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** The failure of the last reboot. Removed by the next grant. */

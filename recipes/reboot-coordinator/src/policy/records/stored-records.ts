@@ -133,11 +133,11 @@ const host: FieldsOf<HostRecord> = {
     record({
       version: text,
       packages: optional(texts),
-      services: optional(texts),
       forMs: duration,
       redSince: optional(time),
     }),
   ),
+  services: optional(texts),
   earlier: optional(listOf(record({ version: text, ms: duration }))),
   failure: optional(record({ ...failure, version: optional(anyText) })),
   loop: optional(record({ cause: anyText, boots: count })),

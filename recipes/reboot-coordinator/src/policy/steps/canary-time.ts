@@ -22,7 +22,7 @@ export function withCanaryTime(
   { slot, request }: Holding,
   { version: running, canaryForMs: forMs }: NewBoot,
 ): RegisteredHost {
-  const earlier = isTrying(host.trying) ? host.trying : undefined;
+  const earlier = host.trying;
   const isNewVersion = running !== slot.version;
   const isUpdate = isNewVersion
     ? !isOlder(host, running, slot.version)
@@ -32,23 +32,14 @@ export function withCanaryTime(
   const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
   const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
   const name = earlier?.version ?? (packages === undefined ? running : updateName(packages));
-  return {
-    ...host,
-    trying: { version: isNewVersion ? running : name, packages, services: slot.services, forMs },
-  };
-}
-
-type Trying = NonNullable<RegisteredHost['trying']>;
-
-/** A canary time that has failed has no time left. It lasts only to require its services, until the host is repaired. */
-export function isTrying(trying: Trying | undefined): trying is Trying {
-  return trying !== undefined && trying.forMs > 0;
+  const trying = { version: isNewVersion ? running : name, packages, forMs };
+  return { ...host, trying, services: slot.services };
 }
 
 /** Notes since when the checks fail in the canary time; undefined if they pass, or blame no update. */
 export function withRedSince(host: RegisteredHost, redSince: number | undefined): RegisteredHost {
   const { trying } = host;
-  return isTrying(trying) ? { ...host, trying: { ...trying, redSince } } : host;
+  return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
 }
 
 /** The result of the checks of a host without a slot. */
@@ -65,23 +56,22 @@ export interface CanaryCheck {
 /** Returns the change of a canary after a run of its checks: it has passed, failed, or turned. */
 export function canaryChecked(host: RegisteredHost, check: CanaryCheck): Step | undefined {
   const { at, session, fault, verifyWithinMs } = check;
-  const { trying, health } = host;
-  if (trying === undefined) return undefined;
-  const { redSince } = trying;
+  const { trying, services, health } = host;
+  const redSince = trying?.redSince;
   if (fault === undefined) {
     if (redSince !== undefined) return { host: withRedSince(host, undefined) };
     const isProven = health.kind === 'green' && health.session === session;
-    const hasPassed = isProven && at >= greenSinceUpdate(host) + trying.forMs;
-    return hasPassed ? { host: { ...host, trying: undefined } } : undefined;
+    const isOver = trying ? at >= greenSinceUpdate(host) + trying.forMs : services !== undefined;
+    if (!isProven || !isOver) return undefined;
+    return { host: { ...host, trying: undefined, services: undefined } };
   }
   // A single red check does not turn the host red.
-  if (health.kind !== 'red' || !isTrying(trying)) return undefined;
+  if (health.kind !== 'red' || trying === undefined) return undefined;
   if (redSince === undefined) return { host: withRedSince(host, at) };
   if (at < redSince + verifyWithinMs) return undefined;
   const reason = `it has stayed red in its canary time: ${fault}`;
   const failure = redCanaryFailure(host, reason, at);
-  const over = { ...trying, forMs: 0, redSince: undefined };
-  return { host: { ...host, trying: over }, kind: 'failed', reason, failure };
+  return { host: { ...host, trying: undefined }, kind: 'failed', reason, failure };
 }
 
 /** Returns the failure of a host that is red in its canary time; undefined for any other host. */

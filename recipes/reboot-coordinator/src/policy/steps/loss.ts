@@ -1,7 +1,7 @@
 /** A host that is given up before it has shown that its update works blames that update. */
 import { isHolding, type RegisteredHost } from '../records/phases.ts';
 import type { HostRecord } from '../records/records.ts';
-import { isTrying, redCanaryFailure } from './canary-time.ts';
+import { redCanaryFailure } from './canary-time.ts';
 import { countedFailure } from './slots.ts';
 import type { Step } from './step.ts';
 
@@ -46,7 +46,7 @@ function lostCanaryFailure(host: RegisteredHost, removal: Removal): Step['failur
   const red = redCanaryFailure(host, `${name} has left the fleet while red in its canary time`, at);
   // An agent that has announced its stop was not killed by the update.
   const isSilent = !isAlive && leftAt === undefined;
-  if (red !== undefined || !isTrying(trying) || !isSilent || !isFirst) return red;
+  if (red !== undefined || trying === undefined || !isSilent || !isFirst) return red;
   const reason = `${name} fell silent in its canary time, and was removed`;
   return {
     id: `silent-${at}-${id}`,
