@@ -381,3 +381,19 @@ test('a service that an update has killed must run after the next reboot too', a
   await fleet.inState('a', 'failed');
   assert.match((await fleet.host('a')).failure.reason, /worker/);
 });
+
+for (const canary of ['web', undefined]) {
+  test(`the downgrade of a failed host leaves one stop, ${canary ? 'with' : 'without'} a canary`, async (t) => {
+    const { fleet, a } = await start(t, 'web', { canary });
+    const state = offer(a, ['curl=2', 'libc=2']);
+    await fleet.inState('a', 'verifying');
+    a.turnRed('dead');
+    await fleet.inState('a', 'failed');
+    state.pending = ['libc=2'];
+    a.installer.downgraded = async (packages) => packages.filter((one) => one === 'libc=2');
+    a.turnRed(undefined);
+    await fleet.pass(2 * canaryForMs);
+    const stop = canary ? 'curl=2+1more' : 'libc=2';
+    assert.deepEqual([await stopsOf(fleet), state.pending], [[stop], ['libc=2']]);
+  });
+}

@@ -105,7 +105,7 @@ export interface Installer {
   /** Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on. */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
-  /** Returns those of these packages of which the host has an older version. Without this method, only pending ones count. */
+  /** Returns those of these packages that are older now than after their installation. Without this method, only pending ones count. */
   downgraded?(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]>;
 }
 

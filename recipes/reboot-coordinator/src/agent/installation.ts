@@ -1,7 +1,7 @@
 /** The phase `installing`: a drained host installs its updates. */
 import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import type { Holder } from '../policy/records/phases.ts';
-import { failed, installed, verifying, withoutPending } from '../policy/steps/slots.ts';
+import { failed, installed, lacking, verifying } from '../policy/steps/slots.ts';
 import { type AgentContext, changeInSlot, factsOf, isUnderRepair, newBootOf } from './context.ts';
 import type { PendingUpdates } from './host.ts';
 
@@ -41,7 +41,7 @@ export async function install(own: Holder, context: AgentContext): Promise<void>
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   const boot = await newBootOf(own, context);
   await changeInSlot(grant, context, (found, at) => {
-    const now = withoutPending(found, left);
+    const now = lacking(found, left);
     return mayReboot && now.phase.kind === 'installing'
       ? installed(now, grant, at)
       : verifying(now, { ...boot, at });

@@ -27,6 +27,7 @@ import { balancerDelayMsDefault } from '../balancer/health-port.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { Service, type ServiceOptions } from '../balancer/service.ts';
 import { DetachedJob } from '../install/detached-job.ts';
+import { Downgrades } from '../install/downgrades.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
 import {
@@ -230,7 +231,9 @@ export class LinuxHost implements Host {
     });
     const restartsServices = async (): Promise<boolean> =>
       !this.#isRehearsal && hasNeedrestart(this.#system(never));
-    return new LinuxInstaller({ system, job, root: this.#root, env, restartsServices });
+    const root = this.#root;
+    const downgrades = new Downgrades({ path: resolve(folder, 'versions'), root, env });
+    return new LinuxInstaller({ system, job, downgrades, root, env, restartsServices });
   }
 
   #newService(served: ServiceOptions['served']): Service {

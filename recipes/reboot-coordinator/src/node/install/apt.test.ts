@@ -94,11 +94,3 @@ test(
     assert.equal(await pending(), '{"packages":["curl=3","g++=3"]}');
   },
 );
-
-test('a package counts as downgraded only if an older version is installed', onLinux, async (t) => {
-  const root = new FakeRoot(t);
-  root.program('apt-cache', `shift 3; ${policy}`);
-  root.program('dpkg', 'test "$2" -lt "$4"');
-  const older = await apt(root.env, root.path).downgraded(['a=0', 'b=1', 'c=2'], t.signal);
-  assert.deepEqual(older, ['c=2']);
-});

@@ -104,8 +104,6 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
         ? { ...found, packages }
         : { packages: [], fault: `apt-cache policy: ${failureOf(policy)}` };
     },
-    downgraded: (packages, signal) =>
-      downgradedAmong(packages, (line, words) => run(line, words, signal)),
     installation: async (stopped, signal) => ({
       words: ['sh', '-c', installation],
       env: { ...plain, ...(await leaveOut(stopped, signal)).env },
@@ -123,22 +121,6 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       return { isDone: false, hasBegun, why: `unattended-upgrade: ${endText(end)}` };
     },
   };
-}
-
-async function downgradedAmong(
-  packages: readonly string[],
-  run: (line: string, words: readonly string[]) => Promise<CommandEnd>,
-): Promise<string[]> {
-  const wanted = new Map(packages.map((one) => one.split('=') as [string, string]));
-  const policy = await run(exactPolicy, [...wanted.keys()]);
-  const older: string[] = [];
-  for (const { name, installed } of versionsIn(policy.output)) {
-    const version = wanted.get(name);
-    if (version === undefined || [version, '(none)'].includes(installed)) continue;
-    const compared = await run('dpkg --compare-versions', [installed, 'lt', version]);
-    if (compared.code === 0) older.push(`${name}=${version}`);
-  }
-  return older;
 }
 
 /** apt reads the file of `APT_CONFIG` first, and its own files add to the list. */

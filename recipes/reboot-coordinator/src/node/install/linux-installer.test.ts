@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { LinuxHost } from '../host/linux-host.ts';
@@ -6,6 +7,7 @@ import { installCommand } from './install-command.ts';
 import { LinuxInstaller } from './linux-installer.ts';
 
 const facts = { id: 'a', group: 'web', grant: '7', reason: '', packages: ['nginx=2'] };
+const noDowngrades = { note: async () => {}, among: async () => [] };
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** Returns the installer of an agent that has just started in this boot. */
@@ -15,6 +17,7 @@ function installerOf(root: FakeRoot, line: string, boot = 'boot-1') {
     root: root.path,
     bootIdFile: `${root.path}/boot-id`,
     stateDirectory: `${root.path}/state`,
+    env: root.env,
     install: `command:cd ${root.path}; ${line}`,
   });
   assert.ok(installer);
@@ -77,6 +80,7 @@ test('a repository that stays away is a fault, and a single failure after a succ
   const installer = new LinuxInstaller({
     system: { ...installCommand('true', process.env), refresh: async () => faults.shift() },
     job: { run: async () => undefined, isRunning: async () => false },
+    downgrades: noDowngrades,
     root: root.path,
     env: {},
     now: () => now,
@@ -111,6 +115,7 @@ test('the installer waits until others have left the package manager alone, but 
       },
       isRunning: async () => false,
     },
+    downgrades: noDowngrades,
     root: root.path,
     env: {},
   });
@@ -136,3 +141,56 @@ test('the list of a command is read anew before the installation, which would br
   assert.deepEqual((await installer.pending(t.signal)).packages, ['a=2']);
   assert.deepEqual((await installer.pending(t.signal, true)).packages, ['a=2', 'bad=2']);
 });
+
+const databases = {
+  dpkg(root, versions) {
+    const entryOf = ([name, version]) =>
+      `Package: ${name}\nStatus: hold ok installed\nArchitecture: amd64\nVersion: ${version}\nMaintainer: none\nDescription: none\n\n`;
+    root.write('var/lib/dpkg/status', Object.entries(versions).map(entryOf).join(''));
+  },
+  rpm(root, versions) {
+    const lines = Object.entries(versions).map(([name, version]) => `${name} amd64 ${version}`);
+    // rpm keeps several versions of a kernel.
+    root.write('var/lib/rpm/list', `${lines.join('\n')}\nsame amd64 0.1-1\n`);
+    root.program('rpm', `cat ${root.path}/var/lib/rpm/list`);
+  },
+};
+const withDpkg = { skip: spawnSync('dpkg-query', ['--version']).error && 'needs dpkg' };
+
+for (const [name, setVersions] of Object.entries(databases)) {
+  test(
+    `${name} shows the downgrades since an installation, also after a reboot`,
+    withDpkg,
+    async (t) => {
+      const root = new FakeRoot(t);
+      const installed = {
+        same: '1.0-1',
+        older: '1.10-1',
+        epoch: '1:1.0-1',
+        release: '2-10',
+        newer: '1.9-1',
+      };
+      const packages = [
+        'same=7',
+        'older=1.10',
+        'epoch:amd64=1',
+        'release.amd64=2',
+        'newer=1.9',
+        'image=3',
+      ];
+      setVersions(root, installed);
+      await installerOf(root, 'true').install({ ...facts, packages }, t.signal);
+      const installer = installerOf(root, 'true', 'boot-2');
+      assert.deepEqual(await installer.downgraded(packages, t.signal), []);
+      setVersions(root, {
+        ...installed,
+        older: '1.9-1',
+        epoch: '2.0-1',
+        release: '2-9',
+        newer: '1.10-1',
+      });
+      assert.deepEqual(await installer.downgraded(packages, t.signal), packages.slice(1, 4));
+      assert.deepEqual(await installer.downgraded(['older=2'], t.signal), []);
+    },
+  );
+}

@@ -11,12 +11,14 @@ import { restartServices } from '../host/needrestart.ts';
 import { isSinceBoot, packageObstacle } from '../host/packages.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
+import type { Downgrades } from './downgrades.ts';
 import { installCommand } from './install-command.ts';
 import type { PackageSystem } from './package-system.ts';
 
 export interface InstallerOptions {
   readonly system: PackageSystem;
   readonly job: Pick<DetachedJob, 'run' | 'isRunning'>;
+  readonly downgrades: Pick<Downgrades, 'note' | 'among'>;
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
   /** Returns whether needrestart is to restart the services after an installation. */
@@ -46,7 +48,6 @@ export class LinuxInstaller implements Installer {
   /** Why the last refresh has failed. A single failure after a success is ordinary, and is not kept. */
   #fault: string | undefined;
   #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
-  #older: { readonly stamp: string; readonly packages: readonly string[] } | undefined;
   #stopped: readonly string[] = [];
   /** When this installer itself last changed the files of the package manager. */
   #ownChangeAt = 0;
@@ -88,17 +89,12 @@ export class LinuxInstaller implements Installer {
     return { ...pending, fault: pending.fault ?? this.#fault };
   }
 
-  async downgraded(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
-    const { system } = this.#options;
-    const stamp = `${await system.changedAt()} ${packages}`;
-    if (this.#older?.stamp === stamp) return this.#older.packages;
-    const older = (await system.downgraded?.(packages, signal)) ?? [];
-    if (!signal.aborted) this.#older = { stamp, packages: older };
-    return older;
+  downgraded(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+    return this.#options.downgrades.among(packages, signal);
   }
 
   async install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
-    const { system, job, env, restartsServices } = this.#options;
+    const { system, job, downgrades, env, restartsServices } = this.#options;
     this.#listed = undefined;
     try {
       const stopped = this.#stopped;
@@ -110,6 +106,7 @@ export class LinuxInstaller implements Installer {
       const end = await job.run(`${grant} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       this.#ownChangeAt = await system.changedAt();
+      await downgrades.note(packages, signal);
       return await system.resultOf(end, { packages, stopped }, signal);
     } catch (error) {
       return { isDone: false, why: (error as Error).message, hasBegun: false };

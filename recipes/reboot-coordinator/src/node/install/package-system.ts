@@ -17,8 +17,6 @@ export interface PackageSystem {
   changedAt(): Promise<number>;
   /** Downloads the updates. Leaves out the stopped packages, each as `name=version`, if it can. */
   list(stopped: readonly string[], signal: AbortSignal): Promise<PendingUpdates>;
-  /** Returns those of these packages of which the host has an older version. */
-  downgraded?(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]>;
   /** Returns the program that installs them, and its additional variables. @throws Error */
   installation(stopped: readonly string[], signal: AbortSignal): Promise<Job>;
   resultOf(end: JobEnd, selection: Selection, signal: AbortSignal): Promise<InstallResult>;

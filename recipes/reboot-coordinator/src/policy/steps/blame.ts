@@ -71,13 +71,17 @@ export function downgraded(
   if (installed === undefined || !isRecent(installed.at, at)) return undefined;
   const packages = installed.packages.filter((one) => pending.includes(one));
   if (packages.length === 0) return undefined;
-  const reason = `it was rolled back from ${packagesText(packages)}`;
-  const version = updateName(packages);
   const kept = installed.packages.filter((one) => !packages.includes(one));
   return {
     host: { ...host, installed: { ...installed, packages: kept } },
-    failure: { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true },
+    failure: downgradeOf(id, packages, at),
   };
+}
+
+export function downgradeOf(id: string, packages: readonly string[], at: number): Step['failure'] {
+  const reason = `it was rolled back from ${packagesText(packages)}`;
+  const version = updateName(packages);
+  return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
 }
 
 export function failedTrial(id: string, version: string, at: number): Step['failure'] {

@@ -151,10 +151,10 @@ export function installing(host: RegisteredHost, grant: string, at: number): Ste
   return { host: { ...withAttempt(host), phase: next }, kind: 'installing' };
 }
 
-/** Notes that the installation has left these packages as they were. They count neither as tried nor as downgraded. */
-export function withoutPending(host: RegisteredHost, pending: readonly string[]): RegisteredHost {
+/** Notes that the host does not have these packages of its installation, so that they do not count as tried. */
+export function lacking(host: RegisteredHost, packages: readonly string[]): RegisteredHost {
   const phase = holding(host);
-  const installed = phase.slot.installed?.filter((one) => !pending.includes(one));
+  const installed = phase.slot.installed?.filter((one) => !packages.includes(one));
   return { ...host, phase: { ...phase, slot: { ...phase.slot, installed } } };
 }
 
