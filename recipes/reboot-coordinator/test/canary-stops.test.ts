@@ -325,19 +325,55 @@ test('an undrain that fails blames the update only if a check fails too', async 
   }
 });
 
-test('a host that is written off after its canary time holds up no later update', async (t) => {
-  const { fleet, a, b } = await start(t, 'web', { writeOff: 1 });
-  offer(a, ['nginx=2']);
-  await fleet.inState('a', 'done');
-  offer(b, ['nginx=2']);
-  await fleet.inState('b', 'done');
-  await fleet.pass(canaryForMs + minuteMs);
-  b.killAgent();
-  await fleet.pass(2 * minuteMs);
-  const ofA = offer(a, ['libc=2']);
-  await fleet.pass(3 * minuteMs);
-  assert.deepEqual(ofA.pending, []);
-});
+for (const [how, goDown] of [
+  ['dies', (machine) => machine.killAgent()],
+  ['turns red', (machine) => machine.turnRed('a broken disk')],
+]) {
+  test(`a written-off host that ${how} after its canary time holds up no later update`, async (t) => {
+    const { fleet, a, b } = await start(t, 'web', { writeOff: 1 });
+    offer(a, ['nginx=2']);
+    await fleet.inState('a', 'done');
+    offer(b, ['nginx=2']);
+    await fleet.inState('b', 'done');
+    await fleet.pass(canaryForMs + minuteMs);
+    goDown(b);
+    await fleet.pass(2 * minuteMs);
+    const ofA = offer(a, ['libc=2']);
+    await fleet.pass(3 * minuteMs);
+    assert.deepEqual(ofA.pending, []);
+  });
+}
+
+const updatesWithoutVersion = {
+  packages(machine) {
+    const state = offer(machine, ['libc=2']);
+    return () => state.pending.length === 0;
+  },
+  'a reboot for libc'(machine) {
+    machine.need({ needed: 'yes', reason: 'libc6', target: 'v1' });
+    machine.habits.goesDown = () => machine.need(undefined);
+    return () => machine.boots > 1;
+  },
+};
+
+for (const [what, update] of Object.entries(updatesWithoutVersion)) {
+  test(`the canary group goes first with ${what}, although it gets the update later`, async (t) => {
+    const { fleet, a, b } = await start(t, 'early');
+    const hasB = update(b);
+    await fleet.pass(canaryForMs - 2 * minuteMs);
+    const hasA = update(a);
+    await fleet.pass(canaryForMs - minuteMs);
+    assert.deepEqual([hasA(), hasB()], [true, false]);
+    await fleet.inState('b', 'done');
+  });
+
+  test(`a host goes first with ${what} if its canary group does not get the update`, async (t) => {
+    const { fleet, b } = await start(t, 'early');
+    const hasB = update(b);
+    await fleet.pass(canaryForMs + 2 * minuteMs);
+    assert.equal(hasB(), true);
+  });
+}
 
 test('the removal of a silent host blames no update that another host has passed', async (t) => {
   const { fleet, a, b } = await start(t, 'web');

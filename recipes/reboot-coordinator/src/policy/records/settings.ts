@@ -98,6 +98,8 @@ export const policyDefaults = {
   writeOff: 0,
   bootsMax: 3,
   canaryForMs: 24 * 3_600_000,
+  /** How long a host waits at most for its canary group to get an update without a version. apt's timers run daily. */
+  headStartMsMax: 24 * 3_600_000,
   /** The time after which an order to reboot outside of the windows ends. */
   ignoresWindowsForMs: 3_600_000,
   retryAfterMs: 5 * 60_000,

@@ -23,17 +23,33 @@ export function canaryBlock(given: HostCase): Block | undefined {
   if (canary === undefined || request === undefined) return undefined;
   const what = { ...given, canary, forMs };
   const { target, origin, at, packages } = request;
-  if (packages !== undefined) return packageBlock(what, packages);
-  const blockOf = (version: string | undefined): Block | undefined => {
-    const trial =
-      trials.get(version) ??
-      (version === undefined ? updateTrial(what) : versionTrial(what, version));
-    trials.set(version, trial);
-    return at <= trial.coversUntil ? undefined : trial.block;
+  const trialOf = (key: string | undefined, find: () => Trial): Trial => {
+    const trial = trials.get(key) ?? find();
+    trials.set(key, trial);
+    return trial;
   };
-  if (target !== undefined && target !== host.record.version) return blockOf(target);
+  if (packages !== undefined) {
+    const trial = trialOf(packageTrials, () => packageTrial(what));
+    if (packages.every((one) => trial.packages?.has(one))) return undefined;
+    return trial.block ?? headStart(what, at);
+  }
+  if (target !== undefined && target !== host.record.version)
+    return trialOf(target, () => versionTrial(what, target)).block;
   if (target === undefined && canary !== group.name) return unknownTarget(canary);
-  return origin === 'order' || host.ordered !== undefined ? undefined : blockOf(undefined);
+  if (origin === 'order' || host.ordered !== undefined) return undefined;
+  const trial = trialOf(undefined, () => updateTrial(what));
+  return at <= trial.coversUntil ? undefined : (trial.block ?? headStart(what, at));
+}
+
+/**
+ * An update reaches hosts at different times, and some updates never reach the canary group. So a
+ * host waits for that group only for a while, and then tries the update itself.
+ */
+function headStart(what: TrialCase, askedAt: number): Block | undefined {
+  const { group, canary, forMs, now } = what;
+  const until = askedAt + Math.min(forMs, policyDefaults.headStartMsMax);
+  if (canary === group.name || now >= until) return undefined;
+  return waits(`the group ${canary} may get the update too, and would try it first`, until).block;
 }
 
 function unknownTarget(canary: string): Block {
@@ -83,16 +99,10 @@ function updateTrial(what: TrialCase): Trial {
   return { coversUntil: latest(passed.map(({ record }) => record.updatedAt)), block };
 }
 
-/** Packages count as tried if each of them was in the last installation of a host that has stayed green since. */
-function packageBlock(what: TrialCase, packages: readonly string[]): Block | undefined {
-  const trial = what.trials.get(packageTrials) ?? packageTrial(what);
-  what.trials.set(packageTrials, trial);
-  return packages.every((one) => trial.packages?.has(one)) ? undefined : trial.block;
-}
-
 /** No version is empty. */
 const packageTrials = '';
 
+/** Packages count as tried if each of them was in the last installation of a host that has stayed green since. */
 function packageTrial(what: TrialCase): Trial {
   const { passed, block } = lastUpdates(what, ({ installed }) => installed?.at);
   const packages = new Set(passed.flatMap(({ record }) => record.installed?.packages ?? []));
@@ -112,14 +122,15 @@ function lastUpdates(
     Math.max(updatedAt(host), host.record.running?.since ?? 0) + forMs;
   const passed = hosts.filter((host) => useOf(host) !== 'lost' && endOf(host) <= now);
   const passedAt = latest(passed.map(updatedAt));
-  // An agent ends its canary time only when that has passed, so a later death is no trial.
-  const hasDiedLater = (host: FleetHost): boolean =>
-    endOf(host) <= now &&
-    !isConnected(host) &&
-    host.record.group === canary &&
-    host.record.trying === undefined;
+  // A host that has gone down after its canary time tries nothing. Its agent has ended that time.
+  const hasFailedLater = (host: FleetHost): boolean => {
+    const { record, health } = host;
+    if (record.trying !== undefined) return false;
+    if (health.kind === 'red') return (health.since ?? 0) >= updatedAt(host) + forMs;
+    return endOf(host) <= now && !isConnected(host) && record.group === canary;
+  };
   const trying = hosts
-    .filter((host) => updatedAt(host) > passedAt && !isHolding(host.phase) && !hasDiedLater(host))
+    .filter((host) => updatedAt(host) > passedAt && !isHolding(host.phase) && !hasFailedLater(host))
     .reduce<FleetHost | undefined>(
       (first, host) => (first && endOf(first) <= endOf(host) ? first : host),
       undefined,
