@@ -523,3 +523,15 @@ test('a host that must go last waits for the requests of others', async (t) => {
   assert.equal(went.at(-1)?.host, 'db-1');
   assert.equal(went.length, 3);
 });
+
+test('a group gets no command as a check while one of its agents would refuse it', async (t) => {
+  const fleet = await startFleet(t, { members: 1 });
+  for (const name of ['web', 'db']) await fleet.group(name, { limit: { count: 1 } });
+  const abilities = async () => ({ knowsTarget: true, hasChecks: true, refusesCommands: true });
+  Object.assign(fleet.add('web-1', { group: 'web' }), { abilities });
+  await fleet.pass(5_000);
+  const checks = ['command:true'];
+  await assert.rejects(fleet.group('web', { checks }), /web-1 has --no-store-commands/);
+  await fleet.group('web', { checks: ['tcp:127.0.0.1:80'] });
+  await fleet.group('db', { checks });
+});

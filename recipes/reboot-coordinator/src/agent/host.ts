@@ -27,6 +27,8 @@ export interface Abilities {
   readonly knowsTarget: boolean;
   /** Whether anything is checked if the group has no checks. */
   readonly hasChecks: boolean;
+  /** Set if a `command:` check of the group would be red, because the host does not run it. */
+  readonly refusesCommands?: boolean | undefined;
   /** How balancers ask the host. Set only by a host that has `setBalancers`. */
   readonly askedBy?: AliveRecord['askedBy'];
 }

@@ -146,6 +146,8 @@ export class Policies {
     change: Change<GroupPolicy>,
     call: CallOptions,
   ): Promise<Subject<GroupPolicy>> {
+    if (change.checks?.some((check) => check.startsWith('command:')))
+      await this.#requireCommands(group, call);
     if (change.canary === group) await this.#requireNewProcesses(call);
     else if (change.canary !== undefined) {
       checkCanary(group, change.canary, await this.#store.readPolicies(call));
@@ -163,6 +165,16 @@ export class Policies {
       return { before, policy: checkedPolicy({ ...before, ...change, limit }, readGroup) };
     };
     return { group, change, make };
+  }
+
+  /** @throws InvalidError if a `command:` check would turn a host of the group red. */
+  async #requireCommands(group: string, call: CallOptions): Promise<void> {
+    const { fleet } = await this.#read(call);
+    const host = [...fleet.group(group).hosts.values()].find(({ alive }) => alive?.refusesCommands);
+    if (host === undefined) return;
+    throw invalid(
+      `the agent of ${nameOf(host)} has --no-store-commands, so it would not run this check: give the command to each agent with --check`,
+    );
   }
 
   /** @throws InvalidError while a process runs that would let a group that is its own canary wait for ever, or not at all. */

@@ -386,6 +386,7 @@ export class LinuxHost implements Host {
     return {
       knowsTarget: (this.#options.targetCommand ?? (await this.#nextKernel())) !== undefined,
       hasChecks: hasOwnChecks || (await reachesSystemd(this.#system(never))),
+      refusesCommands: this.#options.runsStoreCommands === false || undefined,
       askedBy: this.#service.askedBy,
     };
   }

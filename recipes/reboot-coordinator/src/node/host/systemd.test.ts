@@ -137,6 +137,8 @@ test('a host without systemd has no checks', async (t) => {
   const plain = new LinuxHost({ root: new FakeRoot(t).path, env: root.env });
   assert.deepEqual(await plain.services(signal), { names: [] });
   assert.equal((await plain.abilities()).hasChecks, false);
+  const refusing = new LinuxHost({ root: root.path, env: root.env, runsStoreCommands: false });
+  assert.equal((await refusing.abilities()).refusesCommands, true);
 });
 
 test('until the boot has finished, a host is red, is not ready, and names the job', async (t) => {

@@ -237,6 +237,8 @@ export interface AliveRecord {
   readonly knowsTarget?: boolean | undefined;
   /** Whether the agent checks anything if its group has no checks. Missing for agents before 1.2. */
   readonly hasChecks?: boolean | undefined;
+  /** Set if the agent runs no `command:` check of its group. Missing before 1.3. */
+  readonly refusesCommands?: boolean | undefined;
   /** How balancers ask the agent. Missing if the agent reads no statistics page, as before 1.3. */
   readonly askedBy?: 'agent-check' | 'http' | 'nobody' | undefined;
 }

@@ -159,6 +159,7 @@ const alive: FieldsOf<AliveRecord> = {
   tellsFaults: optional(flag),
   knowsTarget: optional(flag),
   hasChecks: optional(flag),
+  refusesCommands: optional(flag),
   askedBy: optional(word()),
 };
 export const readAlive: Reader<AliveRecord> = reader('session record of the agent', alive);
