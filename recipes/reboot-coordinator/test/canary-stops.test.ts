@@ -375,14 +375,42 @@ for (const [what, update] of Object.entries(updatesWithoutVersion)) {
   });
 }
 
-test('the removal of a silent host blames no update that another host has passed', async (t) => {
-  const { fleet, a, b } = await start(t, 'web');
-  await passV2(fleet, a, b);
-  await fleet.inState('b', 'done');
-  b.killAgent();
+test('a host whose agent was stopped in order blames no update, unless it freezes after a restart', async (t) => {
+  for (const freezes of [false, true]) {
+    const { fleet } = await start(t, 'web');
+    const c = fleet.add('c', { group: 'web', ...times });
+    c.habits.installed = 'v2';
+    await fleet.inState('c', 'done');
+    c.stopAgent();
+    await fleet.pass(5_000);
+    if (freezes) c.startAgent();
+    await fleet.pass(30_000);
+    c.killAgent();
+    await fleet.pass(2 * minuteMs);
+    await fleet.run(fleet.operator.decommission('c', 'scaled in'));
+    assert.deepEqual(await stopsOf(fleet), freezes ? ['v2'] : []);
+  }
+});
+
+test('the removal of a canary that a libc has frozen stops that update', async (t) => {
+  const { fleet, a } = await start(t, 'web');
+  updatesWithoutVersion['a reboot for libc'](a);
+  await fleet.inState('a', 'done');
+  a.killAgent();
   await fleet.pass(2 * minuteMs);
-  await fleet.run(fleet.operator.decommission('b', 'scaled in'));
-  assert.deepEqual(await stopsOf(fleet), []);
+  await fleet.run(fleet.operator.decommission('a', 'it is dead'));
+  assert.deepEqual(await stopsOf(fleet), ['v1']);
+});
+
+test('the removal of a frozen canary stops a kernel that another canary runs too', async (t) => {
+  const { fleet, a } = await start(t, 'early');
+  const c = add(fleet, 'c', 'early');
+  for (const { habits } of [a, c]) habits.installed = 'v2';
+  for (const id of ['a', 'c']) await fleet.inState(id, 'done');
+  a.killAgent();
+  await fleet.pass(2 * minuteMs);
+  await fleet.run(fleet.operator.decommission('a', 'it is dead'));
+  assert.deepEqual(await stopsOf(fleet), ['v2']);
 });
 
 test('a downgraded package that is on hold is stopped', async (t) => {

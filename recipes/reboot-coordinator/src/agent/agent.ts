@@ -5,7 +5,8 @@ import { isHolding, type RegisteredHost, slotOf } from '../policy/records/phases
 import { failedTrial, rollbackOf } from '../policy/steps/blame.ts';
 import { leftDrained, undrained } from '../policy/steps/health.ts';
 import { refused } from '../policy/steps/refusals.ts';
-import { type HostFacts, left, registered } from '../policy/steps/registration.ts';
+import { agentStopped, type HostFacts, registered } from '../policy/steps/registration.ts';
+import type { Step } from '../policy/steps/step.ts';
 import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
@@ -145,18 +146,20 @@ export class Agent {
         this.#report('the session was lost; opening a new one');
     } finally {
       over.abort();
-      if (signal.aborted && this.#settings.decommissionOnStop === true) {
-        await this.#leave(identity).catch((error: unknown) => this.#report(String(error)));
-      }
+      if (signal.aborted)
+        await this.#noteStop(identity, record.latest).catch((error) => this.#report(String(error)));
       await identity.close().finally(() => linked.unlink());
     }
   }
 
-  async #leave({ isOurs }: Identity): Promise<void> {
+  async #noteStop({ isOurs }: Identity, latest: RegisteredHost | undefined): Promise<void> {
+    const { id, decommissionOnStop: isLeaving = false } = this.#settings;
+    const stopped = (own: RegisteredHost): Step | undefined =>
+      agentStopped(own, this.#clock.now(), isLeaving);
+    if (!isLeaving && (latest === undefined || stopped(latest) === undefined)) return;
     const { signal } = new AbortController();
-    const record = new OwnRecord(this.#store, { id: this.#settings.id, isOurs, signal });
-    const written = await record.change((own) => left(own, this.#clock.now()));
-    if (written !== undefined)
+    const written = await new OwnRecord(this.#store, { id, isOurs, signal }).change(stopped);
+    if (isLeaving && written !== undefined)
       this.#report('stopped: the host leaves the fleet unless it comes back');
   }
 

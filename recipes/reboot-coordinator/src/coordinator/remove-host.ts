@@ -1,10 +1,9 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/fault.ts';
-import type { HostRecord } from '../policy/records/records.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import { readHostOf } from '../policy/records/stored-records.ts';
-import { removalFailure, sharesUpdate } from '../policy/steps/loss.ts';
+import { removalFailure } from '../policy/steps/loss.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
@@ -39,10 +38,9 @@ export async function removeHost(
     const reason = [why, isPaused ? pause : ''].filter((text) => text !== '').join('; ');
     const at = clock.now();
     const isAlive = (await client.get(keys.alive(host), call)) !== undefined;
-    const isFirst = record?.trying !== undefined && (await isFirstWithUpdate(store, record, call));
     const failure = isPaused
       ? undefined
-      : record && ifValid(() => removalFailure(decodeHost(record), { at, isAlive, isFirst }));
+      : record && ifValid(() => removalFailure(decodeHost(record), { at, isAlive }));
     const pace = JSON.stringify({ releasedAt: at });
     const reply = await client.txn(
       {
@@ -74,15 +72,6 @@ export async function removeHost(
     );
     if (reply.succeeded) return true;
   }
-}
-
-async function isFirstWithUpdate(
-  store: FleetStore,
-  host: HostRecord,
-  call: CallOptions,
-): Promise<boolean> {
-  for await (const other of store.hosts(call)) if (sharesUpdate(host, other)) return false;
-  return true;
 }
 
 export function unknownHost(host: string): Error {

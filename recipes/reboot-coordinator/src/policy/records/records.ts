@@ -177,6 +177,8 @@ export interface HostRecord {
   readonly seenAt?: number | undefined;
   /** When the agent was stopped for good. The coordinator then removes the host. */
   readonly leftAt?: number | undefined;
+  /** When the agent was stopped in order during the canary time. Its silence then blames no update. */
+  readonly stoppedAt?: number | undefined;
   /** When the coordinator found the agent disconnected, if the group removes such hosts after a time. */
   readonly lostAt?: number | undefined;
   /** Why the checks are red. A host without a slot then uses up one. */

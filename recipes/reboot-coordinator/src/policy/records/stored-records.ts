@@ -120,6 +120,7 @@ const host: FieldsOf<HostRecord> = {
   refused: optional(listOf(record(refusedMachine))),
   seenAt: optional(time),
   leftAt: optional(time),
+  stoppedAt: optional(time),
   lostAt: optional(time),
   unfit: optional(text),
   unfitSince: optional(time),

@@ -1,6 +1,5 @@
 /** A host that is given up before it has shown that its update works blames that update. */
 import { isHolding, type RegisteredHost } from '../records/phases.ts';
-import type { HostRecord } from '../records/records.ts';
 import { redCanaryFailure } from './canary-time.ts';
 import { countedFailure } from './slots.ts';
 import type { Step } from './step.ts';
@@ -9,11 +8,6 @@ interface Loss {
   readonly at: number;
   /** Whether the host's agent is connected. */
   readonly isAlive: boolean;
-}
-
-interface Removal extends Loss {
-  /** Whether no other host has its update. The silence of a later host is more likely a scale-in. */
-  readonly isFirst: boolean;
 }
 
 /** Returns the failure of a host whose slot ends by force after its reboot or installation. */
@@ -29,24 +23,16 @@ export function lostSlotFailure(host: RegisteredHost, { at, isAlive }: Loss): St
 }
 
 /** Returns the failure of a host that is removed from the fleet. Otherwise the next host would try the same update. */
-export function removalFailure(host: RegisteredHost, removal: Removal): Step['failure'] {
-  return lostSlotFailure(host, removal) ?? lostCanaryFailure(host, removal);
+export function removalFailure(host: RegisteredHost, loss: Loss): Step['failure'] {
+  return lostSlotFailure(host, loss) ?? lostCanaryFailure(host, loss);
 }
 
-/** Returns whether another host has what this host tries, and is past its checks. */
-export function sharesUpdate(host: HostRecord, other: HostRecord): boolean {
-  const has = (one: string): boolean => other.installed?.packages.includes(one) === true;
-  const isSame = other.version === host.version && (host.trying?.packages ?? []).every(has);
-  return isSame && other.id !== host.id && (other.grant ?? other.unfit) === undefined;
-}
-
-function lostCanaryFailure(host: RegisteredHost, removal: Removal): Step['failure'] {
-  const { at, isAlive, isFirst } = removal;
-  const { id, name = id, trying, leftAt } = host;
+function lostCanaryFailure(host: RegisteredHost, { at, isAlive }: Loss): Step['failure'] {
+  const { id, name = id, trying, stoppedAt } = host;
   const red = redCanaryFailure(host, `${name} has left the fleet while red in its canary time`, at);
   // An agent that has announced its stop was not killed by the update.
-  const isSilent = !isAlive && leftAt === undefined;
-  if (red !== undefined || trying === undefined || !isSilent || !isFirst) return red;
+  const isSilent = !isAlive && stoppedAt === undefined;
+  if (red !== undefined || trying === undefined || !isSilent) return red;
   const reason = `${name} fell silent in its canary time, and was removed`;
   return {
     id: `silent-${at}-${id}`,
