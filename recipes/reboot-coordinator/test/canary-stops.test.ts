@@ -413,13 +413,32 @@ test('the removal of a frozen canary stops a kernel that another canary runs too
   assert.deepEqual(await stopsOf(fleet), ['v2']);
 });
 
-test('a downgraded package that is on hold is stopped', async (t) => {
+/** Lets the installer of a machine report these packages once. */
+function takeBack({ installer }: Machine, found): void {
+  installer.reportRollbacks = async (report) => {
+    if (await report({ downgraded: [], removed: [], ...found })) delete installer.reportRollbacks;
+  };
+}
+
+test('a downgraded package that is on hold is stopped, also while the host may not reboot', async (t) => {
   const { fleet, a } = await start(t, 'web');
   offer(a, ['libc=2']);
   await fleet.inState('a', 'done');
-  a.installer.downgraded = async (packages) => packages;
+  Object.assign(a, { obstacle: async () => ({ cause: 'booting', why: 'a job hangs' }) });
+  takeBack(a, { downgraded: ['libc=2'] });
   await fleet.pass(2 * minuteMs);
   assert.deepEqual(await stopsOf(fleet), ['libc=2']);
+});
+
+test('a package that the canary no longer has goes to one more host alone', async (t) => {
+  const { fleet, a, b } = await start(t, 'web', { limit: { count: 2 } });
+  const c = add(fleet, 'c', 'web');
+  offer(a, ['nginx=2']);
+  await fleet.inState('a', 'done');
+  const others = [b, c].map((machine) => offer(machine, ['nginx=2']));
+  takeBack(a, { removed: ['nginx=2'] });
+  await fleet.pass(canaryForMs + 3 * minuteMs);
+  assert.deepEqual([others.flatMap(({ pending }) => pending), await stopsOf(fleet)], [['nginx=2'], []]);
 });
 
 test('a package that an installation leaves counts neither as tried nor as downgraded', async (t) => {
@@ -454,7 +473,7 @@ for (const canary of ['web', undefined]) {
     a.turnRed('dead');
     await fleet.inState('a', 'failed');
     state.pending = ['libc=2'];
-    a.installer.downgraded = async (packages) => packages.filter((one) => one === 'libc=2');
+    takeBack(a, { downgraded: ['libc=2'] });
     a.turnRed(undefined);
     await fleet.pass(2 * canaryForMs);
     const stop = canary ? 'curl=2+1more' : 'libc=2';

@@ -100,6 +100,12 @@ export interface Stopped {
   readonly packages: readonly string[];
 }
 
+/** Packages as `name=version`. */
+export interface Rollbacks {
+  readonly downgraded: readonly string[];
+  readonly removed: readonly string[];
+}
+
 /** Installs the updates of a host inside its slot. */
 export interface Installer {
   /** @param isDecisive whether the installation follows, so that the list must not be out of date. */
@@ -107,8 +113,11 @@ export interface Installer {
   /** Installs `facts.packages`, once for each slot. The signal ends only the wait, and a later call waits on. */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
-  /** Returns those of these packages that are older now than after their installation. Without this method, only pending ones count. */
-  downgraded?(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]>;
+  /**
+   * Calls `report` if a person has taken back packages of the last week's installations. Once it has
+   * returned true, these are not reported again. Without this method, only a package that is pending again counts.
+   */
+  reportRollbacks?(report: (found: Rollbacks) => Promise<boolean>, signal: AbortSignal): Promise<void>;
 }
 
 /** Of a host whose `reboot` starts a new kernel only once. Any further boot returns to the kernel that was kept. */

@@ -8,13 +8,13 @@ import {
   requestOf,
 } from '../policy/records/phases.ts';
 import { orderedReason } from '../policy/records/stored-host.ts';
-import { downgraded } from '../policy/steps/blame.ts';
 import { requested, withdrawn } from '../policy/steps/requests.ts';
 import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';
 import type { AgentContext } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderIn, orderOf } from './order.ts';
+import { notePendingAgain, noteRollbacks } from './rollbacks.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** How long the first answer of the sources may take before the need counts as unknown. */
@@ -39,6 +39,7 @@ export class RequestUpdates {
   async run(own: RegisteredHost, context: AgentContext, hooks: UpdateHooks): Promise<void> {
     const { record, until, store, settings, retryPause } = context;
     const found = await this.#awaitFinding(own, context);
+    await noteRollbacks(context);
     if (until.aborted) return;
     if (found.needed === 'unknown' || found.needed === 'not now') {
       const isObstacle = found.needed === 'not now';
@@ -53,7 +54,7 @@ export class RequestUpdates {
       const what = isObstacle ? 'no reboot for now' : 'cannot determine whether a reboot is needed';
       return hooks.report(`${what}: ${found.why}`);
     }
-    await noteDowngrade(own, found.packages ?? [], context);
+    await notePendingAgain(found.packages ?? [], context);
     await hooks.beforeRequest(found.needed === 'yes');
     const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
     const outdated = found.needed === 'no' ? found.outdated : undefined;
@@ -99,20 +100,6 @@ export class RequestUpdates {
     this.#hasAnswer = true;
     return found.value;
   }
-}
-
-/** A package that a person has downgraded is pending again, unless it is on hold. */
-async function noteDowngrade(
-  own: RegisteredHost,
-  pending: readonly string[],
-  { record, store, settings, until }: AgentContext,
-): Promise<void> {
-  const [at, installed] = [store.clock.now(), own.installed?.packages ?? []];
-  if (downgraded(own, installed, at) === undefined) return;
-  const older = (await settings.host.installer?.downgraded?.(installed, until)) ?? [];
-  const lacking = [...pending, ...older];
-  if (downgraded(own, lacking, at) !== undefined)
-    await record.change((now) => downgraded(now, lacking, at));
 }
 
 function waitsByOrder(host: RegisteredHost | undefined): boolean {

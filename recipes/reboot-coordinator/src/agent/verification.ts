@@ -11,7 +11,6 @@ import {
   stateOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { downgradeOf } from '../policy/steps/blame.ts';
 import { greenSince, withVersion } from '../policy/steps/green-time.ts';
 import { checked, checkedAfterUpdate, withProof } from '../policy/steps/health.ts';
 import {
@@ -20,7 +19,6 @@ import {
   fallingBack,
   finished,
   givenBack,
-  lacking,
   verifying,
 } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
@@ -36,8 +34,8 @@ import {
   policyOf,
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
+import { noteRollbacks } from './rollbacks.ts';
 import { ShownCheck } from './shown-check.ts';
-import { holdBackStopped } from './stopped.ts';
 import { undrainWhenReady } from './undrain.ts';
 
 /** The longest pause between two undrains. */
@@ -71,7 +69,8 @@ export class Verification {
     const { slot } = own.phase;
     if (bootId === slot.bootId && slot.installed === undefined) return this.#waitAgain();
     await keepKernel(this.#context);
-    await this.#noteDowngrade();
+    // A person may have repaired the host by a downgrade.
+    await noteRollbacks(this.#context);
     const { target } = own.phase.request;
     // The version command may have failed right after the boot. Run it again.
     const runs = await settings.host.version();
@@ -119,20 +118,6 @@ export class Verification {
       }
       await pause(clock, backoffMs(attempt, settings.checkEveryMs, retryMsMax), until);
     }
-  }
-
-  /** Stops the packages that a person has downgraded to repair the host. Otherwise it would install them again. */
-  async #noteDowngrade(): Promise<void> {
-    const { settings, until, record } = this.#context;
-    const installed = slotOf(record.latest?.phase)?.installed ?? [];
-    const older = (await settings.host.installer?.downgraded?.(installed, until)) ?? [];
-    if (older.length === 0) return;
-    const { packages: stopped } = await holdBackStopped(this.#context);
-    const isStopped = older.every((one) => stopped.includes(one));
-    await this.#change((now, at) => ({
-      host: lacking(now, older),
-      failure: isStopped ? undefined : downgradeOf(now.id, older, at),
-    }));
   }
 
   /** Returns the slot of a host that has failed before its reboot, and works again. The host keeps its request. */

@@ -27,7 +27,7 @@ import { balancerDelayMsDefault } from '../balancer/health-port.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { Service, type ServiceOptions } from '../balancer/service.ts';
 import { DetachedJob } from '../install/detached-job.ts';
-import { Downgrades } from '../install/downgrades.ts';
+import { InstalledVersions } from '../install/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
 import {
@@ -232,8 +232,8 @@ export class LinuxHost implements Host {
     const restartsServices = async (): Promise<boolean> =>
       !this.#isRehearsal && hasNeedrestart(this.#system(never));
     const root = this.#root;
-    const downgrades = new Downgrades({ path: resolve(folder, 'versions'), root, env });
-    return new LinuxInstaller({ system, job, downgrades, root, env, restartsServices });
+    const versions = new InstalledVersions({ path: resolve(folder, 'versions'), root, env });
+    return new LinuxInstaller({ system, job, versions, root, env, restartsServices });
   }
 
   #newService(served: ServiceOptions['served']): Service {

@@ -7,7 +7,7 @@ import { installCommand } from './install-command.ts';
 import { LinuxInstaller } from './linux-installer.ts';
 
 const facts = { id: 'a', group: 'web', grant: '7', reason: '', packages: ['nginx=2'] };
-const noDowngrades = { note: async () => {}, among: async () => [] };
+const versions = { note: async () => {}, reportRollbacks: async () => {} };
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** Returns the installer of an agent that has just started in this boot. */
@@ -80,7 +80,7 @@ test('a repository that stays away is a fault, and a single failure after a succ
   const installer = new LinuxInstaller({
     system: { ...installCommand('true', process.env), refresh: async () => faults.shift() },
     job: { run: async () => undefined, isRunning: async () => false },
-    downgrades: noDowngrades,
+    versions,
     root: root.path,
     env: {},
     now: () => now,
@@ -115,7 +115,7 @@ test('the installer waits until others have left the package manager alone, but 
       },
       isRunning: async () => false,
     },
-    downgrades: noDowngrades,
+    versions,
     root: root.path,
     env: {},
   });
@@ -144,12 +144,14 @@ test('the list of a command is read anew before the installation, which would br
 
 const databases = {
   dpkg(root, versions) {
-    const entryOf = ([name, version]) =>
-      `Package: ${name}\nStatus: hold ok installed\nArchitecture: amd64\nVersion: ${version}\nMaintainer: none\nDescription: none\n\n`;
+    const entryOf = ([name, version]) => {
+      const state = version === undefined ? 'deinstall ok config-files' : 'hold ok installed';
+      return `Package: ${name}\nStatus: ${state}\nArchitecture: amd64\nVersion: ${version ?? 9}\nMaintainer: none\nDescription: none\n\n`;
+    };
     root.write('var/lib/dpkg/status', Object.entries(versions).map(entryOf).join(''));
   },
   rpm(root, versions) {
-    const lines = Object.entries(versions).map(([name, version]) => `${name} amd64 ${version}`);
+    const lines = Object.entries(versions).map(([name, it]) => (it ? `${name} amd64 ${it}` : ''));
     // rpm keeps several versions of a kernel.
     root.write('var/lib/rpm/list', `${lines.join('\n')}\nsame amd64 0.1-1\n`);
     root.program('rpm', `cat ${root.path}/var/lib/rpm/list`);
@@ -158,39 +160,19 @@ const databases = {
 const withDpkg = { skip: spawnSync('dpkg-query', ['--version']).error && 'needs dpkg' };
 
 for (const [name, setVersions] of Object.entries(databases)) {
-  test(
-    `${name} shows the downgrades since an installation, also after a reboot`,
-    withDpkg,
-    async (t) => {
-      const root = new FakeRoot(t);
-      const installed = {
-        same: '1.0-1',
-        older: '1.10-1',
-        epoch: '1:1.0-1',
-        release: '2-10',
-        newer: '1.9-1',
-      };
-      const packages = [
-        'same=7',
-        'older=1.10',
-        'epoch:amd64=1',
-        'release.amd64=2',
-        'newer=1.9',
-        'image=3',
-      ];
-      setVersions(root, installed);
+  test(`${name} shows once what was taken back, also after a later installation and a reboot`, withDpkg, async (t) => {
+    const root = new FakeRoot(t);
+    const installed = { same: '1.0-1', older: '1.10-1', epoch: '1:1.0-1', release: '2-10', newer: '1.9-1', gone: '1' };
+    const downgraded = ['older=1.10', 'epoch:amd64=1', 'release.amd64=2'];
+    setVersions(root, installed);
+    for (const packages of [downgraded, ['same=7', 'newer=1.9', 'image=3', 'gone=1']])
       await installerOf(root, 'true').install({ ...facts, packages }, t.signal);
-      const installer = installerOf(root, 'true', 'boot-2');
-      assert.deepEqual(await installer.downgraded(packages, t.signal), []);
-      setVersions(root, {
-        ...installed,
-        older: '1.9-1',
-        epoch: '2.0-1',
-        release: '2-9',
-        newer: '1.10-1',
-      });
-      assert.deepEqual(await installer.downgraded(packages, t.signal), packages.slice(1, 4));
-      assert.deepEqual(await installer.downgraded(['older=2'], t.signal), []);
-    },
-  );
+    const installer = installerOf(root, 'true', 'boot-2');
+    const reports = [];
+    const look = (isStored) => installer.reportRollbacks(async (found) => reports.push(found) && isStored, t.signal);
+    await look(true);
+    setVersions(root, { ...installed, older: '1.9-1', epoch: '2.0-1', release: '2-9', newer: '1.10-1', gone: undefined });
+    for (const isStored of [false, true, true]) await look(isStored);
+    assert.deepEqual(reports, Array(2).fill({ downgraded, removed: ['gone=1'] }));
+  });
 }

@@ -4,6 +4,7 @@ import type {
   InstallResult,
   Obstacle,
   PendingUpdates,
+  Rollbacks,
 } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/fault.ts';
@@ -11,14 +12,14 @@ import { restartServices } from '../host/needrestart.ts';
 import { isSinceBoot, packageObstacle } from '../host/packages.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
-import type { Downgrades } from './downgrades.ts';
 import { installCommand } from './install-command.ts';
+import type { InstalledVersions } from './installed-versions.ts';
 import type { PackageSystem } from './package-system.ts';
 
 export interface InstallerOptions {
   readonly system: PackageSystem;
   readonly job: Pick<DetachedJob, 'run' | 'isRunning'>;
-  readonly downgrades: Pick<Downgrades, 'note' | 'among'>;
+  readonly versions: Pick<InstalledVersions, 'note' | 'reportRollbacks'>;
   readonly root: string;
   readonly env: NodeJS.ProcessEnv;
   /** Returns whether needrestart is to restart the services after an installation. */
@@ -89,12 +90,12 @@ export class LinuxInstaller implements Installer {
     return { ...pending, fault: pending.fault ?? this.#fault };
   }
 
-  downgraded(packages: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
-    return this.#options.downgrades.among(packages, signal);
+  reportRollbacks(report: (found: Rollbacks) => Promise<boolean>, signal: AbortSignal): Promise<void> {
+    return this.#options.versions.reportRollbacks(report, signal);
   }
 
   async install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
-    const { system, job, downgrades, env, restartsServices } = this.#options;
+    const { system, job, versions, env, restartsServices } = this.#options;
     this.#listed = undefined;
     try {
       const stopped = this.#stopped;
@@ -106,7 +107,7 @@ export class LinuxInstaller implements Installer {
       const end = await job.run(`${grant} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       this.#ownChangeAt = await system.changedAt();
-      await downgrades.note(packages, signal);
+      await versions.note(packages, signal);
       return await system.resultOf(end, { packages, stopped }, signal);
     } catch (error) {
       return { isDone: false, why: (error as Error).message, hasBegun: false };

@@ -1,8 +1,9 @@
 /** The failures of a host whose update has passed its checks: a crash, or a rollback. */
 import { kernelsAmong, packagesText, updateName } from '../records/packages.ts';
-import { isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
+import { isHolding, isPastReboot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import { policyDefaults } from '../records/settings.ts';
 import { isOlder } from './green-time.ts';
+import { lacking } from './slots.ts';
 import type { Step } from './step.ts';
 
 interface Update {
@@ -61,27 +62,27 @@ export function rollbackOf(
   return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
 }
 
-/** Records that packages of the last installation are pending again, because a person has downgraded them. */
-export function downgraded(
-  host: RegisteredHost,
-  pending: readonly string[],
-  at: number,
-): Step | undefined {
-  const { id, installed } = host;
-  if (installed === undefined || !isRecent(installed.at, at)) return undefined;
-  const packages = installed.packages.filter((one) => pending.includes(one));
-  if (packages.length === 0) return undefined;
-  const kept = installed.packages.filter((one) => !packages.includes(one));
-  return {
-    host: { ...host, installed: { ...installed, packages: kept } },
-    failure: downgradeOf(id, packages, at),
-  };
+/** Returns the packages of the host's last installation, if that was in the last week. */
+export function recentPackages(host: RegisteredHost | undefined, at: number): readonly string[] {
+  const { installed } = host ?? {};
+  return installed !== undefined && isRecent(installed.at, at) ? installed.packages : [];
 }
 
-export function downgradeOf(id: string, packages: readonly string[], at: number): Step['failure'] {
-  const reason = `it was rolled back from ${packagesText(packages)}`;
-  const version = updateName(packages);
-  return { id: `rollback-${at}-${id}`, at, reason, version, packages, isFallback: true };
+interface TakenBack {
+  /** The packages that the host no longer has. */
+  readonly gone: readonly string[];
+  /** Those of them to stop. */
+  readonly blamed: readonly string[];
+}
+
+export function rolledBack(host: RegisteredHost, { gone, blamed }: TakenBack, at: number): Step {
+  const { id, installed: was } = host;
+  const installed = was && { ...was, packages: was.packages.filter((one) => !gone.includes(one)) };
+  const next = { ...(isHolding(host.phase) ? lacking(host, gone) : host), installed };
+  if (blamed.length === 0) return { host: next };
+  const reason = `it was rolled back from ${packagesText(blamed)}`;
+  const update = { version: updateName(blamed), packages: blamed };
+  return { host: next, failure: { id: `rollback-${at}-${id}`, at, reason, ...update, isFallback: true } };
 }
 
 export function failedTrial(id: string, version: string, at: number): Step['failure'] {

@@ -1,0 +1,34 @@
+/** Only a package that a host still has counts as tried, and one that a person has downgraded is stopped. */
+import { packagesMax } from '../policy/records/packages.ts';
+import { recentPackages, rolledBack } from '../policy/steps/blame.ts';
+import type { AgentContext } from './context.ts';
+import type { Rollbacks } from './host.ts';
+import { holdBackStopped } from './stopped.ts';
+
+/** Records what the installer knows to be taken back. */
+export async function noteRollbacks(context: AgentContext): Promise<void> {
+  const { installer } = context.settings.host;
+  await installer?.reportRollbacks?.((found) => write(found, context), context.until);
+}
+
+/** Records the packages of the last installation that are pending again. */
+export async function notePendingAgain(
+  pending: readonly string[],
+  context: AgentContext,
+): Promise<void> {
+  const { record, store } = context;
+  const downgraded = recentPackages(record.latest, store.clock.now()).filter((one) =>
+    pending.includes(one),
+  );
+  if (downgraded.length > 0) await write({ downgraded, removed: [] }, context);
+}
+
+async function write({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
+  const { record, store } = context;
+  // A second stop of a package would need a second `resume`.
+  const { packages: stopped } = await holdBackStopped(context);
+  const blamed = downgraded.filter((one) => !stopped.includes(one)).slice(0, packagesMax);
+  const gone = [...downgraded, ...removed];
+  const written = await record.change((now) => rolledBack(now, { gone, blamed }, store.clock.now()));
+  return written !== undefined;
+}

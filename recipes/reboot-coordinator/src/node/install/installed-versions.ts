@@ -1,0 +1,172 @@
+/**
+ * Finds downgrades and removals in the database of dpkg or rpm, because a package on hold is not pending again.
+ * An install command may name anything, and write versions in its own way. So the versions to
+ * compare with are those that the database had right after the installation.
+ */
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { Rollbacks } from '../../agent/host.ts';
+import { policyDefaults } from '../../policy/records/settings.ts';
+import { belowRoot } from '../host/below-root.ts';
+import { runProgram } from '../host/shell-command.ts';
+import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
+import { compareLikeDpkg, compareLikeRpm } from '../host/version-order.ts';
+import { listBytesMax } from './package-system.ts';
+
+interface Database {
+  readonly folder: string;
+  /** Returns the program that prints a line `NAME ARCHITECTURE VERSION [STATE]` for each package. */
+  readonly query: (folder: string) => readonly string[];
+  readonly compare: (a: string, b: string) => number;
+}
+
+const databases: readonly Database[] = [
+  {
+    folder: '/var/lib/dpkg',
+    query: (folder) => [
+      'dpkg-query',
+      `--admindir=${folder}`,
+      '--show',
+      `--showformat=\${Package} \${Architecture} \${Version} \${db:Status-Status}\\n`,
+    ],
+    compare: compareLikeDpkg,
+  },
+  {
+    folder: '/var/lib/rpm',
+    query: (folder) => [
+      'rpm',
+      `--dbpath=${folder}`,
+      '-qa',
+      '--nodigest',
+      '--nosignature',
+      '--queryformat=%{NAME} %{ARCH} %{EVR}\\n',
+    ],
+    compare: compareLikeRpm,
+  },
+];
+
+const queryMsMax = 30_000;
+
+interface Installed {
+  readonly version: string;
+  readonly database: Database;
+}
+
+/** A line of the file. */
+interface Note {
+  /** The package as `name=version`, in the words of the list of updates. */
+  readonly listed: string;
+  readonly version: string;
+  readonly at: number;
+}
+
+export interface InstalledVersionsOptions {
+  /** The file that keeps the versions across a reboot. */
+  readonly path: string;
+  readonly root: string;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** The versions that the installations of the last week have brought. */
+export class InstalledVersions {
+  readonly #options: InstalledVersionsOptions;
+
+  constructor(options: InstalledVersionsOptions) {
+    this.#options = options;
+  }
+
+  /** Notes the versions after an installation of these packages. @throws Error if it cannot write. */
+  async note(packages: readonly string[], signal: AbortSignal): Promise<void> {
+    const installed = await this.#installed(signal);
+    const notes = packages.flatMap((listed): Note[] => {
+      const found = installed?.get(nameOf(listed));
+      return found === undefined ? [] : [{ listed, version: found.version, at: Date.now() }];
+    });
+    if (notes.length === 0) return;
+    const earlier = (await this.#read()).filter(({ listed }) => !packages.includes(listed));
+    await this.#write([...earlier, ...notes]);
+  }
+
+  /** See `Installer.reportRollbacks`. */
+  async reportRollbacks(
+    report: (found: Rollbacks) => Promise<boolean>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const notes = await this.#read();
+    const installed = notes.length === 0 ? undefined : await this.#installed(signal);
+    if (installed === undefined) return;
+    const [downgraded, removed, kept]: [string[], string[], Note[]] = [[], [], []];
+    for (const note of notes) {
+      const now = installed.get(nameOf(note.listed));
+      if (now === undefined) removed.push(note.listed);
+      else if (isOlder(now, note.version)) downgraded.push(note.listed);
+      else kept.push(note);
+    }
+    if (kept.length === notes.length || !(await report({ downgraded, removed }))) return;
+    // On a full disk, the next look reports the packages again.
+    await this.#write(kept).catch(() => {});
+  }
+
+  async #read(): Promise<Note[]> {
+    const text = await readSmallFile(this.#options.path, listBytesMax).catch(() => undefined);
+    return wordsOf(text ?? '')
+      .map(([listed = '', version = '', at]) => ({ listed, version, at: Number(at) }))
+      .filter(({ at }) => Date.now() <= at + policyDefaults.failureAgeMs);
+  }
+
+  async #write(notes: readonly Note[]): Promise<void> {
+    const { path } = this.#options;
+    const lines = notes.map(({ listed, version, at }) => `${listed} ${version} ${at}\n`);
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    await writeSmallFile(path, lines.join(''));
+  }
+
+  /**
+   * Returns the newest version of each package, under its name with and without the architecture;
+   * undefined if no database answers.
+   */
+  async #installed(signal: AbortSignal): Promise<Map<string, Installed> | undefined> {
+    const { root, env } = this.#options;
+    const installed = new Map<string, Installed>();
+    for (const database of databases) {
+      const folder = await belowRoot(root, database.folder).catch(() => '');
+      if (!existsSync(folder)) continue;
+      const limits = { timeoutMs: queryMsMax, outputBytesMax: listBytesMax };
+      const end = await runProgram(database.query(folder), { ...limits, env, signal });
+      if (end.code !== 0) continue;
+      for (const [name = '', architecture, version, state] of wordsOf(end.output)) {
+        if (!version || state === 'config-files') continue;
+        for (const key of [name, `${name}:${architecture}`, `${name}.${architecture}`]) {
+          const other = installed.get(key);
+          if (other === undefined || isOlder(other, version))
+            installed.set(key, { version, database });
+        }
+      }
+      // A host has its packages in one database, although it may have the program for the other.
+      if (installed.size > 0) return installed;
+    }
+    return undefined;
+  }
+}
+
+function nameOf(one: string): string {
+  return one.slice(0, one.indexOf('='));
+}
+
+function wordsOf(text: string): string[][] {
+  return text.split('\n').map((line) => line.split(' '));
+}
+
+function isOlder({ version, database }: Installed, other: string): boolean {
+  const [own, others] = [partsOf(version), partsOf(other)];
+  const orders = own.map((part, at) => database.compare(part, others[at] ?? ''));
+  return (orders.find((order) => order !== 0) ?? 0) < 0;
+}
+
+/** Splits `EPOCH:VERSION-RELEASE`. */
+function partsOf(whole: string): string[] {
+  const [, epoch = '0', version = '', release = ''] =
+    /^(?:(\d+):)?(.*?)(?:-([^-]*))?$/.exec(whole) ?? [];
+  return [epoch, version, release];
+}
