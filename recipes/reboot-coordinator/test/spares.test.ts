@@ -36,6 +36,7 @@ test('the last two hosts of a backend do not begin their drains together', async
 test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {
   const fleet = await startFleet(t, { members: 1 });
   await fleet.group('web', { limit: { count: 1 } });
+  await fleet.group('other', { limit: { count: 1 }, balancers: ['http://10.0.0.1:8404/'] });
   const machine = fleet.add('a', { group: 'web' });
   let packages = [];
   const install = async () => {
@@ -43,7 +44,7 @@ test('the host of the only balancer installs updates, and reboots only on an ord
     return { isDone: true };
   };
   Object.assign(machine, {
-    obstacle: async () => ({ cause: 'only-balancer', why: 'HAProxy runs on it' }),
+    whyOnlyBalancer: async (groups) => (groups.flat().length > 0 ? 'HAProxy runs on it' : undefined),
     installer: { pending: async () => ({ packages }), install, isRunning: async () => false },
   });
   await fleet.pass(120_000);

@@ -166,6 +166,8 @@ export interface Host {
   checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
   isLast?(signal: AbortSignal): Promise<boolean>;
+  /** Returns why the host must reboot only on an order. `groups` has the statistics pages of each group. */
+  whyOnlyBalancer?(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<string | undefined>;
   /** Returns how many other hosts could take over its work now. Without this method, the limits alone decide. */
   spares?(signal: AbortSignal): Promise<number>;
   /**
@@ -275,6 +277,11 @@ export class CompleteHost implements Host {
 
   async isLast(signal: AbortSignal): Promise<boolean> {
     return (await this.#host.isLast?.(signal)) === true;
+  }
+
+  /** @param readGroups is called only for a host that can tell. */
+  async whyOnlyBalancer(readGroups: () => Promise<(readonly string[])[]>, signal: AbortSignal): Promise<string | undefined> {
+    return this.#host.whyOnlyBalancer?.(await readGroups(), signal);
   }
 
   async spares(signal: AbortSignal): Promise<number> {

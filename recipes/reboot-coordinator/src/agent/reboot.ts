@@ -29,7 +29,8 @@ export async function reboot(own: Holder, context: AgentContext): Promise<void> 
     onEvent('the permission to reboot is too old; waiting whether the command has already run');
     return pause(clock, leftMs, until);
   }
-  const obstacle = await obstacleFor(own, context);
+  // The drain has just looked at the balancers, and a slow look would let the permission grow old.
+  const obstacle = await obstacleFor(own, context, false);
   if (until.aborted) return;
   // An earlier run of the agent may have given the command already.
   if (obstacle !== undefined && !(await host.isGoingDown()))

@@ -138,16 +138,27 @@ function withUpdates(need: Need, { packages, fault, heldBack }: PendingUpdates):
   return { needed: 'no', origin, outdated: need.outdated ?? heldBack };
 }
 
-/** Returns what on the host speaks against a reboot now, and is not overridden by an order for this very host. */
+/**
+ * Returns what on the host speaks against its next step now, and is not overridden by an order for this very host.
+ * @param looksAtBalancers is false for an installation, which leaves a balancer on the host running.
+ */
 export async function obstacleFor(
   { id, phase }: RegisteredHost,
   context: AgentContext,
-  reboots = requestOf(phase)?.packages === undefined,
+  looksAtBalancers = requestOf(phase)?.packages === undefined,
 ): Promise<Obstacle | undefined> {
-  const obstacle = await context.settings.host.obstacle(context.until);
-  if (obstacle?.cause === 'only-balancer' && !reboots) return undefined;
+  const obstacle =
+    (await context.settings.host.obstacle(context.until)) ??
+    (looksAtBalancers ? await asOnlyBalancer(context) : undefined);
   if (obstacle === undefined || !yieldsToOrder(obstacle)) return obstacle;
   return (await orderOf(id, context)) === undefined ? obstacle : undefined;
+}
+
+async function asOnlyBalancer({ settings, store, until }: AgentContext): Promise<Obstacle | undefined> {
+  const readGroups = async (): Promise<(readonly string[])[]> =>
+    [...(await store.readPolicies({ signal: until })).values()].map(({ balancers = [] }) => balancers);
+  const why = await settings.host.whyOnlyBalancer(readGroups, until);
+  return why === undefined ? undefined : { cause: 'only-balancer', why };
 }
 
 export async function noteDoubt(

@@ -4,7 +4,7 @@ import { shownPage } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
 import { type Balancer, type Time, until, type Work } from './balancer.ts';
-import { type Connection, isLoopback } from './connections.ts';
+import type { Connection } from './connections.ts';
 import {
   type OwnNames,
   othersBeside,
@@ -42,8 +42,6 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** Whether other hosts are in a backend of this host. */
-  readonly isShared: boolean;
   /** How many other hosts serve in its backend; infinite if that does not matter. */
   readonly spares: number;
 }
@@ -118,21 +116,6 @@ export class Haproxy implements Balancer {
   async spares(signal: AbortSignal): Promise<number> {
     const view = await this.#read(signal);
     return Math.min(...(view.kind === 'seen' ? view.rows : []).map(({ spares }) => spares));
-  }
-
-  /** Returns why a reboot would take the other servers off the network. */
-  async whyOnlyBalancer(signal: AbortSignal): Promise<string | undefined> {
-    const { pages, own } = this.#options;
-    // With such a URL, each host has an HAProxy of its own.
-    const isOfEach = (page: string): boolean =>
-      /^(localhost$|127\.|\[::1\])/.test(new URL(page).hostname);
-    if (pages.some(isOfEach)) return undefined;
-    const view = await this.#recent(signal);
-    if (view.kind === 'unseen') return undefined;
-    const isHere = view.from.every((from) => isLoopback(from) || own().addresses.includes(from));
-    const shared = view.rows.find(({ isShared }) => isShared);
-    if (!isHere || shared === undefined) return undefined;
-    return `it needs a reboot, which interrupts the site, because HAProxy at ${shared.at} runs on it: choose the time with lockstep reboot now HOST`;
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
@@ -255,7 +238,7 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     // The owner of a host that shares no backend knows that a reboot interrupts it.
     const sparesOf = (row: ServerRow): number =>
       isShared && stateOfRow(row) === 'serving' ? servingHosts(others, row.backend) : Infinity;
-    rows.push(...found.map((row) => ({ ...row, at, isShared, spares: sparesOf(row) })));
+    rows.push(...found.map((row) => ({ ...row, at, spares: sparesOf(row) })));
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };

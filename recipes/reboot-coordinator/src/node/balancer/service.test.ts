@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { virtualTime } from '../../../test/support/virtual-time.ts';
-import { yieldsToOrder } from '../../policy/steps/unknown-need.ts';
 import { Service } from './service.ts';
 
 const { signal } = new AbortController();
@@ -195,22 +194,6 @@ describe('a host behind a statistics page', () => {
     const ofPort = (port) => ({ ...other(`b${port}`, 'web'), address: { host: '10.0.1.2', port } });
     world.otherRows = [ofPort(1), ofPort(2)];
     assert.equal(await service.spares(signal), 1);
-  });
-
-  test('reboots the host of the only HAProxy only on an order', async () => {
-    const { world, service, row } = hostWithPage();
-    world.otherRows = [{ ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } }];
-    assert.equal(await service.asOnlyBalancer(signal), undefined);
-    await service.drain(signal, onWait);
-    for (const address of ['10.0.1.1', '127.0.1.1']) {
-      world.pageAddress = address;
-      await service.rotation(signal, true);
-      const found = await service.asOnlyBalancer(signal);
-      assert.match(found.why, /interrupts the site.*lockstep reboot now/);
-      assert.ok(yieldsToOrder(found), found.cause);
-    }
-    service.setPages(['http://127.0.0.1:8404/'], 'web-1');
-    assert.equal(await service.asOnlyBalancer(signal), undefined);
   });
 
   test('does not take the requests of a sticky session for one endless request', async () => {

@@ -16,6 +16,7 @@ import { awaitWork, type WorkWatch, whyInUse } from './drain.ts';
 import { Guesses, type Notes } from './guesses.ts';
 import { Haproxy, type HaproxyOptions, type Lever } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
+import { type Network, resolveName, whyOnlyBalancer } from './only-balancer.ts';
 import { readPage } from './statistics-page.ts';
 
 export interface ServiceOptions {
@@ -36,9 +37,8 @@ export interface ServiceOptions {
   readonly surroundings?: Surroundings | undefined;
 }
 
-export interface Surroundings extends Pick<HaproxyOptions, 'time' | 'read' | 'connections'> {
+export interface Surroundings extends Network, Pick<HaproxyOptions, 'time' | 'connections'> {
   readonly containerConnections: (from: readonly string[]) => Promise<readonly Connection[]>;
-  readonly addresses: () => readonly string[];
 }
 
 type State =
@@ -49,6 +49,7 @@ type State =
 const real: Surroundings = {
   time: realTime,
   read: readPage,
+  resolve: resolveName,
   connections: connectionsTo,
   containerConnections,
   addresses: () =>
@@ -167,9 +168,8 @@ export class Service {
     return why === undefined ? undefined : { cause: 'no-balancer', why };
   }
 
-  async asOnlyBalancer(signal: AbortSignal): Promise<Obstacle | undefined> {
-    const why = await this.#pages?.haproxy.whyOnlyBalancer(signal);
-    return why === undefined ? undefined : { cause: 'only-balancer', why };
+  whyOnlyBalancer(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<string | undefined> {
+    return whyOnlyBalancer(groups, this.#surroundings, signal);
   }
 
   async spares(signal: AbortSignal): Promise<number> {

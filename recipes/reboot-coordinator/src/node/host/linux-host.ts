@@ -298,6 +298,10 @@ export class LinuxHost implements Host {
     this.#service.setPages(pages, name);
   }
 
+  whyOnlyBalancer(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<string | undefined> {
+    return this.#service.whyOnlyBalancer(groups, signal);
+  }
+
   spares(signal: AbortSignal): Promise<number> {
     return this.#service.spares(signal);
   }
@@ -363,8 +367,7 @@ export class LinuxHost implements Host {
       (await this.trialBoot?.obstacle());
     if (found !== undefined) return found;
     const why = await this.#whyBooting(signal);
-    // The last one hides no other, because an installation ignores it.
-    return why === undefined ? this.#service.asOnlyBalancer(signal) : { cause: 'booting', why };
+    return why === undefined ? undefined : { cause: 'booting', why };
   }
 
   async #whyBooting(signal: AbortSignal): Promise<string | undefined> {

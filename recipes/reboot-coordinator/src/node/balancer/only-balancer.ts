@@ -1,0 +1,48 @@
+/** A host that runs the only HAProxy of a group takes the site down with it, whatever its own group is. */
+import { lookup } from 'node:dns/promises';
+import { isLoopback } from './connections.ts';
+import type { HaproxyOptions } from './haproxy.ts';
+
+export interface Network extends Pick<HaproxyOptions, 'read'> {
+  /** Returns the addresses of this host. */
+  readonly addresses: () => readonly string[];
+  /** Returns the addresses of a name; none if it is unknown. */
+  readonly resolve: (name: string) => Promise<readonly string[]>;
+}
+
+export async function resolveName(name: string): Promise<string[]> {
+  const found = await lookup(name, { all: true }).catch(() => []);
+  return found.map(({ address }) => address);
+}
+
+/**
+ * Returns why a reboot would take other servers off the network.
+ * @param groups the statistics pages of each group.
+ */
+export async function whyOnlyBalancer(
+  groups: readonly (readonly string[])[],
+  { read, addresses, resolve }: Network,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const isHere = (address: string): boolean => isLoopback(address) || addresses().includes(address);
+  // By its address, because the page of another group may not answer this host.
+  const runsHere = async (page: string): Promise<boolean> => {
+    const name = new URL(page).hostname.replace(/^\[|\]$/g, '');
+    // With such a URL, each host has an HAProxy of its own.
+    if (name === 'localhost' || isLoopback(name)) return false;
+    const found = await resolve(name);
+    return found.length > 0 && found.every(isHere);
+  };
+  for (const pages of groups) {
+    const valid = pages.filter((page) => URL.canParse(page));
+    if (!(await Promise.all(valid.map(runsHere))).every(Boolean)) continue;
+    for (const page of valid) {
+      const reading = await read(page, signal);
+      const rows = reading.kind === 'read' ? reading.rows : [];
+      // Without `stats show-legends`, any server may be another host.
+      if (rows.some(({ address }) => address === undefined || !isHere(address.host)))
+        return `it needs a reboot, which interrupts the site, because HAProxy at ${new URL(page).host} runs on it: choose the time with lockstep reboot now HOST`;
+    }
+  }
+  return undefined;
+}
