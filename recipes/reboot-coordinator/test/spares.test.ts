@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startFleet } from './support/fleet.ts';
 
-test('the last two hosts of a backend do not begin their drains together', async (t) => {
+for (const groups of [['web', 'web'], ['web', 'early']])
+test(`the last two hosts of a backend, of ${groups.join(' and ')}, do not begin their drains together`, async (t) => {
   const fleet = await startFleet(t, { members: 1 });
-  await fleet.group('web', { limit: { count: 2 } });
-  const machines = fleet.addGroup('web', 2);
+  await fleet.group('web', { limit: { count: 2 }, balancers: ['http://10.0.0.1:8404/'] });
+  await fleet.group('early', { limit: { count: 1 }, balancers: ['http://balancer:8404'] });
+  const machines = groups.map((group, at) => fleet.add(`host-${at}`, { group }));
   const serving = new Set(machines);
   let fewest = serving.size;
   for (const machine of machines) {

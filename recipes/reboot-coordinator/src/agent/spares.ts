@@ -12,15 +12,15 @@ export async function mustLetOthersDrain(own: Holder, context: AgentContext): Pr
   return earlier > 0 && (await settings.host.spares(until)) <= earlier;
 }
 
-/** Counts the hosts behind the same balancer that have an earlier slot, and whose drain has not ended. */
+/** Counts the hosts behind any balancer that have an earlier slot, and whose drain has not ended. */
 async function earlierDrains(own: Holder, { store, until }: AgentContext): Promise<number> {
   const call = { signal: until };
   let count = 0;
   try {
     const policies = await store.readPolicies(call);
-    const pagesOf = (group: string): readonly string[] => policies.get(group)?.balancers ?? [];
+    // Two URLs may name one balancer.
     const isNeighbour = (group: string): boolean =>
-      group === own.group || pagesOf(group).some((page) => pagesOf(own.group).includes(page));
+      group === own.group || (policies.get(group)?.balancers ?? []).length > 0;
     for await (const record of store.hosts(call)) {
       if (record.state !== 'granted' && record.state !== 'draining') continue;
       if (isNeighbour(record.group) && Number(record.grant?.id) < Number(own.phase.slot.id))
