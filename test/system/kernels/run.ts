@@ -21,8 +21,8 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     package: { type: 'string' },
-    // The number of guests that run at once. A guest with less than half a core runs into timeouts.
-    guests: { type: 'string', default: String(2 * availableParallelism()) },
+    // The number of guests that run at once. A guest with less than a core runs into timeouts.
+    guests: { type: 'string', default: String(availableParallelism()) },
     // This program passes the next two options to the process of a scene.
     inside: { type: 'string' },
     plan: { type: 'string' },
