@@ -438,7 +438,10 @@ test('a package that the canary no longer has goes to one more host alone', asyn
   const others = [b, c].map((machine) => offer(machine, ['nginx=2']));
   takeBack(a, { removed: ['nginx=2'] });
   await fleet.pass(canaryForMs + 3 * minuteMs);
-  assert.deepEqual([others.flatMap(({ pending }) => pending), await stopsOf(fleet)], [['nginx=2'], []]);
+  assert.deepEqual(
+    [others.flatMap(({ pending }) => pending), await stopsOf(fleet)],
+    [['nginx=2'], []],
+  );
 });
 
 test('a package that an installation leaves counts neither as tried nor as downgraded', async (t) => {

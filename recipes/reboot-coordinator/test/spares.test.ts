@@ -2,38 +2,41 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startFleet } from './support/fleet.ts';
 
-for (const groups of [['web', 'web'], ['web', 'early']])
-test(`the last two hosts of a backend, of ${groups.join(' and ')}, do not begin their drains together`, async (t) => {
-  const fleet = await startFleet(t, { members: 1 });
-  await fleet.group('web', { limit: { count: 2 }, balancers: ['http://10.0.0.1:8404/'] });
-  await fleet.group('early', { limit: { count: 1 }, balancers: ['http://balancer:8404'] });
-  const machines = groups.map((group, at) => fleet.add(`host-${at}`, { group }));
-  const serving = new Set(machines);
-  let fewest = serving.size;
-  for (const machine of machines) {
-    const [drain, undrain] = [machine.drain.bind(machine), machine.undrain.bind(machine)];
-    const spares = async () => [...serving].filter((one) => one !== machine).length;
-    Object.assign(machine, {
-      spares,
-      async drain() {
-        if ((await spares()) === 0) return { isDone: false, why: 'it is the last one' };
-        // The balancer hears of a drain a little later.
-        await new Promise((resolve) => fleet.cluster.clock.after(2_000, resolve));
-        serving.delete(machine);
-        fewest = Math.min(fewest, serving.size);
-        return drain();
-      },
-      undrain() {
-        serving.add(machine);
-        return undrain();
-      },
-    });
-  }
-  await fleet.pass(60_000);
-  for (const machine of machines) machine.habits.installed = 'v2';
-  await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'), 1_800_000);
-  assert.equal(fewest, 1);
-});
+for (const groups of [
+  ['web', 'web'],
+  ['web', 'early'],
+])
+  test(`the last two hosts of a backend, of ${groups.join(' and ')}, do not begin their drains together`, async (t) => {
+    const fleet = await startFleet(t, { members: 1 });
+    await fleet.group('web', { limit: { count: 2 }, balancers: ['http://10.0.0.1:8404/'] });
+    await fleet.group('early', { limit: { count: 1 }, balancers: ['http://balancer:8404'] });
+    const machines = groups.map((group, at) => fleet.add(`host-${at}`, { group }));
+    const serving = new Set(machines);
+    let fewest = serving.size;
+    for (const machine of machines) {
+      const [drain, undrain] = [machine.drain.bind(machine), machine.undrain.bind(machine)];
+      const spares = async () => [...serving].filter((one) => one !== machine).length;
+      Object.assign(machine, {
+        spares,
+        async drain() {
+          if ((await spares()) === 0) return { isDone: false, why: 'it is the last one' };
+          // The balancer hears of a drain a little later.
+          await new Promise((resolve) => fleet.cluster.clock.after(2_000, resolve));
+          serving.delete(machine);
+          fewest = Math.min(fewest, serving.size);
+          return drain();
+        },
+        undrain() {
+          serving.add(machine);
+          return undrain();
+        },
+      });
+    }
+    await fleet.pass(60_000);
+    for (const machine of machines) machine.habits.installed = 'v2';
+    await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'), 1_800_000);
+    assert.equal(fewest, 1);
+  });
 
 test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {
   const fleet = await startFleet(t, { members: 1 });
@@ -46,7 +49,9 @@ test('the host of the only balancer installs updates, and reboots only on an ord
     return { isDone: true };
   };
   Object.assign(machine, {
-    whyOnlyBalancer: async (groups) => (groups.flat().length > 0 ? 'HAProxy runs on it' : undefined),
+    abilities: async () => ({ knowsTarget: true, hasChecks: true, askedBy: 'nobody' }),
+    whyOnlyBalancer: async (groups) =>
+      groups.flat().length > 0 ? 'HAProxy runs on it' : undefined,
     installer: { pending: async () => ({ packages }), install, isRunning: async () => false },
   });
   await fleet.pass(120_000);

@@ -117,7 +117,10 @@ export interface Installer {
    * Calls `report` if a person has taken back packages of the last week's installations. Once it has
    * returned true, these are not reported again. Without this method, only a package that is pending again counts.
    */
-  reportRollbacks?(report: (found: Rollbacks) => Promise<boolean>, signal: AbortSignal): Promise<void>;
+  reportRollbacks?(
+    report: (found: Rollbacks) => Promise<boolean>,
+    signal: AbortSignal,
+  ): Promise<void>;
 }
 
 /** Of a host whose `reboot` starts a new kernel only once. Any further boot returns to the kernel that was kept. */
@@ -167,7 +170,10 @@ export interface Host {
   /** Returns whether the other hosts of the group must reboot first. Without this method, the order does not matter. */
   isLast?(signal: AbortSignal): Promise<boolean>;
   /** Returns why the host must reboot only on an order. `groups` has the statistics pages of each group. */
-  whyOnlyBalancer?(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<string | undefined>;
+  whyOnlyBalancer?(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<string | undefined>;
   /** Returns how many other hosts could take over its work now. Without this method, the limits alone decide. */
   spares?(signal: AbortSignal): Promise<number>;
   /**
@@ -279,9 +285,11 @@ export class CompleteHost implements Host {
     return (await this.#host.isLast?.(signal)) === true;
   }
 
-  /** @param readGroups is called only for a host that can tell. */
-  async whyOnlyBalancer(readGroups: () => Promise<(readonly string[])[]>, signal: AbortSignal): Promise<string | undefined> {
-    return this.#host.whyOnlyBalancer?.(await readGroups(), signal);
+  async whyOnlyBalancer(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    return this.#host.whyOnlyBalancer?.(groups, signal);
   }
 
   async spares(signal: AbortSignal): Promise<number> {

@@ -154,10 +154,12 @@ export async function obstacleFor(
   return (await orderOf(id, context)) === undefined ? obstacle : undefined;
 }
 
-async function asOnlyBalancer({ settings, store, until }: AgentContext): Promise<Obstacle | undefined> {
-  const readGroups = async (): Promise<(readonly string[])[]> =>
-    [...(await store.readPolicies({ signal: until })).values()].map(({ balancers = [] }) => balancers);
-  const why = await settings.host.whyOnlyBalancer(readGroups, until);
+async function asOnlyBalancer(context: AgentContext): Promise<Obstacle | undefined> {
+  const { abilities, settings, store, until } = context;
+  if (abilities.askedBy === undefined) return undefined;
+  const policies = await store.readPolicies({ signal: until });
+  const groups = Array.from(policies.values(), ({ balancers = [] }) => balancers);
+  const why = await settings.host.whyOnlyBalancer(groups, until);
   return why === undefined ? undefined : { cause: 'only-balancer', why };
 }
 

@@ -29,6 +29,8 @@ async function write({ downgraded, removed }: Rollbacks, context: AgentContext):
   const { packages: stopped } = await holdBackStopped(context);
   const blamed = downgraded.filter((one) => !stopped.includes(one)).slice(0, packagesMax);
   const gone = [...downgraded, ...removed];
-  const written = await record.change((now) => rolledBack(now, { gone, blamed }, store.clock.now()));
+  const written = await record.change((now) =>
+    rolledBack(now, { gone, blamed }, store.clock.now()),
+  );
   return written !== undefined;
 }

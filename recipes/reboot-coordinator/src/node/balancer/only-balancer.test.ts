@@ -7,7 +7,12 @@ const page = (name) => `http://${name}:8404/`;
 
 for (const [what, groups, servers, isOnly] of [
   ['the page of a group', [[], [page(other)], [page(own)]], [other], true],
-  ['a page with its name, which Debian gives a loopback address', [[page('web-1')]], [own, other], true],
+  [
+    'a page with its name, which Debian gives a loopback address',
+    [[page('web-1')]],
+    [own, other],
+    true,
+  ],
   ['a page with its IPv6 address', [[page('[fd00::1]')]], [other], true],
   ['a page without addresses', [[page(own)]], [undefined], true],
   ['one of two pages', [[page(own), page(other)]], [own, other], false],

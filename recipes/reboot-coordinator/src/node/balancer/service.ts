@@ -168,7 +168,10 @@ export class Service {
     return why === undefined ? undefined : { cause: 'no-balancer', why };
   }
 
-  whyOnlyBalancer(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<string | undefined> {
+  whyOnlyBalancer(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
     return whyOnlyBalancer(groups, this.#surroundings, signal);
   }
 

@@ -298,7 +298,10 @@ export class LinuxHost implements Host {
     this.#service.setPages(pages, name);
   }
 
-  whyOnlyBalancer(groups: readonly (readonly string[])[], signal: AbortSignal): Promise<string | undefined> {
+  whyOnlyBalancer(
+    groups: readonly (readonly string[])[],
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
     return this.#service.whyOnlyBalancer(groups, signal);
   }
 

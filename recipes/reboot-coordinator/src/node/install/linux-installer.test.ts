@@ -160,19 +160,38 @@ const databases = {
 const withDpkg = { skip: spawnSync('dpkg-query', ['--version']).error && 'needs dpkg' };
 
 for (const [name, setVersions] of Object.entries(databases)) {
-  test(`${name} shows once what was taken back, also after a later installation and a reboot`, withDpkg, async (t) => {
-    const root = new FakeRoot(t);
-    const installed = { same: '1.0-1', older: '1.10-1', epoch: '1:1.0-1', release: '2-10', newer: '1.9-1', gone: '1' };
-    const downgraded = ['older=1.10', 'epoch:amd64=1', 'release.amd64=2'];
-    setVersions(root, installed);
-    for (const packages of [downgraded, ['same=7', 'newer=1.9', 'image=3', 'gone=1']])
-      await installerOf(root, 'true').install({ ...facts, packages }, t.signal);
-    const installer = installerOf(root, 'true', 'boot-2');
-    const reports = [];
-    const look = (isStored) => installer.reportRollbacks(async (found) => reports.push(found) && isStored, t.signal);
-    await look(true);
-    setVersions(root, { ...installed, older: '1.9-1', epoch: '2.0-1', release: '2-9', newer: '1.10-1', gone: undefined });
-    for (const isStored of [false, true, true]) await look(isStored);
-    assert.deepEqual(reports, Array(2).fill({ downgraded, removed: ['gone=1'] }));
-  });
+  test(
+    `${name} shows once what was taken back, also after a later installation and a reboot`,
+    withDpkg,
+    async (t) => {
+      const root = new FakeRoot(t);
+      const installed = {
+        same: '1.0-1',
+        older: '1.10-1',
+        epoch: '1:1.0-1',
+        release: '2-10',
+        newer: '1.9-1',
+        gone: '1',
+      };
+      const downgraded = ['older=1.10', 'epoch:amd64=1', 'release.amd64=2'];
+      setVersions(root, installed);
+      for (const packages of [downgraded, ['same=7', 'newer=1.9', 'image=3', 'gone=1']])
+        await installerOf(root, 'true').install({ ...facts, packages }, t.signal);
+      const installer = installerOf(root, 'true', 'boot-2');
+      const reports = [];
+      const look = (isStored) =>
+        installer.reportRollbacks(async (found) => reports.push(found) && isStored, t.signal);
+      await look(true);
+      setVersions(root, {
+        ...installed,
+        older: '1.9-1',
+        epoch: '2.0-1',
+        release: '2-9',
+        newer: '1.10-1',
+        gone: undefined,
+      });
+      for (const isStored of [false, true, true]) await look(isStored);
+      assert.deepEqual(reports, Array(2).fill({ downgraded, removed: ['gone=1'] }));
+    },
+  );
 }

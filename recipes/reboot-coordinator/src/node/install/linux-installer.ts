@@ -90,7 +90,10 @@ export class LinuxInstaller implements Installer {
     return { ...pending, fault: pending.fault ?? this.#fault };
   }
 
-  reportRollbacks(report: (found: Rollbacks) => Promise<boolean>, signal: AbortSignal): Promise<void> {
+  reportRollbacks(
+    report: (found: Rollbacks) => Promise<boolean>,
+    signal: AbortSignal,
+  ): Promise<void> {
     return this.#options.versions.reportRollbacks(report, signal);
   }
 

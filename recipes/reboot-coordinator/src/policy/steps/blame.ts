@@ -82,7 +82,10 @@ export function rolledBack(host: RegisteredHost, { gone, blamed }: TakenBack, at
   if (blamed.length === 0) return { host: next };
   const reason = `it was rolled back from ${packagesText(blamed)}`;
   const update = { version: updateName(blamed), packages: blamed };
-  return { host: next, failure: { id: `rollback-${at}-${id}`, at, reason, ...update, isFallback: true } };
+  return {
+    host: next,
+    failure: { id: `rollback-${at}-${id}`, at, reason, ...update, isFallback: true },
+  };
 }
 
 export function failedTrial(id: string, version: string, at: number): Step['failure'] {

@@ -60,7 +60,8 @@ export function registered(
         'host always needs the same --state-dir',
     );
   }
-  const { zone, name, labels, member, refusedAt, refused, leftAt, stoppedAt, lostAt, ...kept } = host;
+  const { zone, name, labels, member, refusedAt, refused, leftAt, stoppedAt, lostAt, ...kept } =
+    host;
   const placed = isHolding(host.phase) ? { group: host.group, zone } : facts;
   const { bootId = host.bootId, version = host.version, hardware = host.hardware } = facts;
   const clones = refused?.filter((one) => isLivingClone(one, at) && one.bootId !== bootId) ?? [];
@@ -116,7 +117,11 @@ export function whyOther(
  * Notes the orderly stop of an agent, where that matters. Returns undefined for a host with a slot, which may be rebooting.
  * @param isLeaving whether the host does not come back.
  */
-export function agentStopped(host: RegisteredHost, at: number, isLeaving: boolean): Step | undefined {
+export function agentStopped(
+  host: RegisteredHost,
+  at: number,
+  isLeaving: boolean,
+): Step | undefined {
   if (isHolding(host.phase) || (!isLeaving && host.trying === undefined)) return undefined;
   const stoppedAt = host.trying === undefined ? undefined : at;
   return { host: { ...host, stoppedAt, leftAt: isLeaving ? at : undefined } };
