@@ -367,6 +367,19 @@ for (const [what, update] of Object.entries(updatesWithoutVersion)) {
     await fleet.inState('b', 'done');
   });
 
+  test(`a host waits with ${what} for a frozen canary, although a later one has passed`, async (t) => {
+    const { fleet, a, b } = await start(t, 'early');
+    const c = add(fleet, 'c', 'early');
+    for (const machine of [a, c]) {
+      update(machine);
+      await fleet.inState(machine.id, 'done');
+    }
+    a.killAgent();
+    const hasB = update(b);
+    await fleet.pass(2 * canaryForMs);
+    assert.equal(hasB(), false);
+  });
+
   test(`a host goes first with ${what} if its canary group does not get the update`, async (t) => {
     const { fleet, b } = await start(t, 'early');
     const hasB = update(b);

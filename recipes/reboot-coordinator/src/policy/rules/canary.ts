@@ -116,6 +116,9 @@ function lastUpdates(
 ): { readonly passed: readonly FleetHost[]; readonly block: Block | undefined } {
   const { group, canary, forMs, now } = what;
   const early = canary === group.name ? [] : othersIn(what, canary);
+  // As with a version, a canary that has passed does not excuse one that is down in its canary time.
+  const down = early.find((host) => host.record.trying !== undefined && useOf(host) === 'lost');
+  if (down !== undefined) return { passed: [], block: downBlock(down) };
   const hosts = [...early, ...othersIn(what, group.name)];
   const updatedAt = ({ record }: FleetHost): number => timeOf(record) ?? Number.NEGATIVE_INFINITY;
   const endOf = (host: FleetHost): number =>
