@@ -103,6 +103,7 @@ export interface Stopped {
 /** Packages as `name=version`. */
 export interface Rollbacks {
   readonly downgraded: readonly string[];
+  /** Also those that a newer version has replaced. */
   readonly removed: readonly string[];
 }
 

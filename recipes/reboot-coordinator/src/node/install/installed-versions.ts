@@ -59,6 +59,8 @@ interface Note {
   readonly listed: string;
   readonly version: string;
   readonly at: number;
+  /** `gone`: reported as removed or replaced. An older version may still follow. */
+  readonly state: 'present' | 'gone';
 }
 
 export interface InstalledVersionsOptions {
@@ -81,7 +83,7 @@ export class InstalledVersions {
     const installed = await this.#installed(signal);
     const notes = packages.flatMap((listed): Note[] => {
       const found = installed?.get(nameOf(listed));
-      return found === undefined ? [] : [{ listed, version: found.version, at: Date.now() }];
+      return found ? [{ listed, version: found.version, at: Date.now(), state: 'present' }] : [];
     });
     if (notes.length === 0) return;
     const earlier = (await this.#read()).filter(({ listed }) => !packages.includes(listed));
@@ -99,11 +101,14 @@ export class InstalledVersions {
     const [downgraded, removed, kept]: [string[], string[], Note[]] = [[], [], []];
     for (const note of notes) {
       const now = installed.get(nameOf(note.listed));
-      if (now === undefined) removed.push(note.listed);
-      else if (isOlder(now, note.version)) downgraded.push(note.listed);
-      else kept.push(note);
+      if (now !== undefined && isOlder(now, note.version)) downgraded.push(note.listed);
+      else if (note.state === 'gone' || now?.version === note.version) kept.push(note);
+      else {
+        removed.push(note.listed);
+        kept.push({ ...note, state: 'gone' });
+      }
     }
-    if (kept.length === notes.length || !(await report({ downgraded, removed }))) return;
+    if (downgraded.length + removed.length === 0 || !(await report({ downgraded, removed }))) return;
     // On a full disk, the next look reports the packages again.
     await this.#write(kept).catch(() => {});
   }
@@ -111,13 +116,13 @@ export class InstalledVersions {
   async #read(): Promise<Note[]> {
     const text = await readSmallFile(this.#options.path, listBytesMax).catch(() => undefined);
     return wordsOf(text ?? '')
-      .map(([listed = '', version = '', at]) => ({ listed, version, at: Number(at) }))
+      .map(([listed = '', version = '', at, word]): Note => ({ listed, version, at: Number(at), state: word === 'gone' ? word : 'present' }))
       .filter(({ at }) => Date.now() <= at + policyDefaults.failureAgeMs);
   }
 
   async #write(notes: readonly Note[]): Promise<void> {
     const { path } = this.#options;
-    const lines = notes.map(({ listed, version, at }) => `${listed} ${version} ${at}\n`);
+    const lines = notes.map(({ listed, version, at, state }) => `${listed} ${version} ${at} ${state}\n`);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     await writeSmallFile(path, lines.join(''));
   }
