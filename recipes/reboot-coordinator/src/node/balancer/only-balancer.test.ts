@@ -15,18 +15,19 @@ for (const [what, groups, servers, isOnly] of [
   ],
   ['a page with its IPv6 address', [[page('[fd00::1]')]], [other], true],
   ['a page without addresses', [[page(own)]], [undefined], true],
+  ['a page that refuses it', [[page(own)]], undefined, true],
   ['one of two pages', [[page(own), page(other)]], [own, other], false],
   ['a page that each host has', [[page('127.0.0.1')], [page('localhost')]], [other], false],
   ['a page of its own servers alone', [[page(own)]], [own, '127.0.0.1'], false],
 ]) {
   test(`a host with ${what} is ${isOnly ? '' : 'not '}the only balancer`, async (t) => {
-    const rows = servers.map((host) => ({ address: host && { host, port: 8080 } }));
+    const rows = servers?.map((host) => ({ address: host && { host, port: 8080 } }));
     const network = {
       addresses: () => [own, 'fd00::1'],
       resolve: async (name) => (name === 'web-1' ? ['127.0.1.1'] : resolveName(name)),
       async read(url) {
         assert.notEqual(url, page(other));
-        return { kind: 'read', rows };
+        return rows ? { kind: 'read', rows } : { kind: 'unreadable', why: 'it answers 403' };
       },
     };
     const why = await whyOnlyBalancer(groups, network, t.signal);

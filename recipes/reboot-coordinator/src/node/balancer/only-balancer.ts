@@ -38,9 +38,8 @@ export async function whyOnlyBalancer(
     if (!(await Promise.all(valid.map(runsHere))).every(Boolean)) continue;
     for (const page of valid) {
       const reading = await read(page, signal);
-      const rows = reading.kind === 'read' ? reading.rows : [];
-      // Without `stats show-legends`, any server may be another host.
-      if (rows.some(({ address }) => address === undefined || !isHere(address.host)))
+      // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
+      if (reading.kind === 'unreadable' || reading.rows.some(({ address }) => address === undefined || !isHere(address.host)))
         return `it needs a reboot, which interrupts the site, because HAProxy at ${new URL(page).host} runs on it: choose the time with lockstep reboot now HOST`;
     }
   }
