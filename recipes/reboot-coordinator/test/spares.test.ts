@@ -9,7 +9,7 @@ for (const groups of [
   test(`the last two hosts of a backend, of ${groups.join(' and ')}, do not begin their drains together`, async (t) => {
     const fleet = await startFleet(t, { members: 1 });
     await fleet.group('web', { limit: { count: 2 }, balancers: ['http://10.0.0.1:8404/'] });
-    await fleet.group('early', { limit: { count: 1 }, balancers: ['http://balancer:8404'] });
+    await fleet.group('early', { limit: { count: 1 } });
     const machines = groups.map((group, at) => fleet.add(`host-${at}`, { group }));
     const serving = new Set(machines);
     let fewest = serving.size;
@@ -17,7 +17,7 @@ for (const groups of [
       const [drain, undrain] = [machine.drain.bind(machine), machine.undrain.bind(machine)];
       const spares = async () => [...serving].filter((one) => one !== machine).length;
       Object.assign(machine, {
-        spares,
+        backends: async () => [{ name: 'web', spares: await spares() }],
         async drain() {
           if ((await spares()) === 0) return { isDone: false, why: 'it is the last one' };
           // The balancer hears of a drain a little later.
@@ -62,4 +62,21 @@ test('the host of the only balancer installs updates, and reboots only on an ord
   assert.equal((await fleet.host('a')).unknownNeed.why, 'HAProxy runs on it');
   await fleet.run(fleet.operator.now('a'));
   await fleet.until(({ hosts }) => hosts[0].version === 'v2');
+});
+
+test('a long drain in another backend holds up no host', async (t) => {
+  const fleet = await startFleet(t, { members: 1 });
+  const machines = [];
+  for (const name of ['chat', 'web']) {
+    await fleet.group(name, { limit: { count: 1 }, balancers: [`http://${name}:8404/`] });
+    const backends = async () => [{ name, spares: 1 }];
+    machines.push(Object.assign(fleet.add(name, { group: name }), { backends }));
+  }
+  const [chat, web] = machines;
+  const drain = () => new Promise((done) => fleet.cluster.clock.after(400_000, () => done({ isDone: true })));
+  Object.assign(chat, { drain }).habits.installed = 'v2';
+  await fleet.inState('chat', 'draining');
+  web.habits.installed = 'v2';
+  await fleet.pass(200_000);
+  assert.deepEqual([chat.running, web.running], ['v1', 'v2']);
 });

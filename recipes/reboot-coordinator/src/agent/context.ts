@@ -49,6 +49,13 @@ export async function policyOf(
   return policy;
 }
 
+/** Returns the statistics pages of each group; none for a host that reads no pages. */
+export async function pagesOfGroups({ abilities, store, until }: AgentContext): Promise<(readonly string[])[]> {
+  if (abilities.askedBy === undefined) return [];
+  const policies = await store.readPolicies({ signal: until });
+  return Array.from(policies.values(), ({ balancers = [] }) => balancers);
+}
+
 export interface Examination {
   /** The checks of the group. */
   readonly checks: readonly string[];

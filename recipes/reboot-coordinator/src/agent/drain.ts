@@ -16,7 +16,7 @@ import type { OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderOf, whyNotOrdered } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
-import { mustLetOthersDrain } from './spares.ts';
+import { backendsToLeave } from './spares.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
@@ -37,7 +37,8 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const obstacle = await obstacleFor(own, context);
   if (until.aborted) return;
   if (obstacle !== undefined || own.unknownNeed !== undefined) await noteDoubt(obstacle, context);
-  if (obstacle !== undefined || (await mustLetOthersDrain(own, context))) {
+  const backends = obstacle === undefined ? await backendsToLeave(own, context) : undefined;
+  if (backends === undefined) {
     await record.nextChange(settings.checkEveryMs);
     return;
   }
@@ -55,7 +56,7 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   // A service that the last update has killed must run after this one.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
-    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names),
+    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, backends),
   );
 }
 

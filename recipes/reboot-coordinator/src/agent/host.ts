@@ -100,6 +100,13 @@ export interface Stopped {
   readonly packages: readonly string[];
 }
 
+/** A backend of a balancer in which the host serves. */
+export interface Backend {
+  readonly name: string;
+  /** How many other hosts serve in it. */
+  readonly spares: number;
+}
+
 /** Packages as `name=version`. */
 export interface Rollbacks {
   readonly downgraded: readonly string[];
@@ -175,8 +182,8 @@ export interface Host {
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
   ): Promise<string | undefined>;
-  /** Returns how many other hosts could take over its work now. Without this method, the limits alone decide. */
-  spares?(signal: AbortSignal): Promise<number>;
+  /** Returns the backends that it shares with other hosts, on any of these pages. Without this method, the limits alone decide. */
+  backends?(pages: readonly string[], signal: AbortSignal): Promise<readonly Backend[]>;
   /**
    * Moves work off the host before a reboot.
    * @param calledOff aborts when the reboot will not follow, also after the drain has resolved. A
@@ -293,8 +300,8 @@ export class CompleteHost implements Host {
     return this.#host.whyOnlyBalancer?.(groups, signal);
   }
 
-  async spares(signal: AbortSignal): Promise<number> {
-    return (await this.#host.spares?.(signal)) ?? Infinity;
+  async backends(pages: readonly string[], signal: AbortSignal): Promise<readonly Backend[]> {
+    return (await this.#host.backends?.(pages, signal)) ?? [];
   }
 
   async drain(...given: Parameters<Host['drain']>): Promise<HookResult> {

@@ -10,7 +10,7 @@ import {
 import { orderedReason } from '../policy/records/stored-host.ts';
 import { requested, withdrawn } from '../policy/steps/requests.ts';
 import { type Doubt, doubted, unanswered, yieldsToOrder } from '../policy/steps/unknown-need.ts';
-import type { AgentContext } from './context.ts';
+import { type AgentContext, pagesOfGroups } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderIn, orderOf } from './order.ts';
@@ -155,11 +155,8 @@ export async function obstacleFor(
 }
 
 async function asOnlyBalancer(context: AgentContext): Promise<Obstacle | undefined> {
-  const { abilities, settings, store, until } = context;
-  if (abilities.askedBy === undefined) return undefined;
-  const policies = await store.readPolicies({ signal: until });
-  const groups = Array.from(policies.values(), ({ balancers = [] }) => balancers);
-  const why = await settings.host.whyOnlyBalancer(groups, until);
+  const { settings, until } = context;
+  const why = await settings.host.whyOnlyBalancer(await pagesOfGroups(context), until);
   return why === undefined ? undefined : { cause: 'only-balancer', why };
 }
 

@@ -1,5 +1,5 @@
 /** HAProxy, as its statistics pages show it. */
-import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
+import type { Backend, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { shownPage } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
@@ -112,10 +112,12 @@ export class Haproxy implements Balancer {
     return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: add one, or leave that backend out with "stats scope"`;
   }
 
-  /** Returns how many other hosts serve in the smallest backend of this host. */
-  async spares(signal: AbortSignal): Promise<number> {
+  /** Returns the backends that need other hosts while this one is drained. */
+  async backends(signal: AbortSignal): Promise<Backend[]> {
     const view = await this.#read(signal);
-    return Math.min(...(view.kind === 'seen' ? view.rows : []).map(({ spares }) => spares));
+    return (view.kind === 'seen' ? view.rows : [])
+      .filter(({ spares }) => Number.isFinite(spares))
+      .map(({ backend, spares }) => ({ name: backend, spares }));
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {

@@ -184,16 +184,24 @@ describe('a host behind a statistics page', () => {
     assert.deepEqual(await service.drain(signal, onWait), done);
   });
 
-  test('counts the other hosts of the smallest backend', async () => {
+  test('counts the other hosts of each backend', async () => {
     const { world, service, row } = hostWithPage();
     const other = (name, backend) => ({ ...row(), name, backend, address: undefined });
-    assert.equal(await service.spares(signal), Infinity);
+    assert.deepEqual(await service.backends([], signal), []);
     const api = [{ ...row(), backend: 'api' }, other('b', 'api')];
     world.otherRows = [other('b', 'web'), other('c', 'web'), ...api];
-    assert.equal(await service.spares(signal), 1);
+    assert.deepEqual(await service.backends([], signal), [{ name: 'web', spares: 2 }, { name: 'api', spares: 1 }]);
     const ofPort = (port) => ({ ...other(`b${port}`, 'web'), address: { host: '10.0.1.2', port } });
     world.otherRows = [ofPort(1), ofPort(2)];
-    assert.equal(await service.spares(signal), 1);
+    assert.deepEqual(await service.backends([], signal), [{ name: 'web', spares: 1 }]);
+  });
+
+  test('finds the last server of a backend on the page of another group', async () => {
+    const { world, service, row } = hostWith();
+    world.otherRows = [{ ...row(), name: 'b', address: undefined, status: 'DOWN' }];
+    const found = await service.backends(['http://10.0.0.1:8404/'], signal);
+    assert.deepEqual(found, [{ name: 'web', spares: 0 }]);
+    assert.match((await service.drain(signal, onWait)).why, /no other server that serves in web/);
   });
 
   test('does not take the requests of a sticky session for one endless request', async () => {

@@ -2,6 +2,7 @@
 import { networkInterfaces } from 'node:os';
 import type {
   Abilities,
+  Backend,
   CheckResult,
   HookResult,
   Obstacle,
@@ -64,6 +65,9 @@ export class Service {
   readonly #surroundings: Surroundings;
   readonly #guesses: Guesses | undefined;
   #pages: { readonly key: string; readonly haproxy: Haproxy } | undefined;
+  /** The pages of other groups, which show only whether a drain would empty a backend. */
+  #ofOthers: readonly Haproxy[] = [];
+  #name = '';
   #state: State;
 
   constructor(options: ServiceOptions) {
@@ -114,18 +118,21 @@ export class Service {
   /** Reads these statistics pages from now on, in place of all guesses. */
   setPages(pages: readonly string[], name: string): void {
     const key = JSON.stringify([pages, name]);
+    this.#name = name;
     if (pages.length === 0) this.#pages = undefined;
-    if (pages.length === 0 || key === this.#pages?.key) return;
+    else if (key !== this.#pages?.key) this.#pages = { key, haproxy: this.#newHaproxy(pages) };
+  }
+
+  #newHaproxy(pages: readonly string[]): Haproxy {
     const { served, onChange } = this.#options;
-    const haproxy = new Haproxy({
+    return new Haproxy({
       ...this.#surroundings,
       pages,
-      own: () => ({ name, served, addresses: this.#surroundings.addresses() }),
+      own: () => ({ name: this.#name, served, addresses: this.#surroundings.addresses() }),
       lever: this.#lever(),
       askers: () => this.agentCheck?.balancers ?? [],
       onChange,
     });
-    this.#pages = { key, haproxy };
   }
 
   #lever(): Lever {
@@ -175,8 +182,15 @@ export class Service {
     return whyOnlyBalancer(groups, this.#surroundings, signal);
   }
 
-  async spares(signal: AbortSignal): Promise<number> {
-    return (await this.#pages?.haproxy.spares(signal)) ?? Infinity;
+  /** A host whose group names no page may still be on that of another group. */
+  async backends(pages: readonly string[], signal: AbortSignal): Promise<Backend[]> {
+    const isOnOthers = this.#pages === undefined && this.askedBy !== 'nobody';
+    this.#ofOthers = isOnOthers ? [...new Set(pages)].map((page) => this.#newHaproxy([page])) : [];
+    return (await Promise.all(this.#views.map((one) => one.backends(signal)))).flat();
+  }
+
+  get #views(): readonly Haproxy[] {
+    return this.#pages === undefined ? this.#ofOthers : [this.#pages.haproxy];
   }
 
   /** Tells the balancers to send no requests, and waits for the open ones. */
@@ -186,7 +200,8 @@ export class Service {
     if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
       return done;
     if (was.kind === 'serving') {
-      const why = await this.#pages?.haproxy.whyNeeded(signal);
+      const reasons = await Promise.all(this.#views.map((one) => one.whyNeeded(signal)));
+      const why = reasons.find((one) => one !== undefined);
       if (why !== undefined) return { isDone: false, why };
       await this.#usedGuesses?.noteTraffic(signal);
     }

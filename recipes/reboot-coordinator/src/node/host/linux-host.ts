@@ -305,8 +305,8 @@ export class LinuxHost implements Host {
     return this.#service.whyOnlyBalancer(groups, signal);
   }
 
-  spares(signal: AbortSignal): Promise<number> {
-    return this.#service.spares(signal);
+  backends(pages: readonly string[], signal: AbortSignal): Promise<readonly Backend[]> {
+    return this.#service.backends(pages, signal);
   }
 
   inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {

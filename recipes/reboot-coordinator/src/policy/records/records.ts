@@ -83,6 +83,8 @@ export interface Grant {
   readonly verdict?: Verdict | undefined;
   /** The services that ran before the drain, and must run after the reboot. */
   readonly services?: readonly string[] | undefined;
+  /** The backends of balancers that the host leaves to others. */
+  readonly backends?: readonly string[] | undefined;
   /** The packages whose installation has begun with this slot. */
   readonly installed?: readonly string[] | undefined;
   /** Set during that installation. Versions before 1.2 take it for a part of the drain. */

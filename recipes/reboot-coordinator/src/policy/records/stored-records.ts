@@ -76,6 +76,7 @@ const grant: FieldsOf<Grant> = {
   drained: optional(record({ at: time, isRed: flag })),
   verdict: optional(record(verdict)),
   services: optional(texts),
+  backends: optional(texts),
   installed: optional(texts),
   isInstalling: optional(flag),
   isFallingBack: optional(flag),

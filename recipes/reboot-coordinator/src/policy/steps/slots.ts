@@ -65,16 +65,17 @@ export function givenBack(host: RegisteredHost, back: ReturnedSlot): Step {
   return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
 }
 
-/** @param services see {@link Grant.services}. */
+/** See {@link Grant.services} and {@link Grant.backends}. */
 export function draining(
   host: RegisteredHost,
   grant: string,
   at: number,
   services: readonly string[] = [],
+  backends: readonly string[] = [],
 ): Step {
   const phase = held(host, grant, ['granted']);
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to begin draining has passed');
-  const slot = services.length === 0 ? phase.slot : { ...phase.slot, services };
+  const slot = { ...phase.slot, ...(services.length > 0 && { services }), ...(backends.length > 0 && { backends }) };
   const next = moved({ ...phase, slot }, { kind: 'draining', wait: undefined }, at);
   const kept = slot.wasRed ? host : withTimeKept(host, slot.at);
   return { host: { ...kept, phase: next }, kind: 'draining' };
