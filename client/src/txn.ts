@@ -8,7 +8,7 @@ import type {
   TxnResult,
   Compare as WireCompare,
 } from '@lockstep/client/protocol';
-import { invalid, LockstepError } from './errors.ts';
+import { EvictedReplyError, invalid, LockstepError } from './errors.ts';
 import { checkKeyOptions } from './key-options.ts';
 import {
   type Bytes,
@@ -115,6 +115,7 @@ export type PutOutcome = Omit<PutReply, 'header'> & { readonly revision: number 
 export type RangeOutcome = Omit<RangeReply, 'header'> & { readonly revision: number };
 export type DeleteOutcome = Omit<DeleteReply, 'header'> & { readonly revision: number };
 export interface GetOutcome {
+  /** Throws an `EvictedReplyError` if a transaction with writes had more than 4 MiB of results. */
   readonly kv: KeyValue | undefined;
   readonly revision: number;
 }
@@ -152,7 +153,19 @@ function get(
   options: Step<ReadOptions> & { readonly keysOnly?: boolean | undefined } = {},
 ): Operation<GetOutcome> {
   checkKeyOptions('op.get()', options);
-  return read(key, options).map(({ kvs, revision }) => ({ kv: kvs[0], revision }));
+  return read(key, options).map(({ kvs, more, revision }) =>
+    more && kvs.length === 0 ? omitted(revision) : { kv: kvs[0], revision },
+  );
+}
+
+/** The transaction has run, so only the use of the missing pair fails. */
+function omitted(revision: number): GetOutcome {
+  return {
+    revision,
+    get kv(): never {
+      throw new EvictedReplyError('the transaction ran, but its results were too large', revision);
+    },
+  };
 }
 
 function remove(selector: Selector, options: Step<DeleteOptions> = {}): Operation<DeleteOutcome> {

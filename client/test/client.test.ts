@@ -10,6 +10,7 @@ import {
   LockstepError,
   Maintenance,
   Members,
+  op,
   UnavailableError,
 } from '@lockstep/client';
 import {
@@ -418,4 +419,13 @@ test('a value that is neither a string nor a Uint8Array is rejected', async (t) 
     assert.throws(() => compare.value('a', '=', value), refused);
   }
   assert.equal((await client.get('a'))?.value, 'kept');
+});
+
+test('a read that a large response omits does not look like a missing key', async (t) => {
+  const client = connect(t, await startMember(t));
+  await client.put('large', 'x'.repeat(1 << 20));
+  const success = [op.put('a', '1'), op.get('none'), ...Array(5).fill(op.get('large'))];
+  const { succeeded, results } = await client.txn({ success });
+  assert.deepEqual([succeeded, results[1].kv], [true, undefined]);
+  assert.throws(() => results[2].kv, { code: 'reply_evicted' });
 });
