@@ -30,6 +30,12 @@ describe('del', () => {
     }
   });
 
+  test('says so if the deleted values are too large to be shown', async () => {
+    for (const name of 'abcde') await member.client.put(`large/${name}`, 'x'.repeat(1 << 20));
+    const { stderr } = await lockstep(['del', 'large/', '--prefix', '--prev-kv'], { env: member.env });
+    assert.match(stderr, /has run, but its keys and values are too large/);
+  });
+
   test('does not ask a script, after --yes, or about a key or a named prefix', async () => {
     for (const [words, options] of [
       [['app/a', 'db/'], {}],

@@ -9,7 +9,7 @@ import {
   withClient,
 } from '../shell/index.ts';
 import { delOptions } from './key-options.ts';
-import { deleted } from './reply-lines.ts';
+import { deleted, notesOfOmission } from './reply-lines.ts';
 import { notesOfNoKeys, selection } from './selection.ts';
 
 const shownKeysMax = 20;
@@ -38,7 +38,7 @@ lockstep del config/ --prefix --prev-kv`,
         return exitCodes.refused;
       }
       const reply = await client.delete(selector, { prevKv });
-      const notes = reply.deleted === 0 ? notesOfNoKeys(io, selector) : [];
+      const notes = reply.deleted === 0 ? notesOfNoKeys(io, selector) : notesOfOmission([reply]);
       return { json: reply, text: () => deleted(reply), notes };
     });
   },

@@ -41,3 +41,17 @@ export function watchLines(
     ]),
   );
 }
+
+interface Omission {
+  readonly prevKvsOmitted?: boolean;
+  readonly more?: boolean;
+  readonly kvs?: readonly KeyValue[];
+}
+
+/** Says so if a write has returned no pairs because they exceed the size of a response. */
+export function notesOfOmission(results: readonly Omission[]): string[] {
+  const isOmitted = results.some(
+    ({ prevKvsOmitted, more, kvs }) => prevKvsOmitted || (more && kvs?.length === 0),
+  );
+  return isOmitted ? ['the request has run, but its keys and values are too large to be shown'] : [];
+}

@@ -7,7 +7,7 @@ import type {
   TxnOutcome,
 } from '@lockstep/client';
 import { type Answer, type Context, lines, print, UsageError, withClient } from '../shell/index.ts';
-import { deleted, found, written } from './reply-lines.ts';
+import { deleted, found, notesOfOmission, written } from './reply-lines.ts';
 import { parseCompare, parseStep, type Step } from './txn-lines.ts';
 
 /** Reads a transaction from standard input, and sends it. */
@@ -26,6 +26,7 @@ export async function runTransaction(context: Context, prompts: boolean): Promis
     const results = steps.map(({ name }, at) => ({ [name]: reply.results[at] }));
     return {
       json: { ...reply, results },
+      notes: notesOfOmission(reply.results as readonly object[]),
       text: () =>
         Buffer.concat([
           lines([reply.succeeded ? 'SUCCESS' : 'FAILURE']),
