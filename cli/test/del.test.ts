@@ -32,7 +32,9 @@ describe('del', () => {
 
   test('says so if the deleted values are too large to be shown', async () => {
     for (const name of 'abcde') await member.client.put(`large/${name}`, 'x'.repeat(1 << 20));
-    const { stderr } = await lockstep(['del', 'large/', '--prefix', '--prev-kv'], { env: member.env });
+    const { stderr } = await lockstep(['del', 'large/', '--prefix', '--prev-kv'], {
+      env: member.env,
+    });
     assert.match(stderr, /has run, but its keys and values are too large/);
   });
 

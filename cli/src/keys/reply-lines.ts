@@ -53,5 +53,7 @@ export function notesOfOmission(results: readonly Omission[]): string[] {
   const isOmitted = results.some(
     ({ prevKvsOmitted, more, kvs }) => prevKvsOmitted || (more && kvs?.length === 0),
   );
-  return isOmitted ? ['the request has run, but its keys and values are too large to be shown'] : [];
+  return isOmitted
+    ? ['the request has run, but its keys and values are too large to be shown']
+    : [];
 }

@@ -73,7 +73,8 @@ test('a long drain in another backend holds up no host', async (t) => {
     machines.push(Object.assign(fleet.add(name, { group: name }), { backends }));
   }
   const [chat, web] = machines;
-  const drain = () => new Promise((done) => fleet.cluster.clock.after(400_000, () => done({ isDone: true })));
+  const drain = () =>
+    new Promise((done) => fleet.cluster.clock.after(400_000, () => done({ isDone: true })));
   Object.assign(chat, { drain }).habits.installed = 'v2';
   await fleet.inState('chat', 'draining');
   web.habits.installed = 'v2';

@@ -50,7 +50,11 @@ export async function policyOf(
 }
 
 /** Returns the statistics pages of each group; none for a host that reads no pages. */
-export async function pagesOfGroups({ abilities, store, until }: AgentContext): Promise<(readonly string[])[]> {
+export async function pagesOfGroups({
+  abilities,
+  store,
+  until,
+}: AgentContext): Promise<(readonly string[])[]> {
   if (abilities.askedBy === undefined) return [];
   const policies = await store.readPolicies({ signal: until });
   return Array.from(policies.values(), ({ balancers = [] }) => balancers);

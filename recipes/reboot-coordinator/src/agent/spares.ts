@@ -8,7 +8,10 @@ import { type AgentContext, pagesOfGroups } from './context.ts';
  * Returns the names of the backends that the host may leave now; undefined while hosts with an
  * earlier slot may yet take away all that could stand in for it.
  */
-export async function backendsToLeave(own: Holder, context: AgentContext): Promise<string[] | undefined> {
+export async function backendsToLeave(
+  own: Holder,
+  context: AgentContext,
+): Promise<string[] | undefined> {
   const { settings, until } = context;
   const pages = (await pagesOfGroups(context)).flat();
   if ((await settings.host.backends(pages, until)).length === 0) return [];

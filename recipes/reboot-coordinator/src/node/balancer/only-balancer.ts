@@ -39,7 +39,10 @@ export async function whyOnlyBalancer(
     for (const page of valid) {
       const reading = await read(page, signal);
       // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
-      if (reading.kind === 'unreadable' || reading.rows.some(({ address }) => address === undefined || !isHere(address.host)))
+      if (
+        reading.kind === 'unreadable' ||
+        reading.rows.some(({ address }) => address === undefined || !isHere(address.host))
+      )
         return `it needs a reboot, which interrupts the site, because HAProxy at ${new URL(page).host} runs on it: choose the time with lockstep reboot now HOST`;
     }
   }

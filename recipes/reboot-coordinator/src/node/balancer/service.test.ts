@@ -190,7 +190,10 @@ describe('a host behind a statistics page', () => {
     assert.deepEqual(await service.backends([], signal), []);
     const api = [{ ...row(), backend: 'api' }, other('b', 'api')];
     world.otherRows = [other('b', 'web'), other('c', 'web'), ...api];
-    assert.deepEqual(await service.backends([], signal), [{ name: 'web', spares: 2 }, { name: 'api', spares: 1 }]);
+    assert.deepEqual(await service.backends([], signal), [
+      { name: 'web', spares: 2 },
+      { name: 'api', spares: 1 },
+    ]);
     const ofPort = (port) => ({ ...other(`b${port}`, 'web'), address: { host: '10.0.1.2', port } });
     world.otherRows = [ofPort(1), ofPort(2)];
     assert.deepEqual(await service.backends([], signal), [{ name: 'web', spares: 1 }]);

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import {
   type Abilities,
+  type Backend,
   type CheckResult,
   type HookFacts,
   type HookResult,

@@ -108,7 +108,8 @@ export class InstalledVersions {
         kept.push({ ...note, state: 'gone' });
       }
     }
-    if (downgraded.length + removed.length === 0 || !(await report({ downgraded, removed }))) return;
+    if (downgraded.length + removed.length === 0 || !(await report({ downgraded, removed })))
+      return;
     // On a full disk, the next look reports the packages again.
     await this.#write(kept).catch(() => {});
   }
@@ -116,13 +117,22 @@ export class InstalledVersions {
   async #read(): Promise<Note[]> {
     const text = await readSmallFile(this.#options.path, listBytesMax).catch(() => undefined);
     return wordsOf(text ?? '')
-      .map(([listed = '', version = '', at, word]): Note => ({ listed, version, at: Number(at), state: word === 'gone' ? word : 'present' }))
+      .map(
+        ([listed = '', version = '', at, word]): Note => ({
+          listed,
+          version,
+          at: Number(at),
+          state: word === 'gone' ? word : 'present',
+        }),
+      )
       .filter(({ at }) => Date.now() <= at + policyDefaults.failureAgeMs);
   }
 
   async #write(notes: readonly Note[]): Promise<void> {
     const { path } = this.#options;
-    const lines = notes.map(({ listed, version, at, state }) => `${listed} ${version} ${at} ${state}\n`);
+    const lines = notes.map(
+      ({ listed, version, at, state }) => `${listed} ${version} ${at} ${state}\n`,
+    );
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     await writeSmallFile(path, lines.join(''));
   }

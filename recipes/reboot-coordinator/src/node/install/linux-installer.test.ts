@@ -192,9 +192,9 @@ for (const [name, setVersions] of Object.entries(databases)) {
       });
       for (const isStored of [false, true, true]) await look(isStored);
       assert.deepEqual(reports, Array(2).fill({ downgraded, removed: ['newer=1.9', 'gone=1'] }));
-setVersions(root, { ...installed, gone: '0.9' });
-await look(true);
-assert.deepEqual(reports.slice(2), [{ downgraded: ['gone=1'], removed: [] }]);
+      setVersions(root, { ...installed, gone: '0.9' });
+      await look(true);
+      assert.deepEqual(reports.slice(2), [{ downgraded: ['gone=1'], removed: [] }]);
     },
   );
 }

@@ -75,7 +75,11 @@ export function draining(
 ): Step {
   const phase = held(host, grant, ['granted']);
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to begin draining has passed');
-  const slot = { ...phase.slot, ...(services.length > 0 && { services }), ...(backends.length > 0 && { backends }) };
+  const slot = {
+    ...phase.slot,
+    ...(services.length > 0 && { services }),
+    ...(backends.length > 0 && { backends }),
+  };
   const next = moved({ ...phase, slot }, { kind: 'draining', wait: undefined }, at);
   const kept = slot.wasRed ? host : withTimeKept(host, slot.at);
   return { host: { ...kept, phase: next }, kind: 'draining' };
