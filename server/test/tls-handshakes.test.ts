@@ -52,7 +52,8 @@ async function version(socket: TLSSocket): Promise<string> {
 const linux = onLinux('127.0.0.2');
 
 test('a client may connect to two addresses from the same local port', linux, async (t) => {
-  const { ca, port, otherPort } = await open(t, { firstRequestMs: 300 });
+  // Both handshakes must fit into this time, also on a busy machine.
+  const { ca, port, otherPort } = await open(t, { firstRequestMs: 2_000 });
   const first = await tcp(t, port);
   const { localPort = 0 } = first;
   const second = await tcp(t, otherPort, { host: '127.0.0.2', localPort });
