@@ -14,8 +14,6 @@ interface TrialCase extends HostCase {
   readonly forMs: number;
 }
 
-const tried: Trial = { coversUntil: Number.POSITIVE_INFINITY };
-
 export function canaryBlock(given: HostCase): Block | undefined {
   const { group, host, trials } = given;
   const { canary, canaryForMs: forMs = policyDefaults.canaryForMs } = group.policy ?? {};
@@ -34,11 +32,12 @@ export function canaryBlock(given: HostCase): Block | undefined {
     return trial.block ?? headStart(what, at);
   }
   if (target !== undefined && target !== host.record.version)
-    return trialOf(target, () => versionTrial(what, target)).block;
+    return trialOf(target, () => ({ block: versionBlock(what, target) })).block;
   if (target === undefined && canary !== group.name) return unknownTarget(canary);
   if (origin === 'order' || host.ordered !== undefined) return undefined;
-  const trial = trialOf(undefined, () => updateTrial(what));
-  return at <= trial.coversUntil ? undefined : (trial.block ?? headStart(what, at));
+  const { coversUntil, block } = trialOf(undefined, () => updateTrial(what));
+  if (coversUntil !== undefined && at <= coversUntil) return undefined;
+  return block ?? headStart(what, at);
 }
 
 /**
@@ -49,7 +48,7 @@ function headStart(what: TrialCase, askedAt: number): Block | undefined {
   const { group, canary, forMs, now } = what;
   const until = askedAt + Math.min(forMs, policyDefaults.headStartMsMax);
   if (canary === group.name || now >= until) return undefined;
-  return waits(`the group ${canary} may get the update too, and would try it first`, until).block;
+  return waits(`the group ${canary} may get the update too, and would try it first`, until);
 }
 
 function unknownTarget(canary: string): Block {
@@ -59,8 +58,8 @@ function unknownTarget(canary: string): Block {
   );
 }
 
-/** The trial of a version. In a group that is its own canary, the first host begins it. */
-function versionTrial(what: TrialCase, target: string): Trial {
+/** Returns why hosts wait with a version. In a group that is its own canary, the first host begins the trial. */
+function versionBlock(what: TrialCase, target: string): Block | undefined {
   const { group, canary, forMs, now } = what;
   const hosts = othersIn(what, canary);
   const running = hosts.filter(({ record }) => record.version === target);
@@ -71,8 +70,8 @@ function versionTrial(what: TrialCase, target: string): Trial {
   const hasPassed =
     since + forMs <= now || hosts.some(({ record }) => isKept(record, target, forMs));
   // In its own group, a host that is down uses up a slot.
-  if (hasPassed && (down === undefined || canary === group.name)) return tried;
-  if (down !== undefined) return blocked(downBlock(down));
+  if (hasPassed && (down === undefined || canary === group.name)) return undefined;
+  if (down !== undefined) return downBlock(down);
   if (Number.isFinite(since))
     return waits(`the group ${canary} still tries ${target}`, since + forMs);
   const coming = hosts.filter(({ phase }) => requestOf(phase)?.target === target);
@@ -82,7 +81,7 @@ function versionTrial(what: TrialCase, target: string): Trial {
       target,
     );
   const message = `no host of the group ${canary} runs ${target} yet`;
-  return coming.length > 0 ? waits(message) : blocked(lasting('canary', message));
+  return coming.length > 0 ? waits(message) : lasting('canary', message);
 }
 
 function isKept(record: FleetHost['record'], version: string, forMs: number): boolean {
@@ -106,7 +105,7 @@ const packageTrials = '';
 function packageTrial(what: TrialCase): Trial {
   const { passed, block } = lastUpdates(what, ({ installed }) => installed?.at);
   const packages = new Set(passed.flatMap(({ record }) => record.installed?.packages ?? []));
-  return { ...blocked(block), packages };
+  return { block, packages };
 }
 
 /** Returns the hosts that have been green for long enough since their last update, and why no further host may try one. */
@@ -141,14 +140,14 @@ function lastUpdates(
   if (trying !== undefined) {
     const message = `${nameOf(trying)} still tries an update`;
     const isLost = useOf(trying) === 'lost';
-    return { passed, block: isLost ? downBlock(trying) : waits(message, endOf(trying)).block };
+    return { passed, block: isLost ? downBlock(trying) : waits(message, endOf(trying)) };
   }
   const first =
     hosts.find(({ phase }) => isHolding(phase)) ??
     early.find(
       (host) => host.phase.kind === 'waiting' && isConnected(host) && host.paused === undefined,
     );
-  return { passed, block: behind(first, 'the update').block };
+  return { passed, block: behind(first, 'the update') };
 }
 
 function latest(times: readonly (number | undefined)[]): number {
@@ -169,19 +168,15 @@ function greenSinceOf({ record: { running, version }, phase }: FleetHost): numbe
   return phase.kind === 'done' ? phase.since : Number.POSITIVE_INFINITY;
 }
 
-function blocked(block: Block | undefined): Trial {
-  return { coversUntil: Number.NEGATIVE_INFINITY, block };
-}
-
-function waits(message: string, until?: number): Trial {
-  return blocked({ kind: 'canary', message, ...(until === undefined ? {} : { until }) });
+function waits(message: string, until?: number): Block {
+  return { kind: 'canary', message, ...(until === undefined ? {} : { until }) };
 }
 
 /** Without a first host, the host that asks is the first. */
-function behind(first: FleetHost | undefined, update: string): Trial {
-  if (first === undefined) return blocked(undefined);
+function behind(first: FleetHost | undefined, update: string): Block | undefined {
+  if (first === undefined) return undefined;
   const isLost = useOf(first) === 'lost';
-  return isLost ? blocked(downBlock(first)) : waits(`${nameOf(first)} tries ${update} first`);
+  return isLost ? downBlock(first) : waits(`${nameOf(first)} tries ${update} first`);
 }
 
 function downBlock(host: FleetHost): Block {

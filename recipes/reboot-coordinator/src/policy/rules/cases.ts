@@ -31,8 +31,8 @@ export interface OwnCase extends Pick<GroupCase, 'fleet' | 'group' | 'now'> {
 
 /** What the canary says about an update. */
 export interface Trial {
-  /** Hosts that have asked until this time may go. */
-  readonly coversUntil: number;
+  /** For an update without a name: hosts that have asked until this time may go. */
+  readonly coversUntil?: number | undefined;
   /** The packages that hosts may install. */
   readonly packages?: ReadonlySet<string> | undefined;
   /** Why other hosts wait. Undefined if the next of them may begin a trial. */
