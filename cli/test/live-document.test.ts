@@ -249,3 +249,21 @@ test('a document keeps its values if a gateway, which knows no history, has an e
   await live.waitFor(next.store.revision);
   assert.deepEqual([live.value, live.isStale], [{ maintenance: true }, true]);
 });
+
+test('a document keeps its values if an emptied store is written before it has told its history', async (t) => {
+  t.mock.method(process, 'emitWarning', () => {});
+  const old = await startMember(t);
+  old.historyId = '5';
+  for (const name of ['maintenance', 'beta', 'dark']) old.put(`flags/${name}`, 'true');
+  const client = connect(t, old);
+  const live = await LiveDocument.open(client, 'flags/');
+  const next = await old.replace({ historyId: undefined });
+  t.after(() => next.stop());
+  next.put('flags/beta', 'false');
+  await new Promise((resolve) => live.subscribe(() => live.value.beta || resolve()));
+  await live.waitFor(next.store.revision);
+  assert.deepEqual(
+    [live.value, live.isStale],
+    [{ maintenance: true, beta: false, dark: true }, true],
+  );
+});

@@ -53,8 +53,9 @@ export class LostKeys {
     if (isFirst) {
       const all = [...this.#keys.values(), ...before()];
       const [was, is] = [this.#history?.historyId, history?.historyId];
+      // A new store may tell its id only with a later heartbeat.
+      const isNewStore = was !== undefined && was !== is;
       // A store without such ids shows its loss by an empty folder.
-      const isNewStore = was !== undefined && is !== undefined && was !== is;
       const isEmptied = (folder: string): boolean =>
         hasValues(all, folder) && !hasValues(puts, folder);
       const isLoss = isNewStore || this.#folders.some(isEmptied);
