@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { freePortRun } from '../support/ports.ts';
@@ -8,6 +7,8 @@ import { http, lockstep, Program, temporaryDirectory, until } from '../support/p
 
 /** Members start faster with small log segments. They inherit this environment. */
 const variables = { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' };
+/** On a busy machine, an election can take longer than a call's default 5 s. */
+const patience = '--timeout=60s';
 
 function isAlive(pid: number): boolean {
   try {
@@ -43,7 +44,7 @@ describe('lockstep dev', { concurrency: 2 }, () => {
       ['a', 'b', 'c'],
     );
 
-    const to = ['--endpoints', endpoints.join(',')];
+    const to = ['--endpoints', endpoints.join(','), patience];
     await until(
       'the cluster has a leader',
       async () => (await http(endpoints[0] ?? '', '/readyz')).status === 200,
@@ -86,17 +87,23 @@ describe('lockstep dev', { concurrency: 2 }, () => {
       await dev.exited;
     });
     const [, kill = ''] = await dev.said(/^ {2}(kill .*it stays down)$/m);
-    const to = ['--endpoints', `127.0.0.1:${base}`];
-    assert.equal((await lockstep(['put', 'hello', 'world', ...to])).stdout, 'OK\n');
+    const to = ['--endpoints', `127.0.0.1:${base}`, patience];
+    const put = await lockstep(['put', 'hello', 'world', ...to]);
+    assert.deepEqual(put, { code: 0, stdout: 'OK\n', stderr: '' });
     execFileSync('sh', ['-c', kill]);
 
     const [, command = ''] = await dev.said(/member a exited .* to start it again:\n(.*)\n/);
-    const again = spawn('sh', ['-c', `exec ${command}`], { cwd: directory, stdio: 'ignore' });
+    const again = new Program(['-c', `exec ${command}`], {
+      executable: 'sh',
+      variables,
+      directory,
+    });
     t.after(async () => {
-      if (again.kill('SIGKILL')) await once(again, 'exit');
+      again.kill('SIGKILL');
+      await again.exited;
     });
     const read = async () => (await http(`127.0.0.1:${base}`, '/v1/kv/hello')).body === 'world';
-    await until('a answers again', read, { describe: () => command });
+    await until('a answers again', read, { describe: () => again.describe() });
   });
 
   test('names a port that is in use, and leaves no member running', async (t) => {
