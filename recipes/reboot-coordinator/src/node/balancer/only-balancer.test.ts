@@ -34,3 +34,15 @@ for (const [what, groups, servers, isOnly] of [
     assert.equal(/interrupts the site.*lockstep reboot now/.test(why), isOnly);
   });
 }
+
+test('a resolver that fails permits no reboot, unless another page runs elsewhere', async (t) => {
+  const network = {
+    addresses: () => [own],
+    resolve: (name) =>
+      name === 'lb' ? Promise.reject(new Error('getaddrinfo EAI_AGAIN lb')) : resolveName(name),
+    read: () => assert.fail('no page is known to run here'),
+  };
+  const why = (...pages) => whyOnlyBalancer([pages], network, t.signal);
+  assert.match(await why(page('lb')), /cannot tell whether the only HAProxy .*: .*EAI_AGAIN lb$/);
+  assert.equal(await why(page('lb'), page(other)), undefined);
+});

@@ -6,12 +6,15 @@ import type { HaproxyOptions } from './haproxy.ts';
 export interface Network extends Pick<HaproxyOptions, 'read'> {
   /** Returns the addresses of this host. */
   readonly addresses: () => readonly string[];
-  /** Returns the addresses of a name; none if it is unknown. */
+  /** Returns the addresses of a name; none if it is unknown. Rejects if the resolver fails. */
   readonly resolve: (name: string) => Promise<readonly string[]>;
 }
 
 export async function resolveName(name: string): Promise<string[]> {
-  const found = await lookup(name, { all: true }).catch(() => []);
+  const found = await lookup(name, { all: true }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOTFOUND') return [];
+    throw error;
+  });
   return found.map(({ address }) => address);
 }
 
@@ -35,7 +38,11 @@ export async function whyOnlyBalancer(
   };
   for (const pages of groups) {
     const valid = pages.filter((page) => URL.canParse(page));
-    if (!(await Promise.all(valid.map(runsHere))).every(Boolean)) continue;
+    const places = await Promise.allSettled(valid.map(runsHere));
+    if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
+    const doubt = places.find((place) => place.status === 'rejected');
+    if (doubt !== undefined)
+      return `it needs a reboot, but cannot tell whether the only HAProxy runs on it: ${(doubt.reason as Error).message}`;
     for (const page of valid) {
       const reading = await read(page, signal);
       // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
