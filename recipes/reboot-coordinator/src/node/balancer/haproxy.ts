@@ -109,7 +109,7 @@ export class Haproxy implements Balancer {
     const view = await this.#read(signal);
     const last = view.kind === 'seen' ? view.rows.find(({ spares }) => spares === 0) : undefined;
     if (last === undefined) return undefined;
-    return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: add one, or leave that backend out with "stats scope"`;
+    return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: the drain is tried again later. If that backend never has another, add one, or leave that backend out with "stats scope"`;
   }
 
   /** Returns the backends that need other hosts while this one is drained. */
@@ -117,7 +117,7 @@ export class Haproxy implements Balancer {
     const view = await this.#read(signal);
     return (view.kind === 'seen' ? view.rows : [])
       .filter(({ spares }) => Number.isFinite(spares))
-      .map(({ backend, spares }) => ({ name: backend, spares }));
+      .map(({ at, backend, spares }) => ({ name: `${at} ${backend}`, spares }));
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {

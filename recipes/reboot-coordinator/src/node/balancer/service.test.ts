@@ -20,6 +20,8 @@ function hostWith(options = {}) {
     /** Replaces the fields of the host's row. */
     row: {},
     otherRows: [],
+    /** Replaces `otherRows` on some pages. */
+    rowsOfPage: {},
     isAway: false,
     pageAddress: '10.0.0.1',
     reads: 0,
@@ -46,10 +48,11 @@ function hostWith(options = {}) {
         open([...world.connections, ...world.requests]).map((times) => {
           return { id: String(times), from: '10.0.0.1', port: 8080 };
         }),
-      read: async () => {
+      read: async (page) => {
         world.reads++;
         if (world.isAway) return { kind: 'unreadable', why: 'cannot read the page' };
-        return { kind: 'read', from: world.pageAddress, rows: [row(), ...world.otherRows] };
+        const others = world.rowsOfPage[page] ?? world.otherRows;
+        return { kind: 'read', from: world.pageAddress, rows: [row(), ...others] };
       },
     },
     ...options,
@@ -168,20 +171,16 @@ describe('a host behind a statistics page', () => {
     assert.match((await service.drain(signal, onWait)).why, /still sends requests to api\/a$/);
   });
 
-  test('does not drain the last server of a backend, unless it has always been alone', async () => {
+  test('needs the last server of a backend, unless it has always been alone', async () => {
     const { world, service, row } = hostWithPage();
     const other = { ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } };
     const inAdmin = [row(), other].map((one) => ({ ...one, backend: 'admin' }));
     for (const rows of [inAdmin, [{ ...other, status: 'DOWN' }]]) {
       world.otherRows = rows;
-      assert.match(
-        (await service.drain(signal, onWait)).why,
-        /no other server that serves in web:/,
-      );
-      assert.equal(service.isServing, true);
+      assert.match(await service.whyNeeded(signal), /no other server that serves in web:/);
     }
     world.otherRows = [];
-    assert.deepEqual(await service.drain(signal, onWait), done);
+    assert.equal(await service.whyNeeded(signal), undefined);
   });
 
   test('counts the other hosts of each backend', async () => {
@@ -191,20 +190,37 @@ describe('a host behind a statistics page', () => {
     const api = [{ ...row(), backend: 'api' }, other('b', 'api')];
     world.otherRows = [other('b', 'web'), other('c', 'web'), ...api];
     assert.deepEqual(await service.backends([], signal), [
-      { name: 'web', spares: 2 },
-      { name: 'api', spares: 1 },
+      { name: '10.0.0.1:8404 web', spares: 2 },
+      { name: '10.0.0.1:8404 api', spares: 1 },
     ]);
     const ofPort = (port) => ({ ...other(`b${port}`, 'web'), address: { host: '10.0.1.2', port } });
     world.otherRows = [ofPort(1), ofPort(2)];
-    assert.deepEqual(await service.backends([], signal), [{ name: 'web', spares: 1 }]);
+    assert.deepEqual(await service.backends([], signal), [
+      { name: '10.0.0.1:8404 web', spares: 1 },
+    ]);
   });
 
-  test('finds the last server of a backend on the page of another group', async () => {
-    const { world, service, row } = hostWith();
-    world.otherRows = [{ ...row(), name: 'b', address: undefined, status: 'DOWN' }];
-    const found = await service.backends(['http://10.0.0.1:8404/'], signal);
-    assert.deepEqual(found, [{ name: 'web', spares: 0 }]);
-    assert.match((await service.drain(signal, onWait)).why, /no other server that serves in web/);
+  for (const [how, start] of Object.entries({
+    'no page': hostWith,
+    'a command': byCommand,
+    'a page of its own': hostWithPage,
+  })) {
+    test(`with ${how}, finds the last server of a backend on the page of another group`, async () => {
+      const { world, service, row } = start();
+      const down = { ...row(), name: 'b', address: undefined, status: 'DOWN' };
+      world.rowsOfPage = { 'http://10.0.0.2:8404/': [down] };
+      const pages = ['http://10.0.0.1:8404/', 'http://10.0.0.2:8404/'];
+      const found = await service.backends(pages, signal);
+      assert.deepEqual(found, [{ name: '10.0.0.2:8404 web', spares: 0 }]);
+      const why = await service.whyNeeded(signal);
+      assert.match(why, /10.0.0.2:8404 has no other server that serves in web/);
+    });
+  }
+
+  test('leaves the pages of other groups alone if it serves no requests', async () => {
+    const { world, service } = hostWith({ served: undefined, agentCheck: undefined });
+    assert.deepEqual(await service.backends(['http://10.0.0.1:8404/'], signal), []);
+    assert.equal(world.reads, 0);
   });
 
   test('does not take the requests of a sticky session for one endless request', async () => {

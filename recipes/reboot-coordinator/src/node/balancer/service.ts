@@ -1,5 +1,6 @@
 /** The service of a host behind balancers: it serves, drains, or is drained. */
 import { networkInterfaces } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import type {
   Abilities,
   Backend,
@@ -64,7 +65,7 @@ export class Service {
   readonly #options: ServiceOptions;
   readonly #surroundings: Surroundings;
   readonly #guesses: Guesses | undefined;
-  #pages: { readonly key: string; readonly haproxy: Haproxy } | undefined;
+  #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
   /** The pages of other groups, which show only whether a drain would empty a backend. */
   #ofOthers: readonly Haproxy[] = [];
   #name = '';
@@ -117,10 +118,10 @@ export class Service {
 
   /** Reads these statistics pages from now on, in place of all guesses. */
   setPages(pages: readonly string[], name: string): void {
-    const key = JSON.stringify([pages, name]);
+    const isSame = isDeepStrictEqual([pages, name], [this.#pages?.urls, this.#name]);
     this.#name = name;
     if (pages.length === 0) this.#pages = undefined;
-    else if (key !== this.#pages?.key) this.#pages = { key, haproxy: this.#newHaproxy(pages) };
+    else if (!isSame) this.#pages = { urls: pages, haproxy: this.#newHaproxy(pages) };
   }
 
   #newHaproxy(pages: readonly string[]): Haproxy {
@@ -182,15 +183,28 @@ export class Service {
     return whyOnlyBalancer(groups, this.#surroundings, signal);
   }
 
-  /** A host whose group names no page may still be on that of another group. */
+  /**
+   * A host that serves requests may also be on the page of another group. Other hosts do not look
+   * there: a database's primary is always the last server, until its drain command moves that role.
+   */
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backend[]> {
-    const isOnOthers = this.#pages === undefined && this.askedBy !== 'nobody';
-    this.#ofOthers = isOnOthers ? [...new Set(pages)].map((page) => this.#newHaproxy([page])) : [];
+    const serves = this.#options.served !== undefined || this.askedBy !== 'nobody';
+    const others = [...new Set(serves ? pages : [])].filter(
+      (page) => !this.#pages?.urls.includes(page),
+    );
+    this.#ofOthers = others.map((page) => this.#newHaproxy([page]));
     return (await Promise.all(this.#views.map((one) => one.backends(signal)))).flat();
   }
 
   get #views(): readonly Haproxy[] {
-    return this.#pages === undefined ? this.#ofOthers : [this.#pages.haproxy];
+    return this.#pages === undefined ? this.#ofOthers : [this.#pages.haproxy, ...this.#ofOthers];
+  }
+
+  /** Returns why a drain must not begin. */
+  async whyNeeded(signal: AbortSignal): Promise<string | undefined> {
+    if (!this.isServing) return undefined;
+    const reasons = await Promise.all(this.#views.map((one) => one.whyNeeded(signal)));
+    return reasons.find((one) => one !== undefined);
   }
 
   /** Tells the balancers to send no requests, and waits for the open ones. */
@@ -199,12 +213,7 @@ export class Service {
     // The drain before the reboot follows that before the installation, and must not wait for the same streams again.
     if (was.kind === 'drained' && (await this.#whyInUse(was.endless, signal)) === undefined)
       return done;
-    if (was.kind === 'serving') {
-      const reasons = await Promise.all(this.#views.map((one) => one.whyNeeded(signal)));
-      const why = reasons.find((one) => one !== undefined);
-      if (why !== undefined) return { isDone: false, why };
-      await this.#usedGuesses?.noteTraffic(signal);
-    }
+    if (was.kind === 'serving') await this.#usedGuesses?.noteTraffic(signal);
     if (signal.aborted) return { isDone: false, why: 'aborted' };
     this.#enter({ kind: 'draining' });
     const why =

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { release } from 'node:os';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
@@ -156,6 +158,22 @@ test('reboot runs systemctl unless an inhibitor lock forbids it', async (t) => {
   assert.deepEqual(result, { isDone: false, why: `an inhibitor lock forbids the reboot: ${why}` });
   assert.deepEqual(await hostOn(root).host.drain(facts, signal), result);
   assert.deepEqual(root.callsOf('systemctl'), ['reboot']);
+});
+
+test('the drain command does not take the last server out of a backend', async (t) => {
+  const root = new FakeRoot(t);
+  let neighbour = 'DOWN';
+  const page = createServer((_, response) =>
+    response.end(`# pxname,svname,status,weight,type\nweb,a,UP,1,2\nweb,b,${neighbour},1,2\n`),
+  );
+  await once(page.listen({ host: '127.0.0.1', port: 0, signal: t.signal }), 'listening');
+  const out = `${root.path}/out`;
+  const { host } = hostOn(root, { drainCommand: `touch ${out}`, rebootCommand: 'true' });
+  host.setBalancers([`http://127.0.0.1:${page.address().port}/`], 'a');
+  assert.match((await host.drain(facts, signal)).why, /no other server that serves in web/);
+  assert.equal(existsSync(out), false);
+  neighbour = 'UP';
+  assert.deepEqual([await host.drain(facts, signal), existsSync(out)], [done, true]);
 });
 
 test('drain warns logged-in users, and waits until they have left or the grace time has passed', async (t) => {

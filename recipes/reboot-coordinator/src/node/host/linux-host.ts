@@ -471,6 +471,9 @@ export class LinuxHost implements Host {
       await this.#awaitUsers(ofWaits, onWait);
       if (ofWaits.aborted) return { isDone: false, why: 'aborted' };
     }
+    // Before the command, which may itself take the host out of its backends.
+    const need = dryRun === true ? undefined : await this.#service.whyNeeded(ofWaits);
+    if (need !== undefined) return { isDone: false, why: need };
     if ((serves ?? drainCommand) !== undefined) await this.#keepDrained(true);
     const runCommand = (): Promise<HookResult> =>
       this.#runHook('drain', drainCommand, facts, ofCommand);
