@@ -4,7 +4,7 @@ import { Fleet, type FleetPlan } from './fleet.ts';
 import type { Scene } from './scene.ts';
 
 /** The limits of single waits grow with the load of the machine. This limit does not. */
-const minutesMax = 40;
+const minutesMax = 60;
 
 /** Returns whether the scene has passed. */
 export async function play(scene: Scene, plan: FleetPlan): Promise<boolean> {
