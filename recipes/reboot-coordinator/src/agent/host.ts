@@ -102,7 +102,7 @@ export interface Stopped {
 
 /** A backend of a balancer in which the host serves. */
 export interface Backend {
-  /** The same for all of its hosts, and another than that of a backend of another balancer. */
+  /** Includes the address of the balancer, because two balancers may use one name. */
   readonly name: string;
   /** How many other hosts serve in it. */
   readonly spares: number;
