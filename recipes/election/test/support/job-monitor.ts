@@ -324,10 +324,12 @@ export class JobMonitor {
 
   /** Returns the time in which a leader could have started a run. */
   #freeMs(from: number, to: number): number {
-    const busy = this.runs.map(({ beganAt, endedAt, process }) => ({
-      from: beganAt,
-      to: endedAt ?? process.killedAt ?? Number.POSITIVE_INFINITY,
-    }));
+    const busy = this.runs.map(({ beganAt, endedAt, process, hangs }) => {
+      const killedAt = process.killedAt ?? Number.POSITIVE_INFINITY;
+      // A task that outlives its lease holds other runs back, until it is given up.
+      const givenUpAt = hangs ? Math.min(beganAt + this.rules.givenUpMs, killedAt) : beganAt;
+      return { from: beganAt, to: Math.max(endedAt ?? killedAt, givenUpAt) };
+    });
     return outsideMs([...this.#replicas.obstacles, ...busy], from, to);
   }
 }
