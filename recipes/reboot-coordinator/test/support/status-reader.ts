@@ -71,6 +71,7 @@ function orderOf(
       return isLost(name) ? operator.release(name, why) : undefined;
     case 'confirm': // Needs to know which machine asks.
     case 'now': // Only shortens the wait.
+    case 'pause': // Needs to know that the update is at fault.
     case 'status':
     case 'history':
       return undefined;
