@@ -137,11 +137,17 @@ class Months {
       const server = this.#chance.pick(this.#servers);
       const isGood = this.#judge.releaseOf(server.machine.running).flaw === undefined;
       if (!isGood || !server.machine.isInService) return;
+      // A red canary looks like a bad update, so the manual asks for a pause.
+      const scope = this.#isInCanaryTime(server) ? { host: server.id } : undefined;
+      if (scope) await this.#fleet.run(this.#operator.pause(scope, 'a maintenance'));
       server.setMaintenance(true);
       await this.#fleet.pass(30_000);
       this.#release();
       await this.#settle();
       if (server.isUnderMaintenance) server.setMaintenance(false);
+      if (scope === undefined) return;
+      await this.#fleet.pass(30_000);
+      await this.#fleet.run(this.#operator.resume(scope));
     },
     'a rollback': () => this.#rollBack(),
     'a rollback, and a resume of all groups': async () => {
@@ -158,6 +164,12 @@ class Months {
       this.#replace(this.#servers.find(({ id }) => id === this.#sender)),
     'nothing happens': () => {},
   };
+
+  #isInCanaryTime(server: Server): boolean {
+    const { running } = server.machine;
+    const isCanary = [...this.#judge.canaries.values()].includes(server.group);
+    return isCanary && this.#judge.releases.has(running) && server.greenMsOn(running) < canaryForMs;
+  }
 
   async #rollBack(): Promise<void> {
     this.#judge.forgetRecent();
