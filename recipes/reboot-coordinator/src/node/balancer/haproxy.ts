@@ -37,7 +37,7 @@ export interface HaproxyOptions {
 /** The rows of this host on all pages, or why they are not known. */
 type View =
   | { readonly kind: 'seen'; readonly rows: readonly OwnRow[]; readonly from: readonly string[] }
-  | { readonly kind: 'unseen'; readonly why: string };
+  | { readonly kind: 'unreadable' | 'unlisted'; readonly why: string };
 
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
@@ -73,7 +73,7 @@ export class Haproxy implements Balancer {
 
   async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
     const view = await (isDecisive ? this.#read(signal) : this.#recent(signal));
-    if (view.kind === 'unseen') return { isGreen: false, why: view.why };
+    if (view.kind !== 'seen') return { isGreen: false, why: view.why };
     return unless(view.rows.filter((row) => stateOfRow(row) !== 'serving'));
   }
 
@@ -90,7 +90,7 @@ export class Haproxy implements Balancer {
 
   #whyUndrainable(view: View): string | undefined {
     const { lever } = this.#options;
-    if (view.kind === 'unseen') return view.why;
+    if (view.kind !== 'seen') return view.why;
     if (lever.by === 'nothing') return 'nothing takes this host out of HAProxy: give it --serves';
     if (lever.by !== 'agent-check') return undefined;
     const deaf = view.rows.find(({ agent }) => agent === '');
@@ -104,9 +104,14 @@ export class Haproxy implements Balancer {
     );
   }
 
-  /** Returns why a drain would leave a backend without a server. The limits know nothing of backends. */
-  async whyNeeded(signal: AbortSignal): Promise<string | undefined> {
-    const view = await this.#read(signal);
+  /**
+   * Returns why a drain may leave a backend without a server. The limits know nothing of backends.
+   * @param mustAnswer whether HAProxy is known to use the host, so that only its page can permit the drain.
+   */
+  async whyNeeded(signal: AbortSignal, mustAnswer: boolean): Promise<string | undefined> {
+    const view = await (mustAnswer ? this.#readPatiently(signal) : this.#read(signal));
+    if (mustAnswer && view.kind === 'unreadable')
+      return `cannot tell whether other servers stand in for this host: ${view.why}`;
     const last = view.kind === 'seen' ? view.rows.find(({ spares }) => spares === 0) : undefined;
     if (last === undefined) return undefined;
     return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: the drain is tried again later. If that backend never has another, add one, or leave that backend out with "stats scope"`;
@@ -134,7 +139,7 @@ export class Haproxy implements Balancer {
       await onWait({ what: 'HAProxy to hear of the drain', ms: hearsWithinMs });
       await until(isDecided, { time, withinMs: hearsWithinMs, signal });
     }
-    if (view?.kind === 'unseen') return view.why;
+    if (view !== undefined && view.kind !== 'seen') return view.why;
     if (inUse().length === 0) return undefined;
     const advice = lever.by === 'agent-check' ? '' : '; to drain by agent-check, add --agent-check';
     return `HAProxy still sends requests to ${namesText(inUse().map(rowName))}${advice}`;
@@ -153,7 +158,7 @@ export class Haproxy implements Balancer {
     // Before the page, so that a connection that ends meanwhile cannot hide another.
     const sockets = await this.#options.connections(ports);
     const view = await this.#readPatiently(signal);
-    if (view.kind === 'unseen') throw new Error(view.why);
+    if (view.kind !== 'seen') throw new Error(view.why);
     const ofRows = view.rows.flatMap((row): Work[] => {
       const key = `${row.at} ${rowName(row)}`;
       const open = numbered(
@@ -203,7 +208,7 @@ export class Haproxy implements Balancer {
       view = await this.#read(signal);
       return view.kind === 'seen';
     };
-    if (view.kind === 'unseen') await until(isSeen, { time, withinMs: unseenMsMax, signal });
+    if (view.kind !== 'seen') await until(isSeen, { time, withinMs: unseenMsMax, signal });
     return view;
   }
 
@@ -225,14 +230,14 @@ export class Haproxy implements Balancer {
 function viewOf(readings: readonly (Reading & { readonly page: string })[], own: OwnNames): View {
   const [rows, from]: [OwnRow[], string[]] = [[], []];
   for (const reading of readings) {
-    if (reading.kind === 'unreadable') return { kind: 'unseen', why: reading.why };
+    if (reading.kind === 'unreadable') return { kind: 'unreadable', why: reading.why };
     const found = ownRows(reading.rows, reading.from, own);
     if (found.length === 0) {
       const hasAddresses = reading.rows.some(({ address }) => address !== undefined);
       const advice =
         hasAddresses || reading.rows.length === 0 ? 'add it' : 'add "stats show-legends"';
       const why = `${shownPage(reading.page)} has no server with the address or the name of ${own.name}: ${advice}`;
-      return { kind: 'unseen', why };
+      return { kind: 'unlisted', why };
     }
     const at = new URL(reading.page).host;
     const others = othersBeside(reading.rows, found);

@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
+import { hostOfPage } from './statistics-page.ts';
 
 export interface Network extends Pick<HaproxyOptions, 'read'> {
   /** Returns the addresses of this host. */
@@ -30,7 +31,7 @@ export async function whyOnlyBalancer(
   const isHere = (address: string): boolean => isLoopback(address) || addresses().includes(address);
   // By its address, because the page of another group may not answer this host.
   const runsHere = async (page: string): Promise<boolean> => {
-    const name = new URL(page).hostname.replace(/^\[|\]$/g, '');
+    const name = hostOfPage(page);
     // With such a URL, each host has an HAProxy of its own.
     if (name === 'localhost' || isLoopback(name)) return false;
     const found = await resolve(name);

@@ -23,6 +23,7 @@ function hostWith(options = {}) {
     /** Replaces `otherRows` on some pages. */
     rowsOfPage: {},
     isAway: false,
+    closedPages: [],
     pageAddress: '10.0.0.1',
     reads: 0,
   };
@@ -43,6 +44,7 @@ function hostWith(options = {}) {
     surroundings: {
       time,
       addresses: () => ['127.0.0.1', '10.0.1.1'],
+      resolve: async (name) => (name === 'lb' ? assert.fail('the resolver fails') : [name]),
       containerConnections: async () => [],
       connections: async () =>
         open([...world.connections, ...world.requests]).map((times) => {
@@ -50,7 +52,8 @@ function hostWith(options = {}) {
         }),
       read: async (page) => {
         world.reads++;
-        if (world.isAway) return { kind: 'unreadable', why: 'cannot read the page' };
+        if (world.isAway || world.closedPages.includes(page))
+          return { kind: 'unreadable', why: 'cannot read the page' };
         const others = world.rowsOfPage[page] ?? world.otherRows;
         return { kind: 'read', from: world.pageAddress, rows: [row(), ...others] };
       },
@@ -214,6 +217,32 @@ describe('a host behind a statistics page', () => {
       assert.deepEqual(found, [{ name: '10.0.0.2:8404 web', spares: 0 }]);
       const why = await service.whyNeeded(signal);
       assert.match(why, /10.0.0.2:8404 has no other server that serves in web/);
+    });
+  }
+
+  test('is not drained while its page does not answer, unless that ends in a moment', async () => {
+    const { world, service } = hostWithPage();
+    world.isAway = true;
+    assert.match(await service.whyNeeded(signal), /^cannot tell whether .*: cannot read the page$/);
+    world.time.onPause = () => Object.assign(world, { isAway: false });
+    assert.equal(await service.whyNeeded(signal), undefined);
+  });
+
+  for (const [start, asker, page, isRefused] of [
+    [hostWith, '10.0.0.2', 'http://10.0.0.2:8404/', true],
+    [hostWith, '10.0.0.1', 'http://10.0.0.2:8404/', false],
+    [hostWith, '10.0.0.1', 'http://lb:8404/', true],
+    [hostWithPage, '10.0.0.2', 'http://10.0.0.2:8404/', true],
+    [hostWithPage, '10.0.0.1', 'http://10.0.0.1:8405/', false],
+    [hostWithPage, '10.0.0.1', 'http://lb:8404/', false],
+  ]) {
+    const own = start === hostWith ? 'no page' : 'a page';
+    test(`with ${own}, asked from ${asker}, ${isRefused ? 'needs' : 'does not need'} ${page} of another group`, async () => {
+      const { world, service } = start({ agentCheck: undefined, healthPort: { port: 8081 } });
+      service.healthPort.askers.add(asker);
+      world.closedPages = [page];
+      await service.backends([page], signal);
+      assert.equal(/cannot read the page/.test(await service.whyNeeded(signal)), isRefused);
     });
   }
 

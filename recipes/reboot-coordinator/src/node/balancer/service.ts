@@ -19,7 +19,7 @@ import { Guesses, type Notes } from './guesses.ts';
 import { Haproxy, type HaproxyOptions, type Lever } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
 import { type Network, resolveName, whyOnlyBalancer } from './only-balancer.ts';
-import { readPage } from './statistics-page.ts';
+import { hostOfPage, readPage } from './statistics-page.ts';
 
 export interface ServiceOptions {
   /** Where the service listens, if the user has said so. */
@@ -67,7 +67,7 @@ export class Service {
   readonly #guesses: Guesses | undefined;
   #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
   /** The pages of other groups, which show only whether a drain would empty a backend. */
-  #ofOthers: readonly Haproxy[] = [];
+  #otherPages: readonly string[] = [];
   #name = '';
   #state: State;
 
@@ -189,22 +189,42 @@ export class Service {
    */
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backend[]> {
     const serves = this.#options.served !== undefined || this.askedBy !== 'nobody';
-    const others = [...new Set(serves ? pages : [])].filter(
-      (page) => !this.#pages?.urls.includes(page),
+    this.#otherPages = [...new Set(serves ? pages : [])].filter(
+      (page) => URL.canParse(page) && !this.#pages?.urls.includes(page),
     );
-    this.#ofOthers = others.map((page) => this.#newHaproxy([page]));
-    return (await Promise.all(this.#views.map((one) => one.backends(signal)))).flat();
-  }
-
-  get #views(): readonly Haproxy[] {
-    return this.#pages === undefined ? this.#ofOthers : [this.#pages.haproxy, ...this.#ofOthers];
+    const all = [this.#pages?.haproxy, ...this.#otherPages.map((page) => this.#newHaproxy([page]))];
+    return (await Promise.all(all.map((one) => one?.backends(signal) ?? []))).flat();
   }
 
   /** Returns why a drain must not begin. */
   async whyNeeded(signal: AbortSignal): Promise<string | undefined> {
     if (!this.isServing) return undefined;
-    const reasons = await Promise.all(this.#views.map((one) => one.whyNeeded(signal)));
+    const reasons = await Promise.all([
+      this.#pages?.haproxy.whyNeeded(signal, true),
+      ...this.#otherPages.map(async (page) =>
+        this.#newHaproxy([page]).whyNeeded(signal, await this.#isAskedFrom(page)),
+      ),
+    ]);
     return reasons.find((one) => one !== undefined);
+  }
+
+  /**
+   * Returns whether a balancer asks from the address of this page, and the own group has no page
+   * there. A firewall may rightly keep the host from all other pages.
+   */
+  async #isAskedFrom(page: string): Promise<boolean> {
+    const addressesOf = (url: string): Promise<readonly string[] | undefined> =>
+      this.#surroundings.resolve(hostOfPage(url)).catch(() => undefined);
+    const [there, ...own] = await Promise.all(
+      [page, ...(this.#pages?.urls ?? [])].map(addressesOf),
+    );
+    const unknown = this.#askers.filter((asker) => !own.flat().includes(asker));
+    // If the resolver fails, the page may belong to any of them.
+    return unknown.some((asker) => there?.includes(asker) ?? true);
+  }
+
+  get #askers(): string[] {
+    return [...(this.agentCheck?.balancers ?? []), ...(this.healthPort?.askers ?? [])];
   }
 
   /** Tells the balancers to send no requests, and waits for the open ones. */
@@ -275,10 +295,7 @@ export class Service {
     const { served } = this.#options;
     if (served === undefined) return [];
     const { connections, containerConnections } = this.#surroundings;
-    const inContainers = await containerConnections([
-      ...(this.agentCheck?.balancers ?? []),
-      ...(this.healthPort?.askers ?? []),
-    ]);
+    const inContainers = await containerConnections(this.#askers);
     return [...(await connections([served.port])), ...inContainers];
   }
 }

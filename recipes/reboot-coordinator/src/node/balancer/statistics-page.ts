@@ -46,6 +46,11 @@ export function pageUrl(text: string): URL {
   );
 }
 
+/** Returns the name or the address, without the brackets of IPv6. */
+export function hostOfPage(page: string): string {
+  return new URL(page).hostname.replace(/^\[|\]$/g, '');
+}
+
 /** Never rejects. */
 export async function readPage(page: string, signal: AbortSignal): Promise<Reading> {
   const limited = new LinkedController(signal);
