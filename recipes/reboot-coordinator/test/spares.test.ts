@@ -36,6 +36,12 @@ for (const groups of [
     for (const machine of machines) machine.habits.installed = 'v2';
     await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'), 1_800_000);
     assert.equal(fewest, 1);
+    assert.equal(
+      machines
+        .flatMap(({ said }) => said)
+        .filter((line) => /waiting for the drain of host-\d,/.test(line)).length,
+      1,
+    );
   });
 
 test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {

@@ -37,11 +37,12 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const obstacle = await obstacleFor(own, context);
   if (until.aborted) return;
   if (obstacle !== undefined || own.unknownNeed !== undefined) await noteDoubt(obstacle, context);
-  const backends = obstacle === undefined ? await backendsToLeave(own, context) : undefined;
-  if (backends === undefined) {
+  if (obstacle !== undefined) {
     await record.nextChange(settings.checkEveryMs);
     return;
   }
+  const backends = await backendsToLeave(own, context);
+  if (backends === undefined) return;
   const services = await settings.host.services(until);
   if (until.aborted) return;
   if ('fault' in services) {
