@@ -1,47 +1,99 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { pause } from '@lockstep/client';
+import { delayText } from '../src/description/host.ts';
 import { startFleet } from './support/fleet.ts';
+
+/** Two hosts that are the servers of one backend. The balancer hears of a drain after `hearMs`, and its requests end after `drainMs`. */
+async function startBackend(t, groups, { hearMs = 2_000, drainMs = 0 } = {}) {
+  const fleet = await startFleet(t, { members: 1 });
+  await fleet.group('web', { limit: { count: 2 }, balancers: ['http://10.0.0.1:8404/'] });
+  await fleet.group('early', { limit: { count: 1 } });
+  const machines = groups.map((group, at) => fleet.add(`host-${at}`, { group }));
+  const serving = new Set(machines);
+  const backend = { serving, fewest: serving.size, drains: [], isAway: false };
+  for (const machine of machines) {
+    const [drain, undrain] = [machine.drain.bind(machine), machine.undrain.bind(machine)];
+    Object.assign(machine, {
+      async backends() {
+        if (backend.isAway) return { fault: 'the page is away' };
+        const spares = [...serving].filter((one) => one !== machine).length;
+        return [{ name: 'web', spares, isUsed: serving.has(machine) }];
+      },
+      async drain(_facts, signal, _onWait, calledOff) {
+        backend.drains.push(machine.id);
+        await pause(fleet.cluster.clock, hearMs, signal);
+        serving.delete(machine);
+        backend.fewest = Math.min(backend.fewest, serving.size);
+        await pause(fleet.cluster.clock, drainMs, calledOff);
+        return drain();
+      },
+      undrain() {
+        serving.add(machine);
+        return undrain();
+      },
+    });
+  }
+  await fleet.pass(60_000);
+  return { fleet, machines, backend };
+}
 
 for (const groups of [
   ['web', 'web'],
   ['web', 'early'],
 ])
   test(`the last two hosts of a backend, of ${groups.join(' and ')}, do not begin their drains together`, async (t) => {
-    const fleet = await startFleet(t, { members: 1 });
-    await fleet.group('web', { limit: { count: 2 }, balancers: ['http://10.0.0.1:8404/'] });
-    await fleet.group('early', { limit: { count: 1 } });
-    const machines = groups.map((group, at) => fleet.add(`host-${at}`, { group }));
-    const serving = new Set(machines);
-    let fewest = serving.size;
-    for (const machine of machines) {
-      const [drain, undrain] = [machine.drain.bind(machine), machine.undrain.bind(machine)];
-      const spares = async () => [...serving].filter((one) => one !== machine).length;
-      Object.assign(machine, {
-        backends: async () => [{ name: 'web', spares: await spares() }],
-        async drain() {
-          if ((await spares()) === 0) return { isDone: false, why: 'it is the last one' };
-          // The balancer hears of a drain a little later.
-          await new Promise((resolve) => fleet.cluster.clock.after(2_000, resolve));
-          serving.delete(machine);
-          fewest = Math.min(fewest, serving.size);
-          return drain();
-        },
-        undrain() {
-          serving.add(machine);
-          return undrain();
-        },
-      });
-    }
-    await fleet.pass(60_000);
+    const { fleet, machines, backend } = await startBackend(t, groups);
     for (const machine of machines) machine.habits.installed = 'v2';
     await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v2'), 1_800_000);
-    assert.equal(fewest, 1);
-    assert.equal(
-      machines
-        .flatMap(({ said }) => said)
-        .filter((line) => /waiting for the drain of host-\d,/.test(line)).length,
-      1,
-    );
+    assert.equal(backend.fewest, 1);
+  });
+
+test('a host shows whose drain it waits for, and does not begin its own in a pause', async (t) => {
+  const { fleet, machines, backend } = await startBackend(t, ['web', 'web'], { hearMs: 120_000 });
+  machines[0].habits.installed = 'v2';
+  await fleet.inState('host-0', 'draining');
+  machines[1].habits.installed = 'v2';
+  await fleet.pass(40_000);
+  assert.match(delayText(await fleet.host('host-1')), /^it waits for the drain of host-0$/);
+  await fleet.run(fleet.operator.pause({ group: 'web' }, 'a test'));
+  await fleet.pass(30_000);
+  assert.equal((await fleet.host('host-1')).grant, undefined);
+  await fleet.pass(300_000);
+  assert.deepEqual(backend.drains, ['host-0']);
+});
+
+test('a drained host serves again at once when the last other server fails', async (t) => {
+  const { fleet, machines, backend } = await startBackend(t, ['web', 'early'], {
+    drainMs: 300_000,
+  });
+  const [host, other] = machines;
+  host.habits.installed = 'v2';
+  await fleet.inState('host-0', 'draining');
+  await fleet.pass(10_000);
+  backend.serving.delete(other);
+  await fleet.pass(5_000);
+  assert.deepEqual([...backend.serving], [host]);
+  await fleet.pass(900_000);
+  assert.deepEqual([host.running, backend.drains], ['v1', ['host-0']]);
+  assert.match((await fleet.host('host-0')).request.gaveBack, /no other server serves in .* web;/);
+  backend.serving.add(other);
+  await fleet.until(({ hosts }) => hosts.some(({ version }) => version === 'v2'), 3_600_000);
+});
+
+for (const [when, drains] of [
+  ['before', []],
+  ['after', ['host-0']],
+])
+  test(`a host does not reboot if its balancer shows no backends ${when} the drain`, async (t) => {
+    const { fleet, machines, backend } = await startBackend(t, ['web', 'web'], { drainMs: 60_000 });
+    const [host] = machines;
+    host.habits.installed = 'v2';
+    if (when === 'after') await fleet.until(() => backend.drains.length > 0);
+    backend.isAway = true;
+    await fleet.pass(200_000);
+    assert.deepEqual([host.running, backend.drains, backend.serving.size], ['v1', drains, 2]);
+    assert.match((await fleet.host('host-0')).request.gaveBack, /cannot tell .*: the page is away/);
   });
 
 test('the host of the only balancer installs updates, and reboots only on an order', async (t) => {
@@ -75,7 +127,7 @@ test('a long drain in another backend holds up no host', async (t) => {
   const machines = [];
   for (const name of ['chat', 'web']) {
     await fleet.group(name, { limit: { count: 1 }, balancers: [`http://${name}:8404/`] });
-    const backends = async () => [{ name, spares: 1 }];
+    const backends = async () => [{ name, spares: 1, isUsed: true }];
     machines.push(Object.assign(fleet.add(name, { group: name }), { backends }));
   }
   const [chat, web] = machines;

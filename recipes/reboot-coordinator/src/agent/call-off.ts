@@ -12,7 +12,7 @@ export const notPermitted = 'the reboot was no longer permitted';
 /** Aborts when the agent's session ends, the slot is released, or the reboot is no longer permitted. */
 export class CallOff {
   readonly signal: AbortSignal;
-  /** Why the records have called the reboot off. */
+  /** Why the reboot was called off during the drain. */
   why: string | undefined;
   readonly #controller: LinkedController;
   readonly #own: Holder;
@@ -32,8 +32,8 @@ export class CallOff {
     const follow = async (): Promise<void> => {
       while (!isOver && !until.aborted && !this.signal.aborted) {
         if (!(await record.nextChange(settings.pollMs)) || isOver) continue;
-        this.why = await this.#whyCalledOff();
-        if (this.why !== undefined) this.abort();
+        const why = await this.#whyCalledOff();
+        if (why !== undefined) this.abort(why);
       }
     };
     const following = follow();
@@ -46,7 +46,8 @@ export class CallOff {
     }
   }
 
-  abort(): void {
+  abort(why?: string): void {
+    this.why ??= why;
     this.#controller.abort();
   }
 

@@ -1,6 +1,7 @@
 /** The steps from the grant to the permission to install or to reboot. */
 
 import { compare } from '@lockstep/client';
+import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
 import { type Holder, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import type { Order, Verdict } from '../policy/records/records.ts';
@@ -12,11 +13,11 @@ import { advance, isAtStepOf } from './advance.ts';
 import { CallOff, notPermitted } from './call-off.ts';
 import { type AgentContext, checksOf, factsOf, policyOf } from './context.ts';
 import { type GivingUp, giveUp } from './give-up.ts';
-import type { OnWait } from './host.ts';
+import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
 import { orderOf, whyNotOrdered } from './order.ts';
 import { noteDoubt, obstacleFor } from './request-updates.ts';
-import { backendsToLeave } from './spares.ts';
+import { awaitEmptyBackend, awaitSpares, backendsOf, doubtText, findSpares } from './spares.ts';
 import { holdBackStopped, wouldBootStopped } from './stopped.ts';
 
 /** Enough for the election of a coordinator, its conditions, and the answers of other hosts. */
@@ -24,7 +25,7 @@ const verdictMsMax = 2 * 60_000;
 
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
-/** Notes which services run, and takes up the slot. */
+/** Notes which services run and which backends use the host, and takes up the slot. */
 export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const { record, store, settings, until } = context;
   const { id: grant, startBy } = own.phase.slot;
@@ -41,10 +42,11 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
     await record.nextChange(settings.checkEveryMs);
     return;
   }
-  const backends = await backendsToLeave(own, context);
-  if (backends === undefined) return;
+  const backends = await backendsOf(context, until);
   const services = await settings.host.services(until);
   if (until.aborted) return;
+  if ('fault' in backends)
+    return giveUp(own, { cause: 'fault', reason: doubtText(backends.fault) }, context);
   if ('fault' in services) {
     const reason = `cannot tell which services run: ${services.fault}`;
     return giveUp(own, { cause: 'fault', reason }, context);
@@ -56,8 +58,9 @@ export async function begin(own: Holder, context: AgentContext): Promise<void> {
   const order = isHeldUp ? undefined : given;
   // A service that the last update has killed must run after this one.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
+  const left = [...new Set(backends.flatMap(({ name, isUsed }) => (isUsed ? name : [])))];
   await advance(own, context, (host, at) =>
-    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, backends),
+    draining(order === undefined ? host : withoutPackages(host, order), grant, at, names, left),
   );
 }
 
@@ -95,16 +98,38 @@ async function drainAndDecide(
   callOff: CallOff,
   context: AgentContext,
 ): Promise<GivingUp | undefined> {
-  const { settings, until } = context;
+  const { until } = context;
   const before = await ownObjection(own, context);
   if (before !== undefined) return { cause: 'objection', reason: before };
-  const draining = settings.host.drain(factsOf(own), until, showWait(own, context), callOff.signal);
-  const result = await callOff.during(draining);
+  const result = await callOff.during(drainBesideSpares(own, callOff, context));
   if (until.aborted) return undefined;
   if (callOff.why !== undefined) return { cause: 'objection', reason: callOff.why };
   if (!result.isDone) return { cause: 'fault', reason: `draining failed: ${result.why}` };
   const { whyNot: reason, suspects } = await decideAgain(own, context);
-  return reason === undefined ? undefined : { cause: 'objection', reason, suspects };
+  if (reason !== undefined) return { cause: 'objection', reason, suspects };
+  const found = await findSpares(own, context, until);
+  return found.kind === 'spared' ? undefined : { cause: 'objection', reason: found.why };
+}
+
+/** Drains the host if other servers stand in for it, and calls the drain off when the last of them fails. */
+async function drainBesideSpares(
+  own: Holder,
+  callOff: CallOff,
+  context: AgentContext,
+): Promise<HookResult> {
+  const onWait = showWait(own, context);
+  const why = await awaitSpares(own, context, onWait, callOff.signal);
+  if (why !== undefined) return { isDone: false, why };
+  const ended = new LinkedController(callOff.signal);
+  const watching = awaitEmptyBackend(own, context, ended.signal).then((empty) => {
+    if (empty !== undefined) callOff.abort(empty);
+  });
+  try {
+    return await context.settings.host.drain(factsOf(own), context.until, onWait, callOff.signal);
+  } finally {
+    ended.abort();
+    await watching;
+  }
 }
 
 /** Returns the function by which a drain shows for what it waits. The coordinator may then call it off. */

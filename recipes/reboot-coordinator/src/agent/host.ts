@@ -100,13 +100,18 @@ export interface Stopped {
   readonly packages: readonly string[];
 }
 
-/** A backend of a balancer in which the host serves. */
+/** A backend of a balancer that the host shares with other hosts. */
 export interface Backend {
   /** Includes the address of the balancer, because two balancers may use one name. */
   readonly name: string;
   /** How many other hosts serve in it. */
   readonly spares: number;
+  /** Whether the host itself serves in it. */
+  readonly isUsed: boolean;
 }
+
+/** `fault` says why a balancer that uses the host does not show its backends. */
+export type Backends = readonly Backend[] | { readonly fault: string };
 
 /** Packages as `name=version`. */
 export interface Rollbacks {
@@ -183,8 +188,8 @@ export interface Host {
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
   ): Promise<string | undefined>;
-  /** Returns the backends that it shares with other hosts, on any of these pages. Without this method, the limits alone decide. */
-  backends?(pages: readonly string[], signal: AbortSignal): Promise<readonly Backend[]>;
+  /** Returns its backends on any of these pages, also while it is drained. Without this method, the limits alone decide. */
+  backends?(pages: readonly string[], signal: AbortSignal): Promise<Backends>;
   /**
    * Moves work off the host before a reboot.
    * @param calledOff aborts when the reboot will not follow, also after the drain has resolved. A
@@ -301,7 +306,7 @@ export class CompleteHost implements Host {
     return this.#host.whyOnlyBalancer?.(groups, signal);
   }
 
-  async backends(pages: readonly string[], signal: AbortSignal): Promise<readonly Backend[]> {
+  async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     return (await this.#host.backends?.(pages, signal)) ?? [];
   }
 

@@ -1,52 +1,95 @@
-/** The limits know nothing of backends, so two hosts with a slot may be the last two of one. */
-import { DeniedError } from '@lockstep/client';
+/** The limits know nothing of backends, so a host with a slot may be the last server of one. */
+import { DeniedError, pause } from '@lockstep/client';
+import { hostName } from '../description/host.ts';
 import type { Holder } from '../policy/records/phases.ts';
 import type { HostRecord } from '../policy/records/records.ts';
-import { isAtStepOf } from './advance.ts';
+import { decodePhase } from '../policy/records/stored-host.ts';
 import { type AgentContext, pagesOfGroups } from './context.ts';
+import type { Backend, Backends, OnWait } from './host.ts';
 
-/** `awaited`: the hosts with an earlier slot that may yet take away all servers that could stand in. */
-type Finding = { readonly backends: string[] } | { readonly awaited: string[] };
+/** As long as a drain waits for open requests by default. */
+const awaitMsMax = 10 * 60_000;
 
-/**
- * Waits until the host may leave its backends, and returns their names.
- * Returns undefined if its slot ends first.
- */
-export async function backendsToLeave(
-  own: Holder,
-  context: AgentContext,
-): Promise<string[] | undefined> {
-  const { record, store, settings, until } = context;
-  let said = '';
-  do {
-    const found = await lookAtBackends(own, context);
-    if ('backends' in found) return found.backends;
-    const line = `waiting for the drain of ${found.awaited.join(', ')}, because a backend may have no other server`;
-    if (line !== said) settings.onEvent(line);
-    said = line;
-    await record.nextChange(settings.checkEveryMs);
-  } while (
-    !until.aborted &&
-    store.clock.now() <= own.phase.slot.startBy &&
-    isAtStepOf(own, await record.read(), context)
-  );
-  return undefined;
+/** `unknown` and `empty` forbid the drain. A drain command may remove the host from its backends, so that none is shown. */
+type Finding =
+  | { readonly kind: 'unknown' | 'empty'; readonly why: string }
+  | { readonly kind: 'spared'; readonly backends: readonly Backend[] };
+
+export async function backendsOf(context: AgentContext, signal: AbortSignal): Promise<Backends> {
+  return context.settings.host.backends((await pagesOfGroups(context)).flat(), signal);
 }
 
-async function lookAtBackends(own: Holder, context: AgentContext): Promise<Finding> {
-  const { settings, until } = context;
-  const pages = (await pagesOfGroups(context)).flat();
-  if ((await settings.host.backends(pages, until)).length === 0) return { backends: [] };
-  const earlier = await earlierDrains(own, context);
-  // After the records, so that the balancer shows each drain that has ended meanwhile.
-  const backends = await settings.host.backends(pages, until);
-  const awaited = backends.flatMap(({ name, spares }) => {
-    const leaving = earlier.filter((other) => mayLeave(other, name, own));
-    return spares <= leaving.length ? leaving.map(({ id }) => id) : [];
-  });
-  return awaited.length > 0
-    ? { awaited: [...new Set(awaited)] }
-    : { backends: [...new Set(backends.map(({ name }) => name))] };
+export function doubtText(fault: string): string {
+  return `cannot tell whether other servers stand in for this host: ${fault}`;
+}
+
+/** Looks at the backends that the host has named in its slot. */
+export async function findSpares(
+  { phase }: Holder,
+  context: AgentContext,
+  signal: AbortSignal,
+): Promise<Finding> {
+  const { backends: left = [] } = phase.slot;
+  const backends = left.length === 0 ? [] : await backendsOf(context, signal);
+  if ('fault' in backends) return { kind: 'unknown', why: doubtText(backends.fault) };
+  const shown = backends.filter(({ name }) => left.includes(name));
+  const empty = shown.find(({ spares }) => spares === 0);
+  if (empty !== undefined) {
+    const advice = 'if it never has another, add one, or leave it out with "stats scope"';
+    return { kind: 'empty', why: `no other server serves in the backend ${empty.name}; ${advice}` };
+  }
+  return { kind: 'spared', backends: shown };
+}
+
+/**
+ * Waits while hosts with an earlier slot may yet take away all servers that could stand in.
+ * Returns why the drain must not begin.
+ */
+export async function awaitSpares(
+  own: Holder,
+  context: AgentContext,
+  onWait: OnWait,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (own.phase.slot.backends === undefined) return undefined;
+  const { clock } = context.store.client;
+  const giveUpAt = clock.now() + awaitMsMax;
+  let shown: string | undefined;
+  while (!signal.aborted) {
+    const earlier = await earlierDrains(own, context);
+    // After the records, so that the balancer shows each drain that has ended meanwhile.
+    const found = await findSpares(own, context, signal);
+    if (found.kind !== 'spared') return found.why;
+    const awaited = found.backends.flatMap(({ name, spares }) => {
+      const leaving = earlier.filter((other) => mayLeave(other, name, own));
+      return spares <= leaving.length ? leaving.map(hostName) : [];
+    });
+    const what =
+      awaited.length === 0 ? undefined : `the drain of ${[...new Set(awaited)].join(', ')}`;
+    const ms = giveUpAt - clock.now();
+    if (what !== undefined && ms <= 0) return `${what} may leave no other server in a backend`;
+    if (what !== shown) await onWait(what === undefined ? undefined : { what, ms });
+    if (what === undefined) return undefined;
+    shown = what;
+    await pause(clock, context.settings.checkEveryMs, signal);
+  }
+  return 'aborted';
+}
+
+/** Resolves with the reason when a backend that the host leaves has no other server, or without one when the signal aborts. */
+export async function awaitEmptyBackend(
+  own: Holder,
+  context: AgentContext,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  while (own.phase.slot.backends !== undefined) {
+    await pause(context.store.client.clock, context.settings.checkEveryMs, signal);
+    if (signal.aborted) break;
+    // The drain goes on while the store or a page is away. The look before the reboot needs both.
+    const found = await findSpares(own, context, signal).catch(() => undefined);
+    if (found?.kind === 'empty') return found.why;
+  }
+  return undefined;
 }
 
 /** A host names its backends when it begins to drain. Agents before 1.3 name none. */
@@ -59,7 +102,8 @@ async function earlierDrains(own: Holder, { store, until }: AgentContext): Promi
   const earlier: HostRecord[] = [];
   try {
     for await (const record of store.hosts({ signal: until })) {
-      if (record.state !== 'granted' && record.state !== 'draining') continue;
+      const { kind } = decodePhase(record);
+      if (kind !== 'granted' && kind !== 'draining') continue;
       if (Number(record.grant?.id) < Number(own.phase.slot.id)) earlier.push(record);
     }
   } catch (error) {

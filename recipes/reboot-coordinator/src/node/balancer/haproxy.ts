@@ -1,5 +1,6 @@
 /** HAProxy, as its statistics pages show it. */
-import type { Backend, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
+import { formatAddress } from '@lockstep/client/internal';
+import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { shownPage } from '../../policy/records/settings.ts';
 import type { CheckContext } from '../host/checks.ts';
 import { namesText } from '../host/sentence.ts';
@@ -14,7 +15,7 @@ import {
   servingHosts,
   stateOfRow,
 } from './own-rows.ts';
-import type { Reading, ServerRow } from './statistics-page.ts';
+import { portOfPage, type Reading, type ServerRow } from './statistics-page.ts';
 
 /** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
 export type Lever =
@@ -42,8 +43,8 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** How many other hosts serve in its backend; infinite if that does not matter. */
-  readonly spares: number;
+  /** Its backend, unless the host shares none. The owner of such a host knows that a reboot interrupts it. */
+  readonly shared: Backend | undefined;
 }
 
 /**
@@ -104,25 +105,11 @@ export class Haproxy implements Balancer {
     );
   }
 
-  /**
-   * Returns why a drain may leave a backend without a server. The limits know nothing of backends.
-   * @param mustAnswer whether HAProxy is known to use the host, so that only its page can permit the drain.
-   */
-  async whyNeeded(signal: AbortSignal, mustAnswer: boolean): Promise<string | undefined> {
+  /** @param mustAnswer whether HAProxy is known to use the host, so that a page without an answer is a fault. */
+  async backends(signal: AbortSignal, mustAnswer: boolean): Promise<Backends> {
     const view = await (mustAnswer ? this.#readPatiently(signal) : this.#read(signal));
-    if (mustAnswer && view.kind === 'unreadable')
-      return `cannot tell whether other servers stand in for this host: ${view.why}`;
-    const last = view.kind === 'seen' ? view.rows.find(({ spares }) => spares === 0) : undefined;
-    if (last === undefined) return undefined;
-    return `HAProxy at ${last.at} has no other server that serves in ${last.backend}: the drain is tried again later. If that backend never has another, add one, or leave that backend out with "stats scope"`;
-  }
-
-  /** Returns the backends that need other hosts while this one is drained. */
-  async backends(signal: AbortSignal): Promise<Backend[]> {
-    const view = await this.#read(signal);
-    return (view.kind === 'seen' ? view.rows : [])
-      .filter(({ spares }) => Number.isFinite(spares))
-      .map(({ at, backend, spares }) => ({ name: `${at} ${backend}`, spares }));
+    if (mustAnswer && view.kind === 'unreadable') return { fault: view.why };
+    return view.kind === 'seen' ? view.rows.flatMap(({ shared }) => shared ?? []) : [];
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
@@ -241,11 +228,14 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     }
     const at = new URL(reading.page).host;
     const others = othersBeside(reading.rows, found);
-    const isShared = others.length > 0;
-    // The owner of a host that shares no backend knows that a reboot interrupts it.
-    const sparesOf = (row: ServerRow): number =>
-      isShared && stateOfRow(row) === 'serving' ? servingHosts(others, row.backend) : Infinity;
-    rows.push(...found.map((row) => ({ ...row, at, spares: sparesOf(row) })));
+    const backendOf = (row: ServerRow): Backend => ({
+      // Two groups may have different URLs for one HAProxy.
+      name: `${row.backend} at ${formatAddress({ host: reading.from, port: portOfPage(reading.page) })}`,
+      spares: servingHosts(others, row.backend),
+      isUsed: stateOfRow(row) === 'serving',
+    });
+    for (const row of found)
+      rows.push({ ...row, at, shared: others.length > 0 ? backendOf(row) : undefined });
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };

@@ -8,6 +8,7 @@ const minuteMs = 60_000;
 const always = [0, Number.POSITIVE_INFINITY];
 const onWait = async () => {};
 const done = { isDone: true };
+const backend = (name, spares) => ({ name: `${name} at 10.0.0.1:8404`, spares, isUsed: true });
 const context = { env: {}, timeoutMs: 1_000, signal };
 
 /** A host in virtual time. Each request and connection is open from one time to another. */
@@ -174,16 +175,24 @@ describe('a host behind a statistics page', () => {
     assert.match((await service.drain(signal, onWait)).why, /still sends requests to api\/a$/);
   });
 
-  test('needs the last server of a backend, unless it has always been alone', async () => {
+  test('is the last server of a backend, unless it has always been alone', async () => {
     const { world, service, row } = hostWithPage();
     const other = { ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } };
     const inAdmin = [row(), other].map((one) => ({ ...one, backend: 'admin' }));
     for (const rows of [inAdmin, [{ ...other, status: 'DOWN' }]]) {
       world.otherRows = rows;
-      assert.match(await service.whyNeeded(signal), /no other server that serves in web:/);
+      assert.deepEqual((await service.backends([], signal))[0], backend('web', 0));
     }
     world.otherRows = [];
-    assert.equal(await service.whyNeeded(signal), undefined);
+    assert.deepEqual(await service.backends([], signal), []);
+  });
+
+  test('counts the other hosts also while it is drained, by the address that answers', async () => {
+    const { world, service, row } = hostWith();
+    world.otherRows = [{ ...row(), name: 'b', address: undefined }];
+    service.setPages(['http://lb.example:8404/'], 'web-1');
+    await service.drain(signal, onWait);
+    assert.deepEqual(await service.backends([], signal), [{ ...backend('web', 1), isUsed: false }]);
   });
 
   test('counts the other hosts of each backend', async () => {
@@ -192,15 +201,10 @@ describe('a host behind a statistics page', () => {
     assert.deepEqual(await service.backends([], signal), []);
     const api = [{ ...row(), backend: 'api' }, other('b', 'api')];
     world.otherRows = [other('b', 'web'), other('c', 'web'), ...api];
-    assert.deepEqual(await service.backends([], signal), [
-      { name: '10.0.0.1:8404 web', spares: 2 },
-      { name: '10.0.0.1:8404 api', spares: 1 },
-    ]);
+    assert.deepEqual(await service.backends([], signal), [backend('web', 2), backend('api', 1)]);
     const ofPort = (port) => ({ ...other(`b${port}`, 'web'), address: { host: '10.0.1.2', port } });
     world.otherRows = [ofPort(1), ofPort(2)];
-    assert.deepEqual(await service.backends([], signal), [
-      { name: '10.0.0.1:8404 web', spares: 1 },
-    ]);
+    assert.deepEqual(await service.backends([], signal), [backend('web', 1)]);
   });
 
   for (const [how, start] of Object.entries({
@@ -213,19 +217,16 @@ describe('a host behind a statistics page', () => {
       const down = { ...row(), name: 'b', address: undefined, status: 'DOWN' };
       world.rowsOfPage = { 'http://10.0.0.2:8404/': [down] };
       const pages = ['http://10.0.0.1:8404/', 'http://10.0.0.2:8404/'];
-      const found = await service.backends(pages, signal);
-      assert.deepEqual(found, [{ name: '10.0.0.2:8404 web', spares: 0 }]);
-      const why = await service.whyNeeded(signal);
-      assert.match(why, /10.0.0.2:8404 has no other server that serves in web/);
+      assert.deepEqual(await service.backends(pages, signal), [backend('web', 0)]);
     });
   }
 
-  test('is not drained while its page does not answer, unless that ends in a moment', async () => {
+  test('cannot tell its backends while its page does not answer, unless that ends in a moment', async () => {
     const { world, service } = hostWithPage();
     world.isAway = true;
-    assert.match(await service.whyNeeded(signal), /^cannot tell whether .*: cannot read the page$/);
+    assert.deepEqual(await service.backends([], signal), { fault: 'cannot read the page' });
     world.time.onPause = () => Object.assign(world, { isAway: false });
-    assert.equal(await service.whyNeeded(signal), undefined);
+    assert.deepEqual(await service.backends([], signal), []);
   });
 
   for (const [start, asker, page, isRefused] of [
@@ -241,8 +242,8 @@ describe('a host behind a statistics page', () => {
       const { world, service } = start({ agentCheck: undefined, healthPort: { port: 8081 } });
       service.healthPort.askers.add(asker);
       world.closedPages = [page];
-      await service.backends([page], signal);
-      assert.equal(/cannot read the page/.test(await service.whyNeeded(signal)), isRefused);
+      const expected = isRefused ? { fault: 'cannot read the page' } : [];
+      assert.deepEqual(await service.backends([page], signal), expected);
     });
   }
 

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type {
   Abilities,
   Backend,
+  Backends,
   CheckResult,
   HookResult,
   Obstacle,
@@ -66,8 +67,6 @@ export class Service {
   readonly #surroundings: Surroundings;
   readonly #guesses: Guesses | undefined;
   #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
-  /** The pages of other groups, which show only whether a drain would empty a backend. */
-  #otherPages: readonly string[] = [];
   #name = '';
   #state: State;
 
@@ -187,25 +186,23 @@ export class Service {
    * A host that serves requests may also be on the page of another group. Other hosts do not look
    * there: a database's primary is always the last server, until its drain command moves that role.
    */
-  async backends(pages: readonly string[], signal: AbortSignal): Promise<Backend[]> {
+  async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     const serves = this.#options.served !== undefined || this.askedBy !== 'nobody';
-    this.#otherPages = [...new Set(serves ? pages : [])].filter(
+    const ofOthers = [...new Set(serves ? pages : [])].filter(
       (page) => URL.canParse(page) && !this.#pages?.urls.includes(page),
     );
-    const all = [this.#pages?.haproxy, ...this.#otherPages.map((page) => this.#newHaproxy([page]))];
-    return (await Promise.all(all.map((one) => one?.backends(signal) ?? []))).flat();
-  }
-
-  /** Returns why a drain must not begin. */
-  async whyNeeded(signal: AbortSignal): Promise<string | undefined> {
-    if (!this.isServing) return undefined;
-    const reasons = await Promise.all([
-      this.#pages?.haproxy.whyNeeded(signal, true),
-      ...this.#otherPages.map(async (page) =>
-        this.#newHaproxy([page]).whyNeeded(signal, await this.#isAskedFrom(page)),
+    const all = await Promise.all([
+      this.#pages?.haproxy.backends(signal, true) ?? [],
+      ...ofOthers.map(async (page) =>
+        this.#newHaproxy([page]).backends(signal, await this.#isAskedFrom(page)),
       ),
     ]);
-    return reasons.find((one) => one !== undefined);
+    const found: Backend[] = [];
+    for (const one of all) {
+      if ('fault' in one) return one;
+      found.push(...one);
+    }
+    return found;
   }
 
   /**

@@ -51,6 +51,11 @@ export function hostOfPage(page: string): string {
   return new URL(page).hostname.replace(/^\[|\]$/g, '');
 }
 
+export function portOfPage(page: string): number {
+  const { port, protocol } = new URL(page);
+  return Number(port || (protocol === 'https:' ? 443 : 80));
+}
+
 /** Never rejects. */
 export async function readPage(page: string, signal: AbortSignal): Promise<Reading> {
   const limited = new LinkedController(signal);

@@ -160,20 +160,18 @@ test('reboot runs systemctl unless an inhibitor lock forbids it', async (t) => {
   assert.deepEqual(root.callsOf('systemctl'), ['reboot']);
 });
 
-test('the drain command does not take the last server out of a backend', async (t) => {
-  const root = new FakeRoot(t);
-  let neighbour = 'DOWN';
+test('a host with a drain command tells its backends, but none in a dry run', async (t) => {
   const page = createServer((_, response) =>
-    response.end(`# pxname,svname,status,weight,type\nweb,a,UP,1,2\nweb,b,${neighbour},1,2\n`),
+    response.end('# pxname,svname,status,weight,type\nweb,a,UP,1,2\nweb,b,DOWN,1,2\n'),
   );
   await once(page.listen({ host: '127.0.0.1', port: 0, signal: t.signal }), 'listening');
-  const out = `${root.path}/out`;
-  const { host } = hostOn(root, { drainCommand: `touch ${out}`, rebootCommand: 'true' });
-  host.setBalancers([`http://127.0.0.1:${page.address().port}/`], 'a');
-  assert.match((await host.drain(facts, signal)).why, /no other server that serves in web/);
-  assert.equal(existsSync(out), false);
-  neighbour = 'UP';
-  assert.deepEqual([await host.drain(facts, signal), existsSync(out)], [done, true]);
+  const at = `127.0.0.1:${page.address().port}`;
+  for (const dryRun of [false, true]) {
+    const { host } = hostOn(new FakeRoot(t), { drainCommand: 'true', dryRun });
+    host.setBalancers([`http://${at}/`], 'a');
+    const backends = dryRun ? [] : [{ name: `web at ${at}`, spares: 0, isUsed: true }];
+    assert.deepEqual(await host.backends([], signal), backends);
+  }
 });
 
 test('drain warns logged-in users, and waits until they have left or the grace time has passed', async (t) => {

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import {
   type Abilities,
-  type Backend,
+  type Backends,
   type CheckResult,
   type HookFacts,
   type HookResult,
@@ -306,8 +306,8 @@ export class LinuxHost implements Host {
     return this.#service.whyOnlyBalancer(groups, signal);
   }
 
-  backends(pages: readonly string[], signal: AbortSignal): Promise<readonly Backend[]> {
-    return this.#service.backends(pages, signal);
+  async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
+    return this.#options.dryRun === true ? [] : this.#service.backends(pages, signal);
   }
 
   inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {
@@ -471,9 +471,6 @@ export class LinuxHost implements Host {
       await this.#awaitUsers(ofWaits, onWait);
       if (ofWaits.aborted) return { isDone: false, why: 'aborted' };
     }
-    // Before the command, which may itself take the host out of its backends.
-    const need = dryRun === true ? undefined : await this.#service.whyNeeded(ofWaits);
-    if (need !== undefined) return { isDone: false, why: need };
     if ((serves ?? drainCommand) !== undefined) await this.#keepDrained(true);
     const runCommand = (): Promise<HookResult> =>
       this.#runHook('drain', drainCommand, facts, ofCommand);
