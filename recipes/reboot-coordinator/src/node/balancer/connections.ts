@@ -32,6 +32,12 @@ export async function connectionsTo(
   return open(all.filter(({ port }) => ports.includes(port)));
 }
 
+/** @throws Error if the sockets cannot be listed. */
+export async function isListening(port: number): Promise<boolean> {
+  const all = await socketsOf('/proc/self');
+  return all.some((socket) => socket.port === port && socket.state === listening);
+}
+
 /** Returns the open connections from these balancers into containers, to which Docker passes requests directly. */
 export async function containerConnections(
   balancers: readonly string[],

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { onLinux } from '../../../../../test/support/on-linux.ts';
+import { isListening } from './connections.ts';
 import { resolveName, whyOnlyBalancer } from './only-balancer.ts';
 
 const [own, other] = ['10.0.1.1', '10.0.1.2'];
@@ -46,3 +50,17 @@ test('a resolver that fails permits no reboot, unless another page runs elsewher
   assert.match(await why(page('lb')), /cannot tell whether the only HAProxy .*: .*EAI_AGAIN lb$/);
   assert.equal(await why(page('lb'), page(other)), undefined);
 });
+
+test(
+  'an unknown name permits no reboot of a host that listens on the port of the page',
+  onLinux('/proc'),
+  async (t) => {
+    const server = createServer().listen({ host: '127.0.0.1', port: 0, signal: t.signal });
+    await once(server, 'listening');
+    const pages = [[`http://lb:${server.address().port}/`]];
+    const network = { addresses: () => [own], resolve: async () => [], isListening };
+    assert.match(await whyOnlyBalancer(pages, network, t.signal), /cannot tell .* lb is unknown$/);
+    await once(server.close(), 'close');
+    assert.equal(await whyOnlyBalancer(pages, network, t.signal), undefined);
+  },
+);

@@ -2,13 +2,14 @@
 import { lookup } from 'node:dns/promises';
 import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
-import { hostOfPage } from './statistics-page.ts';
+import { hostOfPage, portOfPage } from './statistics-page.ts';
 
 export interface Network extends Pick<HaproxyOptions, 'read'> {
   /** Returns the addresses of this host. */
   readonly addresses: () => readonly string[];
   /** Returns the addresses of a name; none if it is unknown. Rejects if the resolver fails. */
   readonly resolve: (name: string) => Promise<readonly string[]>;
+  readonly isListening: (port: number) => Promise<boolean>;
 }
 
 export async function resolveName(name: string): Promise<string[]> {
@@ -25,7 +26,7 @@ export async function resolveName(name: string): Promise<string[]> {
  */
 export async function whyOnlyBalancer(
   groups: readonly (readonly string[])[],
-  { read, addresses, resolve }: Network,
+  { read, addresses, resolve, isListening }: Network,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const isHere = (address: string): boolean => isLoopback(address) || addresses().includes(address);
@@ -35,7 +36,10 @@ export async function whyOnlyBalancer(
     // With such a URL, each host has an HAProxy of its own.
     if (name === 'localhost' || isLoopback(name)) return false;
     const found = await resolve(name);
-    return found.length > 0 && found.every(isHere);
+    if (found.length > 0) return found.every(isHere);
+    // The name may belong to another network, or have been deleted by mistake.
+    if (await isListening(portOfPage(page))) throw new Error(`the name ${name} is unknown`);
+    return false;
   };
   for (const pages of groups) {
     const valid = pages.filter((page) => URL.canParse(page));

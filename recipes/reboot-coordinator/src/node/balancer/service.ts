@@ -14,7 +14,12 @@ import type {
 import type { CheckContext } from '../host/checks.ts';
 import { AgentCheck } from './agent-check.ts';
 import { type Balancer, realTime, type Time, type Work } from './balancer.ts';
-import { type Connection, connectionsTo, containerConnections } from './connections.ts';
+import {
+  type Connection,
+  connectionsTo,
+  containerConnections,
+  isListening,
+} from './connections.ts';
 import { awaitWork, type WorkWatch, whyInUse } from './drain.ts';
 import { Guesses, type Notes } from './guesses.ts';
 import { Haproxy, type HaproxyOptions, type Lever } from './haproxy.ts';
@@ -53,6 +58,7 @@ const real: Surroundings = {
   time: realTime,
   read: readPage,
   resolve: resolveName,
+  isListening,
   connections: connectionsTo,
   containerConnections,
   addresses: () =>
