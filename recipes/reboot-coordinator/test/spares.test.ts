@@ -56,6 +56,7 @@ test('a host shows whose drain it waits for, and does not begin its own in a pau
   machines[1].habits.installed = 'v2';
   await fleet.pass(40_000);
   assert.match(delayText(await fleet.host('host-1')), /^it waits for the drain of host-0$/);
+  assert.equal(machines[1].said.at(-1), 'waiting up to 10 min for the drain of host-0');
   await fleet.run(fleet.operator.pause({ group: 'web' }, 'a test'));
   await fleet.pass(30_000);
   assert.equal((await fleet.host('host-1')).grant, undefined);

@@ -7,8 +7,9 @@ import { decodePhase } from '../policy/records/stored-host.ts';
 import { type AgentContext, pagesOfGroups } from './context.ts';
 import type { Backend, Backends, OnWait } from './host.ts';
 
+const minuteMs = 60_000;
 /** As long as a drain waits for open requests by default. */
-const awaitMsMax = 10 * 60_000;
+const awaitMsMax = 10 * minuteMs;
 
 /** `unknown` and `empty` forbid the drain. A drain command may remove the host from its backends, so that none is shown. */
 type Finding =
@@ -66,7 +67,7 @@ export async function awaitSpares(
     });
     const what =
       awaited.length === 0 ? undefined : `the drain of ${[...new Set(awaited)].join(', ')}`;
-    const ms = giveUpAt - clock.now();
+    const ms = Math.ceil((giveUpAt - clock.now()) / minuteMs) * minuteMs;
     if (what !== undefined && ms <= 0) return `${what} may leave no other server in a backend`;
     if (what !== shown) await onWait(what === undefined ? undefined : { what, ms });
     if (what === undefined) return undefined;
