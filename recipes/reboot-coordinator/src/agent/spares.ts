@@ -1,6 +1,5 @@
 /** The limits know nothing of backends, so a host with a slot may be the last server of one. */
 import { DeniedError, pause } from '@lockstep/client';
-import { hostName } from '../description/host.ts';
 import type { Holder } from '../policy/records/phases.ts';
 import type { HostRecord } from '../policy/records/records.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
@@ -63,7 +62,7 @@ export async function awaitSpares(
     if (found.kind !== 'spared') return found.why;
     const awaited = found.backends.flatMap(({ name, spares }) => {
       const leaving = earlier.filter((other) => mayLeave(other, name, own));
-      return spares <= leaving.length ? leaving.map(hostName) : [];
+      return spares <= leaving.length ? leaving.map((host) => host.name ?? host.id) : [];
     });
     const what =
       awaited.length === 0 ? undefined : `the drain of ${[...new Set(awaited)].join(', ')}`;
