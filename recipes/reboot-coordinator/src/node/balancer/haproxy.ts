@@ -43,8 +43,8 @@ type View =
 interface OwnRow extends ServerRow {
   /** The host and port of its page. */
   readonly at: string;
-  /** Its backend, unless the host shares none. The owner of such a host knows that a reboot interrupts it. */
-  readonly shared: Backend | undefined;
+  /** Its backend under each name, unless the host shares none. The owner of such a host knows that a reboot interrupts it. */
+  readonly shared: readonly Backend[];
 }
 
 /**
@@ -109,7 +109,7 @@ export class Haproxy implements Balancer {
   async backends(signal: AbortSignal, mustAnswer: boolean): Promise<Backends> {
     const view = await (mustAnswer ? this.#readPatiently(signal) : this.#read(signal));
     if (mustAnswer && view.kind === 'unreadable') return { fault: view.why };
-    return view.kind === 'seen' ? view.rows.flatMap(({ shared }) => shared ?? []) : [];
+    return view.kind === 'seen' ? view.rows.flatMap(({ shared }) => shared) : [];
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
@@ -228,14 +228,18 @@ function viewOf(readings: readonly (Reading & { readonly page: string })[], own:
     }
     const at = new URL(reading.page).host;
     const others = othersBeside(reading.rows, found);
-    const backendOf = (row: ServerRow): Backend => ({
-      // Two groups may have different URLs for one HAProxy.
-      name: `${row.backend} at ${formatAddress({ host: reading.from, port: portOfPage(reading.page) })}`,
-      spares: servingHosts(others, row.backend),
-      isUsed: stateOfRow(row) === 'serving',
-    });
-    for (const row of found)
-      rows.push({ ...row, at, shared: others.length > 0 ? backendOf(row) : undefined });
+    // Two groups may have different URLs for one HAProxy, and one URL may lead to several addresses.
+    const address = formatAddress({ host: reading.from, port: portOfPage(reading.page) });
+    const places = others.length > 0 ? [...new Set([at, address])] : [];
+    for (const row of found) {
+      const [spares, isUsed] = [servingHosts(others, row.backend), stateOfRow(row) === 'serving'];
+      const shared = places.map((place) => ({
+        name: `${row.backend} at ${place}`,
+        spares,
+        isUsed,
+      }));
+      rows.push({ ...row, at, shared });
+    }
     from.push(reading.from);
   }
   return { kind: 'seen', rows, from };

@@ -187,12 +187,15 @@ describe('a host behind a statistics page', () => {
     assert.deepEqual(await service.backends([], signal), []);
   });
 
-  test('counts the other hosts also while it is drained, by the address that answers', async () => {
+  test('counts the other hosts also while it is drained, by the URL and by the address that answers', async () => {
     const { world, service, row } = hostWith();
     world.otherRows = [{ ...row(), name: 'b', address: undefined }];
     service.setPages(['http://lb.example:8404/'], 'web-1');
     await service.drain(signal, onWait);
-    assert.deepEqual(await service.backends([], signal), [{ ...backend('web', 1), isUsed: false }]);
+    assert.deepEqual(await service.backends([], signal), [
+      { name: 'web at lb.example:8404', spares: 1, isUsed: false },
+      { name: 'web at 10.0.0.1:8404', spares: 1, isUsed: false },
+    ]);
   });
 
   test('counts the other hosts of each backend', async () => {
@@ -217,7 +220,8 @@ describe('a host behind a statistics page', () => {
       const down = { ...row(), name: 'b', address: undefined, status: 'DOWN' };
       world.rowsOfPage = { 'http://10.0.0.2:8404/': [down] };
       const pages = ['http://10.0.0.1:8404/', 'http://10.0.0.2:8404/'];
-      assert.deepEqual(await service.backends(pages, signal), [backend('web', 0)]);
+      const [found] = await service.backends(pages, signal);
+      assert.deepEqual(found, { ...backend('web', 0), name: 'web at 10.0.0.2:8404' });
     });
   }
 
