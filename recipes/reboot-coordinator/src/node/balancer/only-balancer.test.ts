@@ -47,7 +47,7 @@ test('a resolver that fails permits no reboot, unless another page runs elsewher
     read: () => assert.fail('no page is known to run here'),
   };
   const why = (...pages) => whyOnlyBalancer([pages], network, t.signal);
-  assert.match(await why(page('lb')), /cannot tell whether the only HAProxy .*: .*EAI_AGAIN lb$/);
+  assert.match(await why(page('lb')), /cannot tell whether the only HAProxy .*: .*EAI_AGAIN lb;/);
   assert.equal(await why(page('lb'), page(other)), undefined);
 });
 
@@ -59,7 +59,10 @@ test(
     await once(server, 'listening');
     const pages = [[`http://lb:${server.address().port}/`]];
     const network = { addresses: () => [own], resolve: async () => [], isListening };
-    assert.match(await whyOnlyBalancer(pages, network, t.signal), /cannot tell .* lb is unknown$/);
+    assert.match(
+      await whyOnlyBalancer(pages, network, t.signal),
+      /cannot tell .* lb is unknown; .*reboot now HOST$/,
+    );
     await once(server.close(), 'close');
     assert.equal(await whyOnlyBalancer(pages, network, t.signal), undefined);
   },

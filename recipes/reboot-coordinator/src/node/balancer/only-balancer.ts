@@ -4,6 +4,8 @@ import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
 import { hostOfPage, portOfPage } from './statistics-page.ts';
 
+const advice = 'choose the time with lockstep reboot now HOST';
+
 export interface Network extends Pick<HaproxyOptions, 'read'> {
   /** Returns the addresses of this host. */
   readonly addresses: () => readonly string[];
@@ -47,7 +49,7 @@ export async function whyOnlyBalancer(
     if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
     const doubt = places.find((place) => place.status === 'rejected');
     if (doubt !== undefined)
-      return `it needs a reboot, but cannot tell whether the only HAProxy runs on it: ${(doubt.reason as Error).message}`;
+      return `it needs a reboot, but cannot tell whether the only HAProxy runs on it: ${(doubt.reason as Error).message}; ${advice}`;
     for (const page of valid) {
       const reading = await read(page, signal);
       // A page may refuse its own host. Without `stats show-legends`, any server may be another host.
@@ -55,7 +57,7 @@ export async function whyOnlyBalancer(
         reading.kind === 'unreadable' ||
         reading.rows.some(({ address }) => address === undefined || !isHere(address.host))
       )
-        return `it needs a reboot, which interrupts the site, because HAProxy at ${new URL(page).host} runs on it: choose the time with lockstep reboot now HOST`;
+        return `it needs a reboot, which interrupts the site, because HAProxy at ${new URL(page).host} runs on it: ${advice}`;
     }
   }
   return undefined;

@@ -45,7 +45,8 @@ function hostWith(options = {}) {
     surroundings: {
       time,
       addresses: () => ['127.0.0.1', '10.0.1.1'],
-      resolve: async (name) => (name === 'lb' ? assert.fail('the resolver fails') : [name]),
+      resolve: async (name) =>
+        name === 'lb' ? assert.fail('the resolver fails') : name === 'gone' ? [] : [name],
       containerConnections: async () => [],
       connections: async () =>
         open([...world.connections, ...world.requests]).map((times) => {
@@ -237,6 +238,7 @@ describe('a host behind a statistics page', () => {
     [hostWith, '10.0.0.2', 'http://10.0.0.2:8404/', true],
     [hostWith, '10.0.0.1', 'http://10.0.0.2:8404/', false],
     [hostWith, '10.0.0.1', 'http://lb:8404/', true],
+    [hostWith, '10.0.0.1', 'http://gone:8404/', true],
     [hostWithPage, '10.0.0.2', 'http://10.0.0.2:8404/', true],
     [hostWithPage, '10.0.0.1', 'http://10.0.0.1:8405/', false],
     [hostWithPage, '10.0.0.1', 'http://lb:8404/', false],

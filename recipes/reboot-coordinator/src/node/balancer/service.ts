@@ -216,14 +216,14 @@ export class Service {
    * there. A firewall may rightly keep the host from all other pages.
    */
   async #isAskedFrom(page: string): Promise<boolean> {
-    const addressesOf = (url: string): Promise<readonly string[] | undefined> =>
-      this.#surroundings.resolve(hostOfPage(url)).catch(() => undefined);
-    const [there, ...own] = await Promise.all(
+    const addressesOf = (url: string): Promise<readonly string[]> =>
+      this.#surroundings.resolve(hostOfPage(url)).catch(() => []);
+    const [there = [], ...own] = await Promise.all(
       [page, ...(this.#pages?.urls ?? [])].map(addressesOf),
     );
     const unknown = this.#askers.filter((asker) => !own.flat().includes(asker));
-    // If the resolver fails, the page may belong to any of them.
-    return unknown.some((asker) => there?.includes(asker) ?? true);
+    // A page whose name does not resolve may belong to any of them.
+    return unknown.some((asker) => there.length === 0 || there.includes(asker));
   }
 
   get #askers(): string[] {
