@@ -57,7 +57,10 @@ export function othersBeside(rows: readonly ServerRow[], own: readonly ServerRow
 
 /** Counts the hosts that serve in a backend. A host may have a row for each of its ports. */
 export function servingHosts(rows: readonly ServerRow[], backend: string): number {
-  const serving = rows.filter((row) => row.backend === backend && stateOfRow(row) === 'serving');
+  // `UP 2/3` still gets requests, but has failed its last check.
+  const serving = rows.filter(
+    (row) => row.backend === backend && stateOfRow(row) === 'serving' && !/^UP \d/.test(row.status),
+  );
   return new Set(serving.map(({ address, name }) => address?.host ?? name)).size;
 }
 

@@ -180,7 +180,11 @@ describe('a host behind a statistics page', () => {
     const { world, service, row } = hostWithPage();
     const other = { ...row(), name: 'b', address: { host: '10.0.1.2', port: 8080 } };
     const inAdmin = [row(), other].map((one) => ({ ...one, backend: 'admin' }));
-    for (const rows of [inAdmin, [{ ...other, status: 'DOWN' }]]) {
+    for (const rows of [
+      inAdmin,
+      [{ ...other, status: 'DOWN' }],
+      [{ ...other, status: 'UP 2/3' }],
+    ]) {
       world.otherRows = rows;
       assert.deepEqual((await service.backends([], signal))[0], backend('web', 0));
     }
