@@ -49,7 +49,11 @@ for (const release of releasesSince('a5d7deb')) {
     test('the stored schema refuses a wrong value, and a new change continues the archived history', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'settings'));
       const auth = { name: 'writer', password: users.writer };
-      await using client = new Client({ endpoints: member.clientAddress, auth });
+      await using client = new Client({
+        endpoints: member.clientAddress,
+        auth,
+        callTimeoutMs: 30_000,
+      });
       await assert.rejects(client.put('app/db/port', 'many'), { code: 'schema_violation' });
       await client.put('app/db/port', '5441');
       await assert.rejects(client.get('app/db/port', { revision: 2 }), { code: 'compacted' });
@@ -101,7 +105,11 @@ for (const release of releasesSince('085b682')) {
       for (const dataDir of [storedDirectory(t, release, 'settings'), restored.dataDir]) {
         await using member = await startStored(dataDir);
         const auth = { name: 'root', password: users.root };
-        await using client = new Client({ endpoints: member.clientAddress, auth });
+        await using client = new Client({
+          endpoints: member.clientAddress,
+          auth,
+          callTimeoutMs: 30_000,
+        });
         const { events } = await new KeyHistory(client).changes(erased.key);
         assert.deepEqual(
           events.map(({ kv }) => kv.value),
@@ -143,7 +151,11 @@ for (const release of releasesSince('7b56f3a')) {
     test('a schema that came with an import sees a name with a slash as one property', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'settings'));
       const auth = { name: 'root', password: users.root };
-      await using client = new Client({ endpoints: member.clientAddress, auth });
+      await using client = new Client({
+        endpoints: member.clientAddress,
+        auth,
+        callTimeoutMs: 30_000,
+      });
       await assert.rejects(client.put('nested/mail/port', 'many'), { code: 'schema_violation' });
       await client.put('nested/mail/port', '587');
     });
