@@ -27,11 +27,11 @@ test('sortTests reports tests without a group, tests with another extension and 
   assert.equal(faults.length, lost.length);
   const none = sortTests(files.filter((file) => !file.startsWith('test/system/'))).faults;
   assert.match(none.join(), /always: no test/);
-  assert.match(none.join(), /system: no file leases\.test\.ts, which is listed as timed/);
+  assert.match(none.join(), /system: no file cluster\/leases\.test\.ts, which is listed as timed/);
 });
 
 test('isListed matches the whole name of a file', () => {
-  assert.equal(isListed('test/system/leases.test.ts', 'timed'), true);
+  assert.equal(isListed('test/system/cluster/leases.test.ts', 'timed'), true);
   assert.equal(isListed('test/system/no-leases.test.ts', 'timed'), false);
   assert.equal(isListed('test/system/always/leases.test.ts', 'timed'), false);
 });

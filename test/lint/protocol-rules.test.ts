@@ -34,7 +34,7 @@ test('the search finds known rules and citations', () => {
   assert.ok(files.length >= 50 && tests.length >= 5, `${files.length} files`);
   assert.ok(cited.get('client/protocol/errors.ts')?.includes('W-40'));
   assert.ok(cited.get('server/src/api/json/watches.ts')?.includes('W-31'));
-  assert.ok(cited.get('server/test/api.test.ts')?.includes('W-35'));
+  assert.ok(cited.get('server/test/api/api.test.ts')?.includes('W-35'));
 });
 
 test('rule numbers are unique and ascending', () => {

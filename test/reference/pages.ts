@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { documentText } from '../system/etcd-compatibility/document.ts';
+import { documentText } from '../system/etcd/compatibility/document.ts';
 import { commandsPage } from './commands.ts';
 import { errorsPage } from './errors.ts';
 import { libraryPages } from './libraries.ts';

@@ -1,3 +1,3 @@
-import { findPlanted } from '../etcd-comparison/planted-suite.ts';
+import { findPlanted } from '../etcd/comparison/planted-suite.ts';
 
 findPlanted(0);

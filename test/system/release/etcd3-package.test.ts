@@ -14,7 +14,7 @@ import {
 import type { Deployment } from '../../support/deployment.ts';
 import { noEtcd } from '../../support/etcd-process.ts';
 import { until } from '../../support/processes.ts';
-import { serveEtcd, serveLockstep } from '../etcd-clients/served.ts';
+import { serveEtcd, serveLockstep } from '../etcd/clients/served.ts';
 
 type Serve = (count: number) => Promise<Deployment>;
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { noEtcd as skip } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { Network } from '../../support/network.ts';
-import { contest } from '../contest.ts';
+import { contest } from '../locks/contest.ts';
 
 test('a mutex has one holder at a time, and no late write succeeds, while gateways, members of etcd and contenders fail', {
   skip,

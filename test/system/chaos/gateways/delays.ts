@@ -1,5 +1,5 @@
 /** Finds the longest delays of events and of hand-overs of the lock. */
-import type { HeldPeriod } from '../../contest-process.ts';
+import type { HeldPeriod } from '../../locks/contest-process.ts';
 import type { WatchRecord } from './check-watches.ts';
 import { textOf } from './load.ts';
 

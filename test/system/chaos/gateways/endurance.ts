@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../../../server/src/core/base/random.ts';
 import { monotonicMs, until } from '../../../support/processes.ts';
-import type { ContestReport } from '../../contest-process.ts';
 import { type Fault, inject, kill, pause } from '../../faults/fault.ts';
+import type { ContestReport } from '../../locks/contest-process.ts';
 import { EtcdReader } from '../../support/etcd-reader.ts';
 import type { TrueEvent } from './check-watches.ts';
 import type { Stop } from './delays.ts';

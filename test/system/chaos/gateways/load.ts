@@ -8,9 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, LiveCache, LockstepError, type WatchEvent } from '@lockstep/client';
 import { Random } from '../../../../server/src/core/base/random.ts';
 import { monotonicMs, until } from '../../../support/processes.ts';
-import { Contenders } from '../../contest.ts';
-import type { ContestReport } from '../../contest-process.ts';
 import { startingAt } from '../../faults/calls.ts';
+import { Contenders } from '../../locks/contest.ts';
+import type { ContestReport } from '../../locks/contest-process.ts';
 import type { EventRecord, TrueEvent, WatchRecord } from './check-watches.ts';
 import { type GatewayServers, prefix } from './servers.ts';
 

@@ -1,4 +1,4 @@
-import { overlapOf } from '../../contest.ts';
+import { overlapOf } from '../../locks/contest.ts';
 import { section } from '../report.ts';
 import { checkWatch, type Histories, type TrueEvent, wrongKinds } from './check-watches.ts';
 import { delayMsMax, eventDelays, handOvers, longDelays, longestMs } from './delays.ts';

@@ -1,0 +1,289 @@
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { Client, Members } from '@lockstep/client';
+import { type RunningMember, startMember } from '@lockstep/server';
+import {
+  inDays,
+  type Kept,
+  openIdentity,
+  TestAuthority,
+} from '../../../test/support/certificates.ts';
+import { freePorts } from '../../../test/support/ports.ts';
+import { MemberListRequestSchema, MemberListResponseSchema } from '../../src/etcd/gen/rpc_pb.ts';
+import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../../src/io/tcp-peer-network.ts';
+import type { TlsIdentityOptions } from '../../src/io/tls/tls-identity.ts';
+import type { PeerLinkHandler } from '../../src/ports.ts';
+import { https2 } from '../support/tls-calls.ts';
+
+interface Ends {
+  readonly port: number;
+  readonly refused: string[];
+  readonly frames: Uint8Array[];
+  /** Resolves with the first received frame, or the reason why the link was closed. */
+  dial(options: TcpPeerNetworkOptions): Promise<Uint8Array | string>;
+}
+
+async function listening(t: TestContext, options: TcpPeerNetworkOptions): Promise<Ends> {
+  const refused: string[] = [];
+  const frames: Uint8Array[] = [];
+  const server = new TcpPeerNetwork({ ...options, refused: (sentence) => refused.push(sentence) });
+  t.after(() => server.close());
+  server.accept((link) => ({
+    ...quiet,
+    frame: (frame) => {
+      frames.push(frame);
+      link.send(frame);
+    },
+  }));
+  const { port } = await server.listen('127.0.0.1', 0);
+  const dial = (dialing: TcpPeerNetworkOptions): Promise<Uint8Array | string> => {
+    const network = new TcpPeerNetwork(dialing);
+    t.after(() => network.close());
+    return new Promise((resolve) => {
+      const link = network.dial(`127.0.0.1:${port}`, {
+        ...quiet,
+        opened: () => link.send(Uint8Array.of(1, 2, 3)),
+        frame: resolve,
+        closed: resolve,
+      });
+    });
+  };
+  return { port, refused, frames, dial };
+}
+
+const quiet: PeerLinkHandler = {
+  opened: () => {},
+  frame: () => {},
+  drained: () => {},
+  closed: () => {},
+};
+
+async function tlsOf(
+  authority: TestAuthority,
+  kept: Kept,
+  options: Partial<TlsIdentityOptions> = {},
+): Promise<TcpPeerNetworkOptions> {
+  const opened = await openIdentity(kept, { caFile: authority.caFile, ...options });
+  return { tls: opened.identity };
+}
+
+test('members connect over TLS and verify each other', async (t) => {
+  const authority = new TestAuthority(t);
+  const a = await listening(t, await tlsOf(authority, authority.issue('a')));
+  const answer = await a.dial(await tlsOf(authority, authority.issue('b')));
+  assert.deepEqual(answer, Uint8Array.of(1, 2, 3));
+  assert.deepEqual(a.refused, []);
+});
+
+test('a dialing member needs TLS and a certificate of the same CA', async (t) => {
+  const authority = new TestAuthority(t);
+  const stranger = new TestAuthority(t);
+  const a = await listening(t, await tlsOf(authority, authority.issue('a')));
+  const dialed = async (kept: Kept): Promise<void> => {
+    const answer = await a.dial(await tlsOf(authority, kept));
+    assert.equal(typeof answer, 'string');
+  };
+  await dialed(stranger.issue('b'));
+  assert.match(
+    a.refused.join(),
+    /refused a member.*: its certificate is not signed by a trusted authority/,
+  );
+  await dialed(authority.issue('late', { validFrom: inDays(-9), validTo: inDays(-1) }));
+  assert.match(a.refused.join(), /its certificate has expired/);
+  // A server certificate, such as that of the client port, is not valid for a member.
+  await dialed(authority.issue('server', { usages: ['server'] }));
+  assert.match(a.refused.join(), /wrong extended key usage/);
+  assert.equal(typeof (await a.dial({})), 'string');
+  assert.match(a.refused.join(), /it does not use TLS/);
+  assert.deepEqual(a.frames, []);
+});
+
+test('an intermediate CA can be the only trusted one', async (t) => {
+  const issuing = new TestAuthority(t, new TestAuthority(t));
+  const a = await listening(t, await tlsOf(issuing, issuing.issue('a')));
+  assert.deepEqual(await a.dial(await tlsOf(issuing, issuing.issue('b'))), Uint8Array.of(1, 2, 3));
+});
+
+test('a listening member needs a certificate of the same CA and for its address', async (t) => {
+  const authority = new TestAuthority(t);
+  const stranger = new TestAuthority(t);
+  const own = await tlsOf(authority, authority.issue('b'));
+  const foreign = await listening(t, await tlsOf(authority, stranger.issue('a')));
+  assert.match(String(await foreign.dial(own)), /not signed by a trusted authority/);
+  const elsewhere = authority.issue('a', { hosts: ['10.0.0.9'] });
+  const misplaced = await listening(t, await tlsOf(authority, elsewhere));
+  assert.match(String(await misplaced.dial(own)), /is for another name.*10\.0\.0\.9/);
+  const named = authority.issue('a', { hosts: ['a.example'] });
+  const other = await listening(t, await tlsOf(authority, named));
+  assert.match(String(await other.dial(own)), /it has DNS:a\.example, but not 127\.0\.0\.1/);
+  assert.deepEqual([...foreign.frames, ...misplaced.frames, ...other.frames], []);
+});
+
+test('only members with an allowed name are accepted, on both sides of a link', async (t) => {
+  const authority = new TestAuthority(t);
+  const allowed = { allowedNames: { kind: 'cn', names: ['member'] } } as const;
+  const strict = await tlsOf(authority, authority.issue('member'), allowed);
+  const client = await tlsOf(authority, authority.issue('client'));
+  const a = await listening(t, strict);
+  assert.deepEqual(await a.dial(strict), Uint8Array.of(1, 2, 3));
+  assert.equal(typeof (await a.dial(client)), 'string');
+  assert.match(a.refused.join(), /its certificate is for "client", but only member may connect/);
+  const other = await listening(t, client);
+  assert.match(String(await other.dial(strict)), /is for "client", but only member may connect/);
+  assert.deepEqual(other.frames, []);
+});
+
+test('a plaintext listener reports that the dialing member uses TLS', async (t) => {
+  const authority = new TestAuthority(t);
+  const reasons: string[] = [];
+  const server = new TcpPeerNetwork();
+  t.after(() => server.close());
+  const ended = new Promise<void>((resolve) => {
+    server.accept(() => ({
+      ...quiet,
+      closed: (reason) => {
+        reasons.push(reason);
+        resolve();
+      },
+    }));
+  });
+  const { port } = await server.listen('127.0.0.1', 0);
+  const network = new TcpPeerNetwork(await tlsOf(authority, authority.issue('b')));
+  t.after(() => network.close());
+  network.dial(`127.0.0.1:${port}`, quiet);
+  await ended;
+  assert.match(
+    reasons.join(),
+    /the other member uses TLS for peer connections, and this member does not/,
+  );
+});
+
+test('a replaced certificate is used without a restart, also for outgoing links', async (t) => {
+  const authority = new TestAuthority(t);
+  const listener = authority.issue('a');
+  const a = await listening(t, await tlsOf(authority, listener));
+  const dialer = authority.issue('b');
+  const b = await tlsOf(authority, dialer);
+  assert.deepEqual(await a.dial(b), Uint8Array.of(1, 2, 3));
+  authority.issue('b', { validFrom: inDays(-9), validTo: inDays(-1) });
+  // The member takes the certificate while it is valid.
+  const then = inDays(-2).getTime();
+  const earlier = t.mock.method(Date, 'now', () => then);
+  await b.tls?.refresh();
+  earlier.mock.restore();
+  assert.equal(typeof (await a.dial(b)), 'string');
+  assert.match(a.refused.join(), /its certificate has expired/);
+});
+
+test('members connect with both a revocation list and allowed names', async (t) => {
+  const authority = new TestAuthority(t);
+  const options = await tlsOf(authority, authority.issue('member'), {
+    crlFile: authority.revoke(authority.issue('lost')),
+    allowedNames: { kind: 'cn', names: ['member'] },
+  });
+  const a = await listening(t, options);
+  assert.deepEqual(await a.dial(options), Uint8Array.of(1, 2, 3));
+});
+
+for (const side of ['dialed', 'accepted']) {
+  test(`a member closes a link that it has ${side} when the other's certificate is revoked`, async (t) => {
+    const authority = new TestAuthority(t);
+    const lost = authority.issue('lost');
+    const kept = await tlsOf(authority, authority.issue('kept'), { crlFile: authority.revoke() });
+    const other = await tlsOf(authority, lost);
+    const { port } = await listening(t, side === 'accepted' ? kept : other);
+    const network = new TcpPeerNetwork(side === 'accepted' ? other : kept);
+    t.after(() => network.close());
+    const seen = new EventEmitter();
+    const link = network.dial(`127.0.0.1:${port}`, {
+      ...quiet,
+      opened: () => link.send(Uint8Array.of(1)),
+      frame: () => seen.emit('next', 'frame'),
+      closed: () => seen.emit('next', 'closed'),
+    });
+    assert.deepEqual(await once(seen, 'next'), ['frame']);
+    authority.revoke(lost);
+    const next = once(seen, 'next');
+    await kept.tls?.refresh();
+    link.send(Uint8Array.of(2));
+    assert.deepEqual(await next, ['closed']);
+  });
+}
+
+test('a connection that begins no handshake is closed', { timeout: 30_000 }, async (t) => {
+  const authority = new TestAuthority(t);
+  const options = await tlsOf(authority, authority.issue('a'));
+  const a = await listening(t, { ...options, silenceMsMax: 50 });
+  await once(connect(a.port, '127.0.0.1').resume(), 'close');
+  assert.match(a.refused.join(), /the TLS handshake timed out/);
+});
+
+test('three members form a cluster over TLS, and a client learns their https addresses', async (t) => {
+  const authority = new TestAuthority(t);
+  const kept = authority.issue('member');
+  const { cert, key } = authority.issue('client', { usages: ['client'] });
+  const names = ['a', 'b', 'c'];
+  const ports = await freePorts(names.length);
+  const initialCluster = names.map((name, at) => `${name}=127.0.0.1:${ports[at]}`);
+  const root = mkdtempSync(join(tmpdir(), 'lockstep-tls-'));
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const members: RunningMember[] = await Promise.all(
+    names.map((name, at) =>
+      startMember({
+        name,
+        initialCluster,
+        dataDir: join(root, name),
+        walSegmentBytes: 1024 * 1024,
+        listen: '127.0.0.1:0',
+        peerListen: `127.0.0.1:${ports[at]}`,
+        certFile: kept.certFile,
+        keyFile: kept.keyFile,
+        trustedCaFile: authority.caFile,
+        peerCertFile: kept.certFile,
+        peerKeyFile: kept.keyFile,
+        peerTrustedCaFile: authority.caFile,
+        peerCertAllowedCn: ['member'],
+      }),
+    ),
+  );
+  t.after(() => Promise.all(members.map((member) => member.stop())));
+  const [first] = members;
+  assert.ok(first);
+  const tls = { ca: authority.ca, cert, key };
+  const options = { endpoints: first.clientAddress, tls, callTimeoutMs: 20_000 };
+  await using early = new Client(options);
+  await early.put('over', 'tls');
+  // Each member registers its address with a log entry after its start.
+  while (
+    (await new Members(early).list({ serializable: true })).some(
+      ({ clientAddress }) => clientAddress === '',
+    )
+  );
+  await using client = new Client(options);
+  // The client requests the member list when it connects, and the responses to later requests arrive after the list.
+  for (let count = 0; count < 2; count++) await client.get('over');
+  const { port } = new URL(`https://${first.clientAddress}`);
+  const empty = toBinary(MemberListRequestSchema, create(MemberListRequestSchema, {}));
+  const headers = {
+    ':method': 'POST',
+    ':path': '/etcdserverpb.Cluster/MemberList',
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  };
+  const body = Buffer.concat([Buffer.from([0, 0, 0, 0, empty.length]), empty]);
+  const { bytes } = await https2(Number(port), headers, tls, body);
+  const listed = fromBinary(MemberListResponseSchema, bytes.subarray(5)).members;
+  assert.deepEqual(
+    new Set(listed.flatMap(({ clientURLs }) => clientURLs)),
+    new Set(members.map(({ clientAddress }) => `https://${clientAddress}`)),
+  );
+  for (const { peerURLs } of listed) assert.match(peerURLs.join(), /^https:\/\//);
+  await first.stop();
+  assert.equal((await client.get('over'))?.value, 'tls');
+});

@@ -1,0 +1,294 @@
+/** `lockstep member init`, `invite` and `join`, with real members. A slip leaves nothing half done. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { appendFileSync, cpSync, existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { describe, type TestContext, test } from 'node:test';
+import type { MemberInfo } from '@lockstep/client';
+import { decodeInvitation, encodeInvitation } from '../../../cli/src/cluster/set-up/invitation.ts';
+import { knownMembersFile } from '../../../cli/src/reboots/agent/known-members.ts';
+import { localAccess } from '../../../cli/src/reboots/set-up/local-access.ts';
+import { forgetEndpoint } from '../../../cli/src/set-up/admin-file.ts';
+import { agentUnit, memberUnit } from '../../../cli/src/set-up/machine.ts';
+import { parseMemberAddress } from '../../../cli/src/set-up/member-address.ts';
+import { variablesIn } from '../../../cli/src/set-up/settings-file.ts';
+import { lockstep } from '../../support/command.ts';
+import { write } from '../../support/installed-package.ts';
+import { freePortRun } from '../../support/ports.ts';
+import { until } from '../../support/processes.ts';
+import { assertRefused, filesOf, SetUpHost } from '../support/set-up-host.ts';
+
+type Host = SetUpHost & { readonly address: string };
+
+async function newHost(t: TestContext, address?: string): Promise<Host> {
+  const own = address ?? `127.0.0.1:${await freePortRun(2)}`;
+  return Object.assign(new SetUpHost(t, `host-${own.split(':')[1]}`), { address: own });
+}
+
+async function firstHost(t: TestContext): Promise<Host> {
+  const host = await newHost(t);
+  await host.memberInit(host.address);
+  return host;
+}
+
+async function add(first: Host, host: Host): Promise<string> {
+  const { invitation } = await first.invite(host.address);
+  return String((await host.memberJoin(invitation)).text);
+}
+
+/** Runs a command in a shell that has read `admin.env`. */
+async function asRoot({ paths }: Host, ...words: string[]): Promise<string> {
+  const env = variablesIn(readFileSync(paths.admin, 'utf8'));
+  const { exitCode, stdout, stderr } = await lockstep(words, { env });
+  assert.equal(exitCode, 0, `${stdout}${stderr}`);
+  return stdout.toString();
+}
+
+async function membersAt(first: Host): Promise<MemberInfo[]> {
+  return JSON.parse(await asRoot(first, 'member', 'list', '--output', 'json'));
+}
+
+async function destroy(host: Host): Promise<void> {
+  for (const service of host.services.values()) {
+    service.kill('SIGKILL');
+    await service.ended();
+  }
+  host.services.clear();
+}
+
+describe('the set-up of a store', { concurrency: 2 }, () => {
+  test('three commands make three voters, can be repeated, and bring back a lost host', async (t) => {
+    const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
+    const { invitation } = await a.invite(b.address);
+    const secrets = [a.paths.caKey, a.paths.rootPassword].map((path) => readFileSync(path, 'utf8'));
+    const held = JSON.stringify(decodeInvitation(invitation));
+    for (const secret of secrets)
+      assert.ok(
+        !held.includes(JSON.stringify(secret.trim()).slice(1, -1)),
+        'it holds a secret of a',
+      );
+    assert.match(
+      String((await b.memberJoin(invitation)).text),
+      /2 voters, and does not survive .*add 1 more host/,
+    );
+    assert.match(await add(a, c), /3 voters, and survives the loss of 1 host\./);
+    assert.deepEqual(Object.keys(filesOf(b)).sort(), [
+      'ca.pem',
+      'member-key.pem',
+      'member.pem',
+      'member.yaml',
+    ]);
+    assert.equal(statSync(b.paths.memberKey).mode & 0o777, 0o600);
+    await asRoot(a, 'put', 'color', 'blue');
+    const anonymous = ['get', 'color', '--endpoints', c.address, '--cacert', c.paths.ca];
+    assert.match((await lockstep(anonymous)).stderr, /authentication is enabled/);
+
+    const state = async () => [
+      [a, b, c].map(filesOf),
+      await membersAt(a),
+      b.services.get(memberUnit),
+    ];
+    const before = await state();
+    assert.match(String((await a.memberInit(a.address)).text), /^The member serves.*3 voters/);
+    assert.match(await add(a, b), /nothing was changed/);
+    assert.match(String((await b.memberJoin(invitation)).text), /nothing was changed/);
+    const repeated = (await a.invite(b.address)).invitation;
+    assert.equal(decodeInvitation(repeated)?.certificate, undefined);
+    await assertRefused(b, () => b.memberInit(b.address), /has joined a store/);
+    await assertRefused(b, () => b.invite(c.address), /invite on the host where that ran/);
+    assert.deepEqual(await state(), before);
+
+    const names = (await membersAt(a)).map(({ name }) => name).sort();
+    await destroy(b);
+    const next = await newHost(t, b.address);
+    await assertRefused(next, () => next.memberJoin(invitation), /has been taken.*repeat/);
+    await assert.rejects(
+      a.invite(`127.0.0.1:${await freePortRun(2)}`),
+      /does not answer.*invite .* to replace it/,
+    );
+    assert.match(await add(a, next), /3 voters, and survives/);
+    assert.deepEqual((await membersAt(a)).map(({ name }) => name).sort(), names);
+    assert.match(
+      await asRoot(a, 'get', 'color', '--endpoints', b.address, '--consistency', 's'),
+      /blue/,
+    );
+  });
+
+  test('a host that has kept its settings comes back, with or without its data', async (t) => {
+    const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
+    for (const host of [b, c]) await add(a, host);
+    appendFileSync(a.paths.member, 'log-level: info\n');
+    await destroy(a);
+    rmSync(a.paths.data, { recursive: true });
+    await assert.rejects(a.memberInit(a.address), /second store.*bring this one back/s);
+    assert.match(await add(a, a), /3 voters, and survives/);
+    assert.match(readFileSync(a.paths.member, 'utf8'), /^log-level: info$/m);
+
+    await c.stop(memberUnit);
+    assert.match(await add(a, c), /3 voters, and survives/);
+    assert.equal((await membersAt(a)).length, 3);
+  });
+
+  test('the kept secrets and a backup bring back a store whose hosts are all lost', async (t) => {
+    const [a, next, b] = [await firstHost(t), await newHost(t), await newHost(t)];
+    await asRoot(a, 'put', 'color', 'blue');
+    const backup = a.path('backup.snap');
+    await asRoot(a, 'snapshot', 'save', backup);
+    for (const name of ['ca', 'caKey'] as const) cpSync(a.paths[name], next.paths[name]);
+    write(next.root, {
+      'etc/lockstep/admin.env': readFileSync(a.paths.admin, 'utf8').replaceAll(a.root, next.root),
+    });
+    const restore = (file) => () => next.memberInit(next.address, file);
+    await assertRefused(next, restore(backup), /still answers.*invite/);
+    await destroy(a);
+    await assertRefused(next, restore(undefined), /if other members run.*init --restore/);
+    await assertRefused(next, restore(a.path('missing.snap')), /missing\.snap/);
+    await next.interrupt('chown', restore(backup));
+    await restore(backup)();
+    await assertRefused(next, restore(backup), /holds a store/);
+    assert.match(await add(next, b), /2 voters/);
+    assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
+  });
+
+  test('init and invite notice a new password, and a store that asks for none', async (t) => {
+    const [a, b] = [await firstHost(t), await newHost(t)];
+    const env = variablesIn(readFileSync(a.paths.admin, 'utf8'));
+    await lockstep(['user', 'passwd', 'root'], { env, input: 'another\n' });
+    await assert.rejects(a.invite(b.address), /refuses the login.*admin\.env/);
+    await assert.rejects(a.memberInit(a.address), /refuses the login.*admin\.env/);
+    const login = { LOCKSTEP_USER: 'root', LOCKSTEP_PASSWORD: 'another' };
+    assert.ok(decodeInvitation((await a.invite(b.address, login)).invitation), 'no invitation');
+    await lockstep(['auth', 'disable'], { env: { ...env, ...login } });
+    await assert.rejects(a.memberInit(a.address), /asks for no password/);
+  });
+
+  test('a host moves to another address, once its member is removed', async (t) => {
+    const [a, b, c] = [await firstHost(t), await newHost(t), await newHost(t)];
+    for (const host of [b, c]) await add(a, host);
+    const moved = async () => c.memberJoin((await a.invite(address)).invitation);
+    const { address } = await newHost(t);
+    const advice = await moved().then(String, ({ message }) => message);
+    const [, id] = /at another address.*"lockstep member remove (\d+)"/.exec(advice) ?? [];
+    assert.ok(id !== undefined, advice);
+    await c.stop(memberUnit);
+    await asRoot(a, 'member', 'remove', id);
+    assert.match(String((await moved()).text), /3 voters, and survives/);
+    const addresses = (await membersAt(a)).map(({ clientAddress }) => clientAddress);
+    assert.deepEqual(addresses.sort(), [a.address, b.address, address].sort());
+    const peerOf = (host) => parseMemberAddress(host.address, 'the address').peer;
+    assert.equal(await forgetEndpoint(a, peerOf(c)), false, 'the last invitation has dropped it');
+    assert.equal(await forgetEndpoint(a, peerOf(b)), true);
+    const { LOCKSTEP_ENDPOINTS } = variablesIn(readFileSync(a.paths.admin, 'utf8'));
+    assert.equal(LOCKSTEP_ENDPOINTS, `${a.address},${address}`);
+  });
+
+  test('a slip gets the next step, changes nothing on its host, and costs no quorum', async (t) => {
+    const [a, b, other] = [await firstHost(t), await newHost(t), await firstHost(t)];
+    await assertRefused(a, () => a.invite('https://b'), /use an IP address or a name/);
+    const wrong = (await a.invite(`127.0.0.1:${await freePortRun(2)}`)).invitation;
+    await asRoot(a, 'put', 'works', 'without the invited host');
+    const { invitation, notes } = await a.invite(b.address);
+    assert.match(String(notes), /withdrew the unused place/);
+    const decoded = decodeInvitation(invitation) ?? assert.fail('no invitation');
+    const slips: [string, RegExp][] = [
+      [wrong, /has ended.*repeat "lockstep member invite ADDRESS"/],
+      [
+        encodeInvitation({ ...decoded, address: '192.0.2.1:2379' }),
+        /is for 192.0.2.1, which is not an address of this host/,
+      ],
+      [invitation.slice(0, -9), /cut or damaged/],
+      ['', /no invitation has arrived/],
+    ];
+    for (const [text, message] of slips) await assertRefused(b, () => b.memberJoin(text), message);
+    await assertRefused(
+      other,
+      () => other.memberJoin(invitation),
+      /has another store.*move these away/,
+    );
+    const squatter = createServer().listen(Number(b.address.split(':')[1]), '127.0.0.1');
+    await once(squatter, 'listening');
+    await assertRefused(b, () => b.memberJoin(invitation), /another program uses the port/);
+    await once(squatter.close(), 'close');
+    b.isRoot = false;
+    await assertRefused(b, () => b.memberJoin(invitation), /run it as root/);
+    b.isRoot = true;
+    write(b.root, { 'etc/lockstep/member.yaml': 'name: mine\n' });
+    await assertRefused(b, () => b.memberJoin(invitation), /has another store.*member\.yaml/);
+    rmSync(b.paths.member);
+    assert.match(await add(a, b), /2 voters/);
+    assert.equal((await membersAt(a)).length, 2);
+  });
+
+  test('join names a peer port that is closed, in either direction', async (t) => {
+    const [a, b] = [await firstHost(t), await newHost(t)];
+    const { invitation, json } = await a.invite(b.address);
+    const nowhere = `127.0.0.1:${await freePortRun(1)}`;
+    const move = (member: string) =>
+      asRoot(a, 'member', 'update', member, '--peer-address', nowhere);
+    // The members dial another port, so the host sees what it would see behind a firewall.
+    const { memberId } = json as { memberId: string };
+    await move(memberId);
+    await assertRefused(
+      b,
+      () => b.memberJoin(invitation),
+      /no member reaches this host at .*open that port/,
+    );
+    const again = (await a.invite(b.address)).invitation;
+    await move((await membersAt(a)).find(({ isLearner }) => !isLearner)?.memberId ?? '');
+    await assertRefused(
+      b,
+      () => b.memberJoin(again),
+      /cannot reach the member at .*open that port/,
+    );
+  });
+
+  test('init and join go on after Ctrl-C', async (t) => {
+    const [a, b] = [await newHost(t), await newHost(t)];
+    for (const step of ['chown', 'daemon-reload'])
+      await a.interrupt(step, () => a.memberInit(a.address));
+    assert.match(String((await a.memberInit(a.address)).text), /1 voter, .*add 2 more hosts/);
+    for (const step of ['chown', 'daemon-reload']) await b.interrupt(step, () => add(a, b));
+    const { invitation } = await a.invite(b.address);
+    // The command has started the service, and has not seen it vote.
+    await b.run('systemctl', 'enable', '--now', memberUnit);
+    assert.match(String((await b.memberJoin(invitation)).text), /2 voters/);
+    assert.equal((await membersAt(a)).length, 2);
+  });
+
+  test('a fleet grows with its store, and outlives its first host, which the kept files replace', async (t) => {
+    const [a, b, c, web] = [
+      await firstHost(t),
+      await newHost(t),
+      await newHost(t),
+      await newHost(t),
+    ];
+    const { token, warnings } = await a.init({ notify: false });
+    assert.doesNotMatch(String(warnings), /paused/);
+    await asRoot(a, 'reboot', 'groups', 'set', 'web', '--soak', '1s');
+    await web.join(token, web.pretence);
+    // This copy names no member but the first.
+    const next = await newHost(t, a.address);
+    for (const name of ['ca', 'caKey', 'admin', 'token'] as const)
+      cpSync(a.paths[name], next.paths[name]);
+    write(next.root, {
+      'etc/lockstep/admin.env': readFileSync(a.paths.admin, 'utf8').replaceAll(a.root, next.root),
+    });
+    for (const host of [b, c]) await add(a, host);
+    const known = () => readFileSync(knownMembersFile(web.paths.agentState), 'utf8');
+    await until('the agent keeps all addresses', () =>
+      [b, c].every(({ address }) => known().includes(address)),
+    );
+
+    await destroy(a);
+    await web.run('systemctl', 'restart', agentUnit);
+    const { invitation } = await next.invite(next.address, { LOCKSTEP_ENDPOINTS: b.address });
+    await asRoot(next, 'reboot', 'now', `host-${web.address.split(':')[1]}`);
+    const describe = () => web.services.get(agentUnit)?.describe() ?? '';
+    await until('the host reboots', () => existsSync(web.path('went')), { describe });
+    const env = { ...localAccess(web.paths)?.variables };
+    assert.match((await lockstep(['reboot', 'status'], { env })).stdout.toString(), /1 host/);
+
+    assert.match(String((await next.memberJoin(invitation)).text), /3 voters, and survives/);
+    assert.doesNotMatch(String((await next.init({})).warnings), /paused|has ended/);
+  });
+});

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { openSync, readFileSync } from 'node:fs';
+import { Agent, request } from 'node:http';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { http, temporaryDirectory, until } from '../../support/processes.ts';
+import { startCluster } from '../../support/real-cluster.ts';
+
+const service = fileURLToPath(new URL('../../../examples/14-service/service.js', import.meta.url));
+
+/** Replicas of the service append to one file, so that it has the order of their writes. */
+class Service {
+  readonly #folder = temporaryDirectory();
+  readonly #output = join(this.#folder, 'output');
+  readonly #errors = join(this.#folder, 'errors');
+
+  lines(): string[] {
+    return readFileSync(this.#output, 'utf8').split('\n').slice(0, -1);
+  }
+
+  errors(): string {
+    return readFileSync(this.#errors, 'utf8');
+  }
+
+  find(pattern: RegExp, after = 0): Promise<RegExpExecArray> {
+    return until(
+      `${pattern}`,
+      () =>
+        this.lines()
+          .slice(after)
+          .map((line) => pattern.exec(line))
+          .find((match) => match !== null),
+      { describe: () => readFileSync(this.#output, 'utf8') + this.errors() },
+    );
+  }
+
+  start(t: TestContext, endpoints: readonly string[], name: string): ChildProcess {
+    const variables = { LOCKSTEP_ENDPOINTS: endpoints.join(), PORT: '0', EVERY_MS: '1000' };
+    const env = { ...process.env, ...variables, REPLICA: name };
+    const files = [openSync(this.#output, 'a'), openSync(this.#errors, 'a')];
+    const child = spawn(process.execPath, [service], { env, stdio: ['ignore', ...files] });
+    t.after(() => child.kill('SIGKILL'));
+    return child;
+  }
+
+  async address(name: string): Promise<string> {
+    const [, address = ''] = await this.find(new RegExp(`^${name}: http://(.*)/$`));
+    return address;
+  }
+}
+
+async function stop(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
+  child.kill(signal);
+  assert.deepEqual(await once(child, 'exit'), [null, signal]);
+}
+
+test('a stopping service answers all accepted requests, and closes connections that a proxy would keep', {
+  timeout: 60_000,
+}, async (t) => {
+  const { endpoints } = await startCluster(t, 1);
+  const replicas = new Service();
+  const child = replicas.start(t, endpoints, 'one');
+  const url = `http://${await replicas.address('one')}/orders/7`;
+  const agent = new Agent({ keepAlive: true });
+  t.after(() => agent.destroy());
+  const order = (): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      const call = request(url, { agent }, (response) => {
+        response.resume().on('end', () => resolve(response.statusCode));
+      });
+      call.on('error', reject).end();
+    });
+  const answers: (number | undefined)[] = [];
+  const orderUntilRefused = async (): Promise<void> => {
+    for (;;) answers.push(await order());
+  };
+  const refused = [1, 2, 3].map(() => assert.rejects(orderUntilRefused()));
+  await replicas.find(/changes/);
+  await stop(child, 'SIGINT');
+  await Promise.all(refused);
+  assert.deepEqual(answers, [200, 200, 200]);
+  assert.equal(replicas.errors(), '');
+});
+
+test('a service finishes its job and its requests after a signal, and only then another replica takes over', async (t) => {
+  const { endpoints } = await startCluster(t, 1);
+  const both = new Service();
+  const replicas = {
+    one: both.start(t, endpoints, 'one'),
+    two: both.start(t, endpoints, 'two'),
+  };
+  const order = async (name: string): Promise<number> =>
+    (await http(await both.address(name), '/orders/7')).status;
+  await Promise.all([both.find(/^one: http/), both.find(/^two: http/)]);
+  const [, name, time = ''] = await both.find(/^(\w+): begins report (.+)$/, both.lines().length);
+  const [old, next] = name === 'one' ? (['one', 'two'] as const) : (['two', 'one'] as const);
+  const first = order(old);
+  await both.find(new RegExp(`^${old}: changes`));
+  const second = order(next);
+  await stop(replicas[old], 'SIGTERM');
+  assert.deepEqual(await Promise.all([first, second]), [200, 200]);
+  const [, nextTime = ''] = await both.find(new RegExp(`^${next}: begins report (.+)$`));
+  assert.ok(nextTime > time, `${nextTime} after ${time}`);
+  const leader = JSON.parse((await http(endpoints[0] ?? '', '/v1/election/report')).body);
+  assert.equal(leader.identity, next);
+  await stop(replicas[next], 'SIGUSR2');
+  const about = (what: string): string[] => both.lines().filter((line) => line.includes(what));
+  assert.deepEqual(about('/orders/7'), [
+    `${old}: changes /orders/7`,
+    `${old}: has changed /orders/7`,
+    `${next}: changes /orders/7`,
+    `${next}: has changed /orders/7`,
+  ]);
+  assert.deepEqual(about('report').slice(-4), [
+    `${old}: begins report ${time}`,
+    `${old}: has finished report ${time}`,
+    `${next}: begins report ${nextTime}`,
+    `${next}: has finished report ${nextTime}`,
+  ]);
+  assert.equal(both.errors(), '');
+});

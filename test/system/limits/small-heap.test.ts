@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Maintenance } from '@lockstep/client';
+import { Program, until } from '../../support/processes.ts';
+import { planMembers, serveArguments } from '../../support/real-cluster.ts';
+import { PatientClient } from '../support/patient-client.ts';
+
+test('a member with a heap of 128 MB survives a full quota and the way out of it', async (t) => {
+  const [plan] = await planMembers(1, []);
+  assert.ok(plan !== undefined);
+  const variables = { NODE_OPTIONS: '--max-old-space-size=128' };
+  const start = async (): Promise<Program> => {
+    const program = new Program(serveArguments(plan), { variables });
+    t.after(() => program.kill('SIGKILL'));
+    await program.said(/"event":"ready"/);
+    return program;
+  };
+  const first = await start();
+  const client = new PatientClient({ endpoints: [plan.clientAddress] });
+  t.after(() => client.close());
+  const value = 'x'.repeat(1_000_000);
+  const fill = async (): Promise<void> => {
+    for (let at = 0; ; at++) await client.put(`big/${at}`, value);
+  };
+  await assert.rejects(fill(), { code: 'no_space' });
+  first.kill('SIGTERM');
+  await first.ended();
+
+  const second = await start();
+  await client.delete({ prefix: 'big/' });
+  const { header } = await new Maintenance(client).status();
+  await client.compact(header.revision);
+  await until('the alarm is cleared', async () => {
+    await client.put('small', '');
+    return true;
+  });
+  for (let at = 0; at < 1_000; at++) await client.put(`small/${at}`, 'value');
+  assert.equal(second.exit, undefined, second.describe());
+});

@@ -1,0 +1,4 @@
+import { latestRelease } from '../../released/releases.ts';
+import { testUpgradeFrom } from './released-upgrade.ts';
+
+await testUpgradeFrom(latestRelease);

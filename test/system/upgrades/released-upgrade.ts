@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as client from '@lockstep/client';
+import { commandOf } from '../../released/build.ts';
+import { noHistory } from '../../released/history.ts';
+import type { Release } from '../../released/releases.ts';
+import { versionOf } from '../../released/version.ts';
+import { startLockstepGateways } from '../../support/gateways.ts';
+import { until } from '../../support/processes.ts';
+import {
+  type MemberProcess,
+  planMembers,
+  RealCluster,
+  smallFiles,
+  startCluster,
+} from '../../support/real-cluster.ts';
+import { inject, restart } from '../faults/fault.ts';
+import { startLoad } from '../faults/load.ts';
+
+/** Tests that members of a release can be upgraded to this version, also beside it and under load. */
+export async function testUpgradeFrom(release: Release): Promise<void> {
+  if (noHistory) {
+    test(`members are upgraded from ${release}`, { skip: noHistory });
+    return;
+  }
+  const command = await commandOf(release);
+  const { client: earlier } = await versionOf(release);
+
+  test(`members are upgraded from ${release} one by one under load, and can be downgraded while the cluster version allows it`, async (t) => {
+    const cluster = await startCluster(t, 3, smallFiles, command);
+    const [a, b, c] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+    const versionBefore = await highestVersion(cluster);
+    const load = await startLoad(t, cluster, {
+      clients: 6,
+      rate: 120,
+      libraries: [client, earlier],
+    });
+
+    // While one member runs the earlier version, the others can be downgraded.
+    await inject(load, [restart(a, 0), restart(b, 0), restart(a, 0, command), restart(a, 0)]);
+    assert.equal((await c.status()).clusterVersion, versionBefore);
+    await inject(load, [restart(c, 0)]);
+
+    if ((await highestVersion(cluster)) === versionBefore) {
+      await inject(load, [restart(b, 0, command)]);
+    } else {
+      await b.stop();
+      b.start(command);
+      assert.equal((await b.program.ended()).code, 1);
+      assert.match(
+        b.describe(),
+        /the cluster is at version \d+, and this build works with versions/,
+      );
+      await b.run();
+    }
+
+    await load.check();
+    assert.deepEqual(
+      load.errors.filter(({ retryable, ambiguous }) => !retryable && !ambiguous),
+      [],
+    );
+  });
+
+  test(`a member that was down for a long time installs a snapshot from a leader of the other version, ${release} or this one`, async (t) => {
+    const flags = [...smallFiles, '--log-bytes-kept', '65536'];
+    const cluster = await startCluster(t, 3, flags, command);
+    const [a, b, c] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+    await installSnapshot(cluster, c);
+    await b.stop();
+    b.start();
+    await b.ready();
+    // The leader is now b or c, and a still has the cluster version that both versions support.
+    await installSnapshot(cluster, a, command);
+  });
+
+  test(`a new member joins a cluster of ${release}`, async (t) => {
+    const [a, b] = await planMembers(2);
+    assert.ok(a !== undefined && b !== undefined);
+    const flags = [...b.flags, '--initial-cluster-state', 'existing'];
+    const cluster = new RealCluster([
+      { ...a, initialCluster: `a=${a.peerAddress}`, command },
+      { ...b, flags },
+    ]);
+    t.after(() => cluster.kill());
+    const [founder, joining] = [cluster.member(0), cluster.member(1)];
+    founder.start();
+    await founder.ready();
+    await using caller = new client.Client({ endpoints: founder.address });
+    await new client.Members(caller).add({ peerAddress: b.peerAddress });
+    joining.start();
+    await joining.ready();
+    await caller.put('key', 'value');
+    await cluster.caughtUp();
+    assert.equal(await valueIn(joining, 'key'), 'value');
+  });
+
+  test(`writes run once while the members behind a gateway are upgraded from ${release}`, async (t) => {
+    const options = { gateways: 1, command };
+    const { cluster, endpoints } = await startLockstepGateways(t, options);
+    const caller = new client.Client({ endpoints });
+    t.after(() => caller.close());
+    let writes = 0;
+    const write = async (count: number): Promise<void> => {
+      for (let left = count; left > 0; left--) await caller.put('counter', String(++writes));
+    };
+    await write(50);
+    for (const member of cluster.members) {
+      await member.stop();
+      await write(50);
+      await member.run();
+      await write(50);
+    }
+    assert.equal((await caller.get('counter'))?.version, writes);
+    await using direct = new client.Client({ endpoints: cluster.endpoints });
+    assert.equal((await direct.range({ prefix: '' })).count, 1, 'no receipts are stored');
+  });
+}
+
+/** Waits until the cluster is at the highest version that all members support, and returns this version. */
+function highestVersion({ members, describe }: RealCluster): Promise<number> {
+  const reached = async () => {
+    const statuses = await Promise.all(members.map((member) => member.status()));
+    const highest = Math.min(...statuses.map(({ clusterVersions }) => clusterVersions.highest));
+    return statuses.every(({ clusterVersion }) => clusterVersion === highest) && highest;
+  };
+  return until('the cluster is at its highest version', reached, { describe });
+}
+
+/** Restarts a member with the given program after more writes than the other members keep in their logs. */
+async function installSnapshot(
+  cluster: RealCluster,
+  member: MemberProcess,
+  command?: string,
+): Promise<void> {
+  await member.stop();
+  const value = `while ${member.name} was down `.repeat(2_000);
+  const endpoints = cluster.others(member).map(({ address }) => address);
+  await using writer = new client.Client({ endpoints });
+  for (let at = 0; at < 10; at++) await writer.put('large', `${at} ${value}`);
+  member.start(command);
+  await member.program.said(/"event":"snapshot_installed"/);
+  await cluster.caughtUp();
+  assert.equal(await valueIn(member, 'large'), `9 ${value}`);
+}
+
+/** Reads a key from the state of the member itself, without the leader. */
+async function valueIn({ address }: MemberProcess, key: string): Promise<string | undefined> {
+  await using reader = new client.Client({ endpoints: address, learnEndpoints: false });
+  return (await reader.get(key, { serializable: true }))?.value;
+}
