@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { Client } from '@lockstep/client';
 import { checksumSeed } from '../../../server/src/storage/wal/record.ts';
 import {
   readSegmentHeader,
@@ -10,7 +11,6 @@ import {
 } from '../../../server/src/storage/wal/segment.ts';
 import { until } from '../../support/processes.ts';
 import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const smallest = ['--wal-segment-bytes', '65536', '--snapshot-bytes-min', '65536'];
 const keys = 200;
@@ -31,7 +31,7 @@ async function startMember(t: TestContext, flags?: readonly string[]): Promise<M
 }
 
 async function writeAndKill(member: MemberProcess): Promise<void> {
-  await using client = new PatientClient({ endpoints: member.address });
+  await using client = new Client({ endpoints: member.address });
   for (let number = 0; number < keys; number += 20) {
     const batch = Array.from({ length: 20 }, (_, at) => client.put(keyOf(number + at), value));
     await Promise.all(batch);
@@ -42,7 +42,7 @@ async function writeAndKill(member: MemberProcess): Promise<void> {
 async function restartAndCount(member: MemberProcess): Promise<number> {
   member.start();
   await member.ready();
-  await using client = new PatientClient({ endpoints: member.address });
+  await using client = new Client({ endpoints: member.address });
   const { kvs } = await client.range({ prefix: 'key/' });
   for (const [at, kv] of kvs.entries()) {
     assert.equal(kv.key, keyOf(at));
@@ -153,7 +153,7 @@ describe('a member with damaged files after kill -9', { concurrency: 3 }, () => 
 
   test('takes snapshots while it runs, and removes the log segments that they cover', async (t) => {
     const member = await startMember(t, smallest);
-    await using client = new PatientClient({ endpoints: member.address });
+    await using client = new Client({ endpoints: member.address });
     for (let round = 0; round < 20; round++) {
       await Promise.all(Array.from({ length: 20 }, (_, at) => client.put(keyOf(at), value)));
     }

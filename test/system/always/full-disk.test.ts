@@ -9,7 +9,6 @@ import {
   serveArguments,
   smallFiles,
 } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 import { smallDisk } from '../support/small-disk.ts';
 
 const value = 'v'.repeat(4 * 1024);
@@ -78,7 +77,7 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
   disk.free();
   member.start();
   await member.ready();
-  await using reader = new PatientClient({ endpoints: member.address });
+  await using reader = new Client({ endpoints: member.address });
   const { kvs } = await reader.range({ prefix: '' }, { keysOnly: true });
   const found = new Set(kvs.map(({ key }) => key));
   assert.deepEqual(

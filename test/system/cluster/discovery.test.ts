@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Client, type MemberInfo, Members } from '@lockstep/client';
+import { Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Logger, type StartOptions, startMember } from '@lockstep/server';
 import { useDnsServer } from '../../support/dns-server.ts';
 import { freePorts } from '../../support/ports.ts';
 import { temporaryDirectory, until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const record = '_etcd-server._tcp.example.com';
 
@@ -54,7 +53,7 @@ test('members find each other by SRV records, and do not ask again once they hav
     const members = await Promise.all(planned.map(start));
     try {
       await Promise.all(members.map(({ ready }) => ready));
-      await using client = new PatientClient({
+      await using client = new Client({
         endpoints: members.map((one) => one.clientAddress),
       });
       await client.put('a', '1');
@@ -83,7 +82,7 @@ test('a member joins the running cluster in the SRV records', async (t) => {
   await useDnsServer(t, { [record]: [`localhost:${first.port}`] });
   await using member = await start(first);
   await member.ready;
-  await using client = new PatientClient({ endpoints: member.clientAddress });
+  await using client = new Client({ endpoints: member.clientAddress });
   await registered(client);
   await new Members(client).add({ peerAddress: `127.0.0.1:${second.port}` });
   await using joiner = await start({ ...second, initialClusterState: 'existing' });

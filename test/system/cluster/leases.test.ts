@@ -3,14 +3,13 @@ import { describe, test } from 'node:test';
 import { Client, Maintenance } from '@lockstep/client';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const flags = ['--hash-check-ms', '1000'];
 
 describe('leases and retried writes on real members', { concurrency: 3 }, () => {
   test('a lease that is kept alive survives a change of the leader, and a lease without renewals expires', async (t) => {
     const cluster = await startCluster(t, 3, flags);
-    await using client = new PatientClient({ endpoints: cluster.endpoints });
+    await using client = new Client({ endpoints: cluster.endpoints });
     const kept = await client.leases.grant({ ttl: 4 });
     const left = await client.leases.grant({ ttl: 4 });
     const leftAt = performance.now();
@@ -61,7 +60,7 @@ describe('leases and retried writes on real members', { concurrency: 3 }, () => 
       ...flags,
       ...['--auto-compaction-mode', 'revision', '--auto-compaction-revisions', '100'],
     ]);
-    await using client = new PatientClient({ endpoints: cluster.endpoints });
+    await using client = new Client({ endpoints: cluster.endpoints });
     for (let at = 0; at < 500; at++) await client.put(`key-${at % 10}`, String(at));
     await until('old revisions are compacted', async () => {
       const { compactRevision } = await new Maintenance(client).status();

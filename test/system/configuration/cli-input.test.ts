@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
+import { Client } from '@lockstep/client';
 import { builtCommand } from '../../support/built-command.ts';
 import { startMember } from '../../support/clients.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test('put without a value and without an input erases no value', async (t) => {
   const { address } = await startMember(t);
-  await using client = new PatientClient({ endpoints: address });
+  await using client = new Client({ endpoints: address });
   const put = async (key: string) => {
     const words = [builtCommand, 'put', key, '--endpoints', address];
     const [code] = await once(spawn(process.execPath, words, { stdio: 'ignore' }), 'exit');

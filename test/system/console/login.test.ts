@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { Auth, type Client, Session } from '@lockstep/client';
+import { Auth, Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../../support/browser.ts';
@@ -14,7 +14,6 @@ import {
   shows,
   textIn,
 } from '../support/console-page.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const rootUser = { name: 'root', password: 'a root password' };
 
@@ -25,7 +24,7 @@ describe('the console of a cluster with users', { skip: noBrowser }, () => {
 
   before(async () => {
     await suite.started;
-    root = new PatientClient({ endpoints: suite.address, auth: rootUser });
+    root = new Client({ endpoints: suite.address, auth: rootUser });
     auth = new Auth(root);
     await auth.addUser('root', rootUser.password);
     await auth.grantRole('root', 'root');

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
+import { Client } from '@lockstep/client';
 import { codeBlocks } from '../../lint/documents.ts';
 import { read } from '../../lint/sources.ts';
 import { noBrowser, openBrowser } from '../../support/browser.ts';
@@ -11,7 +12,6 @@ import { TestAuthority } from '../../support/certificates.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { http, temporaryDirectory, until } from '../../support/processes.ts';
 import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 import { noProxies, startHaproxy, startNginx } from '../support/reverse-proxies.ts';
 
 /** Returns the configuration in the page, with the ports of the test. */
@@ -94,7 +94,7 @@ for (const [name, language, start] of [
     const proxy = `127.0.0.1:${port}`;
     await assertLive(t, cluster, [`http://${proxy}/lockstep/v1/watch?prefix=config/`]);
     const endpoints = `http://${proxy}/lockstep/`;
-    await using client = new PatientClient({ endpoints, learnEndpoints: false });
+    await using client = new Client({ endpoints, learnEndpoints: false });
     for (const [path, key] of [
       ['x//y', 'x//y'],
       ['a%2Fb', 'a/b'],

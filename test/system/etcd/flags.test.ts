@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Client } from '@lockstep/client';
 import { builtCommand } from '../../support/built-command.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -12,7 +13,6 @@ import {
   serveArguments,
   smallFiles,
 } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test("lockstep serve accepts etcd's flags and variables, and refuses etcd's data directory", async (t) => {
   const [plan] = await planMembers(1);
@@ -34,7 +34,7 @@ test("lockstep serve accepts etcd's flags and variables, and refuses etcd's data
     program.stderr,
     /^lockstep: --snapshot-count has no effect: .*--snapshot-bytes-min$/m,
   );
-  await using client = new PatientClient({ endpoints: plan.clientAddress });
+  await using client = new Client({ endpoints: plan.clientAddress });
   await client.put('a', '1');
   assert.match((await lockstep(['get', 'a', '--endpoints', other])).stdout, /1/);
 

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { Client } from '@lockstep/client';
 import { noBrowser, openBrowser, record } from '../../support/browser.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const server = fileURLToPath(new URL('../../../examples/05-browser/serve.js', import.meta.url));
 
@@ -23,7 +23,7 @@ test('the example page shows changes of keys, writes a key, and reconnects after
   const cluster = await startCluster(t, 1, ['--allow-origin', origin]);
   const [member] = cluster.members;
   assert.ok(member !== undefined);
-  await using client = new PatientClient({ endpoints: cluster.endpoints });
+  await using client = new Client({ endpoints: cluster.endpoints });
   await client.put('config/color', 'blue');
   const browser = await openBrowser();
   t.after(() => browser.close());

@@ -1,4 +1,4 @@
-import { Maintenance } from '@lockstep/client';
+import { Client, Maintenance } from '@lockstep/client';
 import type { Pair } from '../../support/checkers/history.ts';
 import { isWithin } from '../../support/checkers/model.ts';
 import type { Deployment } from '../../support/deployment.ts';
@@ -6,7 +6,6 @@ import { EtcdProcess } from '../../support/etcd-process.ts';
 import { until } from '../../support/processes.ts';
 import type { Server } from '../../support/server.ts';
 import { EtcdReader } from '../support/etcd-reader.ts';
-import { PatientClient } from '../support/patient-client.ts';
 import { pairOf } from './calls.ts';
 import { everything } from './request-generator.ts';
 
@@ -45,7 +44,7 @@ async function stateOf(server: Server): Promise<MemberState> {
     using reader = new EtcdReader(address, everything);
     return { member, appliedIndex: 0, hash: 0, ...(await reader.read()) };
   }
-  await using client = new PatientClient({ endpoints: address, learnEndpoints: false });
+  await using client = new Client({ endpoints: address, learnEndpoints: false });
   const { kvs } = await client.range(everything, { serializable: true });
   const { hash, appliedIndex, revision } = await new Maintenance(client).hash();
   return { member, revision, appliedIndex, hash, pairs: kvs.map(pairOf) };

@@ -7,13 +7,13 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { Client } from '@lockstep/client';
 import { FleetKeys, type HostState, Operator } from '@lockstep/reboot-coordinator';
 import { FakeKubernetes } from '../../../recipes/reboot-coordinator/test/support/fake-kubernetes.ts';
 import { builtCommand } from '../../support/built-command.ts';
 import { run, write } from '../../support/installed-package.ts';
 import { atExit, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const noKubectl =
   spawnSync('kubectl', ['help']).error === undefined
@@ -194,7 +194,7 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
     const { kubernetes, variables } = await startNode(t);
     const { node } = kubernetes;
     const cluster = await startCluster(t, 1);
-    const client = new PatientClient({ endpoints: cluster.endpoints });
+    const client = new Client({ endpoints: cluster.endpoints });
     t.after(() => client.close());
     const operator = new Operator(client, { by: 'test' });
     await operator.setGroup('workers', { limit: { count: 1 }, soakMs: 0 });
@@ -248,7 +248,7 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
   }, async (t) => {
     const { variables } = await startNode(t);
     const { endpoints } = await startCluster(t, 1);
-    const client = new PatientClient({ endpoints });
+    const client = new Client({ endpoints });
     t.after(() => client.close());
     const cluster = createHash('sha256').digest('hex').slice(0, 12);
     const at = Date.now();
@@ -295,7 +295,7 @@ describe('the drain commands for Kubernetes', { skip: noKubectl, concurrency: tr
     const { kubernetes, variables } = await startNode(t);
     const { node } = kubernetes;
     const cluster = await startCluster(t, 1);
-    const client = new PatientClient({ endpoints: cluster.endpoints });
+    const client = new Client({ endpoints: cluster.endpoints });
     t.after(() => client.close());
     const operator = new Operator(client, { by: 'test' });
     await operator.setGroup('workers', { limit: { count: 1 }, soakMs: 0 });

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import type { Client } from '@lockstep/client';
+import { Client } from '@lockstep/client';
 import { Coordinator, FleetKeys, type HostStatus, Operator } from '@lockstep/reboot-coordinator';
 import { Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 type Step = 'waiting' | 'granted' | 'draining' | 'rebooting' | 'verifying';
 
@@ -102,7 +101,7 @@ describe('a reboot agent', { concurrency: 3 }, () => {
   let coordinating: Promise<void>;
   before(async () => {
     cluster = await startCluster({ after: (run) => undo.push(run) }, 1);
-    client = new PatientClient({ endpoints: cluster.endpoints });
+    client = new Client({ endpoints: cluster.endpoints });
     operator = new Operator(client, { by: 'test' });
     await operator.setGroup('web', { limit: { count: 20 }, soakMs: 0 });
     // The coordinator keeps running while agents are killed.
@@ -278,7 +277,7 @@ describe('a reboot agent', { concurrency: 3 }, () => {
 
   test('stops without the store, and does not wait for the timeout of its calls', async (t) => {
     const own = await startCluster({ after: (run) => t.after(run) }, 1);
-    const ownClient = new PatientClient({ endpoints: own.endpoints });
+    const ownClient = new Client({ endpoints: own.endpoints });
     t.after(() => ownClient.close());
     const host = new ScriptedHost('unplugged', own.endpoints.join(','));
     host.start('--timeout', '1h');

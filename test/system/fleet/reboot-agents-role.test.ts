@@ -1,7 +1,7 @@
 /** Whatever the user of the join token writes, policies, webhooks and commands stay as they were. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Auth, DeniedError } from '@lockstep/client';
+import { Auth, Client, DeniedError } from '@lockstep/client';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { conditionCheck, LinuxHost } from '@lockstep/reboot-coordinator/node';
 import fc from 'fast-check';
@@ -9,7 +9,6 @@ import { setSharedAgentRole } from '../../../recipes/reboot-coordinator/src/coor
 import { runs } from '../../support/damage.ts';
 import { gatewaysTo } from '../../support/gateways.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const role = 'reboot-agents';
 
@@ -35,7 +34,7 @@ const places = {
 async function start(t, create, makeRole) {
   const endpoints = await create(t);
   const [root, agent, open] = ['root', 'agent', undefined].map(
-    (name) => new PatientClient({ endpoints, auth: name && { name, password: 'secret' } }),
+    (name) => new Client({ endpoints, auth: name && { name, password: 'secret' } }),
   );
   t.after(() => Promise.all([root, agent, open].map((client) => client.close())));
   const auth = new Auth(open);

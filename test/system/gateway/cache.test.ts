@@ -2,11 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Client } from '@lockstep/client';
+import { Client } from '@lockstep/client';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { gatewaysTo, startLockstepGateways } from '../../support/gateways.ts';
 import { http, temporaryDirectory, until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const flags = ['--cache-bytes', '16MiB'];
 const readers = 50;
@@ -19,7 +18,7 @@ async function rangesAt(address: string): Promise<number> {
 }
 
 function openReaders(endpoint: string): Client[] {
-  return Array.from({ length: readers }, () => new PatientClient({ endpoints: endpoint }));
+  return Array.from({ length: readers }, () => new Client({ endpoints: endpoint }));
 }
 
 test('many readers of a prefix cost few requests at etcd, and see each change', {
@@ -60,7 +59,7 @@ test('many readers of a prefix cost few requests at etcd, and see each change', 
 
 test('the cache serves Lockstep members too, and clients read what they wrote', async (t) => {
   const { endpoints } = await startLockstepGateways(t, { members: 1, gateways: 1, flags });
-  const client = new PatientClient({ endpoints });
+  const client = new Client({ endpoints });
   t.after(() => client.close());
   for (let round = 1; round <= 50; round++) {
     await client.put('config/a', String(round));

@@ -4,13 +4,12 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Auth, op } from '@lockstep/client';
+import { Auth, Client, op } from '@lockstep/client';
 import { receiptPrefix } from '../../../server/src/gateway/once/user-keys.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 import { noEtcd as skip } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { lockstep, temporaryDirectory } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const upstream = ['--upstream', 'https://127.0.0.1:1'];
 
@@ -72,7 +71,7 @@ test('users of etcd log in at any gateway, and need permission for the receipts 
   skip,
 }, async (t) => {
   const { endpoints } = await startGateways(t, { gateways: 2 });
-  await using anonymous = new PatientClient({ endpoints });
+  await using anonymous = new Client({ endpoints });
   const auth = new Auth(anonymous);
   await auth.addUser('root', 'secret');
   await auth.grantRole('root', 'root');
@@ -82,10 +81,10 @@ test('users of etcd log in at any gateway, and need permission for the receipts 
   await auth.grantPermission('app', 'readwrite', { prefix: 'config/' });
   await auth.enable();
 
-  await using ada = new PatientClient({ endpoints, auth: { name: 'ada', password: 'hers' } });
+  await using ada = new Client({ endpoints, auth: { name: 'ada', password: 'hers' } });
   const insert = () => ada.txn().do(op.put('config/a', '1')).commit();
   await assert.rejects(insert(), /permission denied; a role of the user needs "readwrite"/);
-  await using root = new PatientClient({ endpoints, auth: { name: 'root', password: 'secret' } });
+  await using root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
   const receipts = { prefix: Buffer.from(receiptPrefix, 'latin1') };
   await new Auth(root).grantPermission('app', 'readwrite', receipts);
   await insert();

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Client } from '@lockstep/client';
 import { noEtcd } from '../../support/etcd-process.ts';
 import { startGateways, startLockstepGateways } from '../../support/gateways.ts';
 import { http } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 for (const { upstream, start, skip, method } of [
   { upstream: 'etcd has compacted', start: startGateways, skip: noEtcd, method: 'kv.compact' },
@@ -11,7 +11,7 @@ for (const { upstream, start, skip, method } of [
 ]) {
   test(`a gateway replays no value that ${upstream}`, { skip }, async (t) => {
     const { endpoints } = await start(t, { members: 1, gateways: 1 });
-    await using client = new PatientClient({ endpoints });
+    await using client = new Client({ endpoints });
     const watchFrom = (startRevision: number) =>
       client.watch({ key: 'pw', prevKv: true, startRevision });
     const running = watchFrom(0);

@@ -5,12 +5,11 @@ import { rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { LiveCache } from '@lockstep/client';
+import { Client, LiveCache } from '@lockstep/client';
 import { TestAuthority } from '../../support/certificates.ts';
 import { gatewaysTo, startLockstepGateways } from '../../support/gateways.ts';
 import { freePorts } from '../../support/ports.ts';
 import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 async function post(address: string, method: string, params: object): Promise<unknown> {
   const { status, body } = await http(address, `/v1/${method}`, {
@@ -23,7 +22,7 @@ async function post(address: string, method: string, params: object): Promise<un
 
 test('writes run once while a gateway and a member are killed, and the client survives', async (t) => {
   const { cluster, gateways, endpoints } = await startLockstepGateways(t);
-  const client = new PatientClient({ endpoints });
+  const client = new Client({ endpoints });
   t.after(() => client.close());
   await client.ready();
   const used = gateways.findIndex(({ address }) => client.endpoint?.includes(address));
@@ -120,7 +119,7 @@ test('a gateway passes on the users of its members, and moves the leader', async
 test('a gateway begins anew when its members start again without their data', async (t) => {
   const options = { members: 1, gateways: 1 };
   const { cluster, gateways, endpoints } = await startLockstepGateways(t, options);
-  const client = new PatientClient({ endpoints });
+  const client = new Client({ endpoints });
   t.after(() => client.close({ drainMs: 0 }));
   await client.put('a', 'old');
   const cache = await LiveCache.open(client, { prefix: '' });
@@ -160,7 +159,7 @@ test('the certificate of the gateway gives its clients no permissions at the mem
   const { token } = (await post(gateway, 'auth.login', { name: 'root', password: 'secret' })) as {
     readonly token: string;
   };
-  const client = new PatientClient({ endpoints: gateway, auth: { token } });
+  const client = new Client({ endpoints: gateway, auth: { token } });
   t.after(() => client.close());
   assert.equal((await client.get('a'))?.value, '1');
 });

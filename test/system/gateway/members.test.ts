@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { Auth, Maintenance, Members } from '@lockstep/client';
+import { Auth, Client, Maintenance, Members } from '@lockstep/client';
 import { memberFaultOf } from '../../../recipes/reboot-coordinator/src/store/member-health.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { lockstep, until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test('a gateway starts before a cluster with authentication, and serves its users', async (t) => {
   const { gateways, endpoints } = await startGateways(t, { members: 1, gateways: 1 });
   const [gateway] = gateways;
-  const open = new PatientClient({ endpoints });
+  const open = new Client({ endpoints });
   t.after(() => open.close({ drainMs: 0 }));
   const auth = new Auth(open);
   await auth.addUser('root', 'secret');
@@ -19,19 +18,19 @@ test('a gateway starts before a cluster with authentication, and serves its user
   await gateway?.kill();
   gateway?.start();
   await gateway?.ready();
-  const root = new PatientClient({ endpoints, auth: { name: 'root', password: 'secret' } });
+  const root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
   t.after(() => root.close({ drainMs: 0 }));
   await root.put('a', '1');
   assert.equal((await root.get('a'))?.value, '1');
   assert.equal((await new Members(root).list()).length, 1);
-  const stranger = new PatientClient({ endpoints });
+  const stranger = new Client({ endpoints });
   t.after(() => stranger.close({ drainMs: 0 }));
   await assert.rejects(stranger.get('a'), { code: 'user_name_empty' });
 });
 
 test('a gateway transfers the leadership, and reports members that do not answer', async (t) => {
   const { members: etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
-  const client = new PatientClient({ endpoints });
+  const client = new Client({ endpoints });
   t.after(() => client.close({ drainMs: 0 }));
   const [members, maintenance] = [new Members(client), new Maintenance(client)];
   await until('all members are healthy', async () => (await memberFaultOf(client)) === undefined);
@@ -57,7 +56,7 @@ test('a gateway transfers the leadership, and reports members that do not answer
 
 test('after a drain, a gateway reports a member that has frozen just now', async (t) => {
   const { members: etcd, endpoints } = await startGateways(t, { members: 3, gateways: 1 });
-  await using client = new PatientClient({ endpoints });
+  await using client = new Client({ endpoints });
   await until('all members are healthy', async () => (await memberFaultOf(client)) === undefined);
   etcd[2]?.pause();
   assert.match((await memberFaultOf(client, {}, 'b')) ?? '', /does not answer|do not answer/);

@@ -2,13 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Session } from '@lockstep/client';
+import { Client, Session } from '@lockstep/client';
 import { noRedis, RedisProcess } from '../../../recipes/redis/test/support/redis-process.ts';
 import type { Deployment } from '../../support/deployment.ts';
 import { noEtcd } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 import { useReboots } from './reboots.ts';
 import { recipes } from './recipes.ts';
 
@@ -72,8 +71,8 @@ for (const members of [1, 3]) {
     for (const [name, use] of uses) {
       test(`${name} works`, async (t) => {
         const { endpoints } = servers;
-        const first = new PatientClient({ endpoints });
-        const second = new PatientClient({ endpoints: endpoints.toReversed() });
+        const first = new Client({ endpoints });
+        const second = new Client({ endpoints: endpoints.toReversed() });
         t.after(() => Promise.all([first.close(), second.close()]));
         const sessions: Session[] = [];
         let hasArrived = false;

@@ -4,12 +4,11 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { LiveCache } from '@lockstep/client';
+import { Client, LiveCache } from '@lockstep/client';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { gatewaysTo, startGateways } from '../../support/gateways.ts';
 import { freePorts } from '../../support/ports.ts';
 import { http, temporaryDirectory, until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 async function scene(t: TestContext) {
   const { members: etcd, gateways, endpoints } = await startGateways(t, { gateways: 2 });
@@ -22,7 +21,7 @@ async function scene(t: TestContext) {
     }).stdout.toString();
   };
   const follow = async (endpoint: string) => {
-    const client = new PatientClient({ endpoints: [endpoint], learnEndpoints: false });
+    const client = new Client({ endpoints: [endpoint], learnEndpoints: false });
     t.after(() => client.close({ drainMs: 0 }));
     return { client, cache: await LiveCache.open(client, { prefix: 'cfg' }) };
   };

@@ -3,13 +3,12 @@
 import assert from 'node:assert/strict';
 import { once as emitted } from 'node:events';
 import { test } from 'node:test';
-import { type Client, DeniedError, Session } from '@lockstep/client';
+import { Client, DeniedError, Session } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
 import { noEtcd as skip } from '../../support/etcd-process.ts';
 import { until } from '../../support/processes.ts';
 import { jwtFlag, startWithUsers } from '../support/gateway-users.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const basic = (name: string, password: string) => `Basic ${btoa(`${name}:${password}`)}`;
 const [root, ada] = [basic('root', 'secret'), basic('ada', 'old')];
@@ -48,7 +47,7 @@ test('the numbers of writes belong to one user at all gateways', { skip }, async
 test('a lock and a job pass on if their process has lost its rights', { skip }, async (t) => {
   const { endpoints, client, auth } = await startWithUsers(t, {});
   const [holder, leader] = [0, 1].map(
-    () => new PatientClient({ endpoints, auth: { name: 'ada', password: 'old' } }),
+    () => new Client({ endpoints, auth: { name: 'ada', password: 'old' } }),
   );
   assert.ok(holder && leader);
   const runs: string[] = [];
@@ -164,7 +163,7 @@ test('a refused request leaves the lease of another user as it was', { skip }, a
   await auth.grantPermission('no receipts', 'readwrite', { prefix: 'bob/' });
   await auth.addUser('bob', 'his');
   await auth.grantRole('bob', 'no receipts');
-  await using other = new PatientClient({ endpoints, auth: { name: 'ada', password: 'old' } });
+  await using other = new Client({ endpoints, auth: { name: 'ada', password: 'old' } });
   const requests = {
     permission_denied: (id: string) => other.leases.revoke(id),
     lease_exists: (id: string) => other.leases.grant({ id, ttl: 60 }),

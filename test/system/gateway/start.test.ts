@@ -5,14 +5,13 @@ import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { Auth, DeniedError, Session, UnauthenticatedError } from '@lockstep/client';
+import { Auth, Client, DeniedError, Session, UnauthenticatedError } from '@lockstep/client';
 import { TestAuthority } from '../../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { GatewayProcess, startGateways } from '../../support/gateways.ts';
 import { freePorts } from '../../support/ports.ts';
 import { memoryDirectory, type TestLike } from '../../support/processes.ts';
 import { EtcdReader } from '../support/etcd-reader.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 async function startEtcd(
   t: TestLike,
@@ -48,7 +47,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     );
     await etcd.run();
     await gateway.ready();
-    await using client = new PatientClient({ endpoints: gateway.address });
+    await using client = new Client({ endpoints: gateway.address });
     await client.put('a', '1');
   });
 
@@ -57,7 +56,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     const upstream = [own, foreign].map(({ address }) => `http://${address}`);
     const gateway = await startGateway(t, upstream);
     await gateway.ready();
-    await using client = new PatientClient({ endpoints: gateway.address });
+    await using client = new Client({ endpoints: gateway.address });
     await client.put('a/1', '');
     await own.kill();
     const waiting = client.put('a/2', '', { timeoutMs: 60_000 });
@@ -78,13 +77,13 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
 
   test('refuses the requests of a user without permissions, and of clients without a user', async (t) => {
     const { endpoints } = await startGateways(t, { gateways: 1 });
-    await using anonymous = new PatientClient({ endpoints });
+    await using anonymous = new Client({ endpoints });
     const auth = new Auth(anonymous);
     await auth.addUser('root', 'secret');
     await auth.grantRole('root', 'root');
     await auth.addUser('bob', 'his');
     await auth.enable();
-    await using bob = new PatientClient({ endpoints, auth: { name: 'bob', password: 'his' } });
+    await using bob = new Client({ endpoints, auth: { name: 'bob', password: 'his' } });
     for (const [client, refusal] of [
       [bob, DeniedError],
       [anonymous, UnauthenticatedError],
@@ -93,7 +92,7 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
       await assert.rejects(client.put('a', '1'), refusal);
       await assert.rejects(client.watch({ key: 'a' }).ready(), refusal);
     }
-    await using wrong = new PatientClient({ endpoints, auth: { name: 'bob', password: 'hers' } });
+    await using wrong = new Client({ endpoints, auth: { name: 'bob', password: 'hers' } });
     await assert.rejects(Session.open(wrong), /password|authentication failed/);
   });
 
@@ -140,12 +139,12 @@ describe('a gateway', { skip, concurrency: 2 }, () => {
     const expiry = Date.parse(new X509Certificate(own.cert).validTo) / 1_000;
     const line = `expiration_timestamp_seconds{port="upstream",certificate="own"} ${expiry}\n`;
     assert.ok(metrics.includes(line), metrics);
-    await using anonymous = new PatientClient({ endpoints });
+    await using anonymous = new Client({ endpoints });
     const auth = new Auth(anonymous);
     await auth.addUser('root', 'secret');
     await auth.grantRole('root', 'root');
     await auth.enable();
-    await using root = new PatientClient({ endpoints, auth: { name: 'root', password: 'secret' } });
+    await using root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
     assert.equal(await root.get('a'), undefined);
     // The name in the certificate is no user yet.
     const later = await startGateway(

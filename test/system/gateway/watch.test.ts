@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { Client } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../server/src/etcd/messages/scalars.ts';
@@ -17,7 +18,6 @@ import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { inRange } from '../../support/in-range.ts';
 import { http, memoryDirectory, until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 /** The default of etcd. A shorter interval would hide missing progress requests. */
 const flags = ['--experimental-watch-progress-notify-interval', '10m'];
@@ -216,7 +216,7 @@ test('a limit of etcd on concurrent streams silences no watch', { skip }, async 
 test('the clients of two gateways cost etcd two watches', { skip }, async (t) => {
   const { members: etcd, endpoints } = await startGateways(t, { gateways: 2 });
   const clients = Array.from({ length: 60 }, (_, at) => {
-    return new PatientClient({ endpoints: [endpoints[at % 2] ?? ''], learnEndpoints: false });
+    return new Client({ endpoints: [endpoints[at % 2] ?? ''], learnEndpoints: false });
   });
   t.after(() => Promise.all(clients.map((client) => client.close())));
   const watches = clients.map((client) => client.watch({ prefix: 'config/' }));

@@ -2,12 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EvictedReplyError } from '@lockstep/client';
+import { Client, EvictedReplyError } from '@lockstep/client';
 import { noEtcd as skip } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { inject, kill } from '../faults/fault.ts';
 import { startLoad } from '../faults/load.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test('each acknowledged write ran once, and watches have each revision once and in order, after kills of gateways and members', {
   skip,
@@ -32,7 +31,7 @@ test('a linearizable member list has the latest revision of any gateway, so that
   skip,
 }, async (t) => {
   const { endpoints } = await startGateways(t, { gateways: 2 });
-  await using client = new PatientClient({ endpoints });
+  await using client = new Client({ endpoints });
   for (let count = 0; count < 10; count++) {
     const { header } = await client.put('a', '1');
     const response = await fetch(`http://${endpoints[1]}/v1/cluster.members`, {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
+import { Client } from '@lockstep/client';
 import { Program } from '../../support/processes.ts';
 import { planMembers, serveArguments } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const filesMax = 200;
 
@@ -13,7 +13,7 @@ test('a member can still write its files when clients use up all other file desc
   const member = new Program(serveArguments(plan), { openFilesMax: filesMax });
   t.after(() => member.kill('SIGKILL'));
   await member.serving;
-  await using client = new PatientClient({ endpoints: plan.clientAddress });
+  await using client = new Client({ endpoints: plan.clientAddress });
   await client.put('first', '1');
 
   const port = Number(plan.clientAddress.split(':').at(-1));

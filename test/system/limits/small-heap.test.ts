@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Maintenance } from '@lockstep/client';
+import { Client, Maintenance } from '@lockstep/client';
 import { Program, until } from '../../support/processes.ts';
 import { planMembers, serveArguments } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test('a member with a heap of 128 MB survives a full quota and the way out of it', async (t) => {
   const [plan] = await planMembers(1, []);
@@ -16,7 +15,7 @@ test('a member with a heap of 128 MB survives a full quota and the way out of it
     return program;
   };
   const first = await start();
-  const client = new PatientClient({ endpoints: [plan.clientAddress] });
+  const client = new Client({ endpoints: [plan.clientAddress] });
   t.after(() => client.close());
   const value = 'x'.repeat(1_000_000);
   const fill = async (): Promise<void> => {

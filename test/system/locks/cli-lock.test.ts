@@ -3,7 +3,7 @@ import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client } from '@lockstep/client';
+import { Client } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import { builtCommand } from '../../support/built-command.ts';
 import {
@@ -20,7 +20,6 @@ import {
   startCluster,
 } from '../../support/real-cluster.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 /** Touches the file $BEAT every 50 ms, for at most a minute in case a failed test does not stop it. */
 const live = 'for _ in $(seq 1200); do : > "$BEAT"; sleep 0.05; done';
@@ -90,7 +89,7 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     const member = new MemberProcess({ ...plan, flags: ['--advertise', proxy.address] });
     t.after(() => member.kill());
     await member.run();
-    await using client = new PatientClient({
+    await using client = new Client({
       endpoints: plan.clientAddress,
       learnEndpoints: false,
     });

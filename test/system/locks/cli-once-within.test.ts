@@ -4,14 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Auth } from '@lockstep/client';
+import { Auth, Client } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { CommandRuns } from '@lockstep/election/internal';
 import { Mutex } from '@lockstep/locks';
 import { type Running, startLockstep } from '../../support/command.ts';
 import { CommandedMember } from '../../support/commanded-member.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 describe('a command under cron', () => {
   const member = new CommandedMember();
@@ -121,7 +120,7 @@ describe('a waiting command', () => {
     }
     await open.enable();
     const endpoints = member.env.LOCKSTEP_ENDPOINTS;
-    const root = new PatientClient({ endpoints, auth: { name: 'root', password: 'secret' } });
+    const root = new Client({ endpoints, auth: { name: 'root', password: 'secret' } });
     t.after(() => root.close());
     const [lock, term] = [
       await new Mutex(root, 'shop/a').acquire(),

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import type { Client } from '@lockstep/client';
+import { Client } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
 import { build } from 'esbuild';
@@ -15,7 +15,6 @@ import { projectWithPacked, run, write } from '../../support/installed-package.t
 import { temporaryDirectory, until } from '../../support/processes.ts';
 import { MemberProcess, planMembers, startCluster } from '../../support/real-cluster.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { PatientClient } from '../support/patient-client.ts';
 import { longTtl, nodeHolder, shellWork, Witness } from '../support/witness.ts';
 
 const ends: Readonly<Record<string, (pid: number) => void>> = {
@@ -55,7 +54,7 @@ let endpoint = '';
 
 before(async () => {
   [endpoint = ''] = (await startCluster({ after: (run) => undo.push(run) }, 1)).endpoints;
-  client = new PatientClient({ endpoints: endpoint });
+  client = new Client({ endpoints: endpoint });
 });
 after(async () => {
   await client.close({ drainMs: 0 });
@@ -184,7 +183,7 @@ describe('the next holder starts after the work, and before the TTL', { concurre
     const proxy = await TcpProxy.start(member.address);
     t.after(() => proxy.close());
     const options = { tls: { ca: authority.ca }, auth: { name: 'root', password: `'\\ $x "é` } };
-    const secured = new PatientClient({ ...options, endpoints: member.address });
+    const secured = new Client({ ...options, endpoints: member.address });
     t.after(() => secured.close({ drainMs: 0 }));
     const holder = nodeHolder(`const { tls, auth } = ${JSON.stringify(options)};
       const client = new Client({ endpoints, tls: { ca: Buffer.from(tls.ca) }, auth: () => auth });

@@ -13,7 +13,6 @@ import { build } from 'esbuild';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const run = promisify(execFile);
@@ -41,7 +40,7 @@ async function runOnce(name, options, task) {
 
 test('the thread of jobs', async (t) => {
   const { endpoints } = await startCluster(t, 1);
-  await using client = new PatientClient({ endpoints });
+  await using client = new Client({ endpoints });
   const options = { cwd: root, env: { ENDPOINTS: endpoints.join() }, timeout: 120_000 };
   const node = (program: string): PromiseWithChild<{ stdout: string; stderr: string }> =>
     run(process.execPath, ['--input-type=module', '-e', preamble + program], options);

@@ -5,7 +5,6 @@ import { Client, op, Session } from '@lockstep/client';
 import { LockLostError, Mutex } from '@lockstep/locks';
 import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
 import { runScript } from '../../support/script-process.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 async function startMember(t: { after(run: () => Promise<void>): void }): Promise<MemberProcess> {
   const [plan] = await planMembers(1);
@@ -41,7 +40,7 @@ function blocked(endpoint: string): string {
 
 test('a holder whose event loop was blocked for two TTLs has lost its lock and cannot write', async (t) => {
   const member = await startMember(t);
-  const client = new PatientClient({ endpoints: member.address });
+  const client = new Client({ endpoints: member.address });
   t.after(() => client.close({ drainMs: 0 }));
   const other = await Session.open(client, { ttl: 10 });
   const holder = client.watch({ key: 'holder' });

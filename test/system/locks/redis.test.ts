@@ -11,7 +11,6 @@ import { mirrorSuite } from '../../../recipes/redis/test/support/redis-mirror-su
 import { noRedis, RedisProcess } from '../../../recipes/redis/test/support/redis-process.ts';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const url = process.env.REDIS_URL ?? '';
 
@@ -70,7 +69,7 @@ describe('a mirror', {
     t.after(() => server.kill());
     await server.run();
     const cluster = await startCluster(t, 1);
-    const client = new PatientClient({ endpoints: cluster.endpoints });
+    const client = new Client({ endpoints: cluster.endpoints });
     const redis = server.connect();
     const mirror = new Mirror(client, redis, { prefix: 'config/', keyPrefix: 'cfg:', ...options });
     t.after(async () => {

@@ -11,7 +11,6 @@ import { inspectMutex } from '@lockstep/locks';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const command = '"$NODE" --input-type=module -e "$PROGRAM"';
@@ -59,7 +58,7 @@ function textOf(stream: ChildProcessWithoutNullStreams['stdout']): () => string 
 
 test('closeOnSignals', async (t) => {
   const { endpoints } = await startCluster(t, 1);
-  await using client = new PatientClient({ endpoints });
+  await using client = new Client({ endpoints });
 
   /** Runs a program, and sends the signal when its work has begun. */
   async function stopped(t: TestContext, program: string, how: Stopping = {}): Promise<Outcome> {

@@ -2,16 +2,15 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { CompactedError, Members } from '@lockstep/client';
+import { Client, CompactedError, Members } from '@lockstep/client';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { commandsOf } from '../manual/blocks.ts';
 import { pairs, readAll, serveRestored, typeCommand } from '../support/backups.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test('one member continues with all its data after a lost quorum, and the old members cannot rejoin', async (t) => {
   const cluster = await startCluster(t, 3);
-  await using client = new PatientClient({ endpoints: cluster.endpoints });
+  await using client = new Client({ endpoints: cluster.endpoints });
   const lease = await client.leases.grant({ ttl: 600 });
   for (let at = 0; at < 50; at++) await client.put(`key/${String(at).padStart(2, '0')}`, `${at}`);
   await client.put('leased', '1', { lease: lease.id });
@@ -53,7 +52,7 @@ test('one member continues with all its data after a lost quorum, and the old me
   assert.deepEqual(pairs(after), pairs(before));
   assert.ok(after.header.revision >= before.header.revision + 1_000_000_000);
   assert.notEqual(after.header.clusterId, before.header.clusterId);
-  await using next = new PatientClient({ endpoints: alone.address });
+  await using next = new Client({ endpoints: alone.address });
   assert.deepEqual((await next.leases.timeToLive(lease.id, { keys: true }))?.keys, ['leased']);
   await assert.rejects(async () => {
     const startRevision = before.header.revision + 1;

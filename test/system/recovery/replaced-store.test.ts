@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { LiveCache } from '@lockstep/client';
+import { Client, LiveCache } from '@lockstep/client';
 import { until } from '../../support/processes.ts';
 import { offline, saved, serveRestored } from '../support/backups.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 test('[W-14] a cache and a watch follow a cluster that lost its data, and then its restored backup', async (t) => {
   const { cluster, file } = await saved(t);
   const [first] = cluster.members;
   assert.ok(first !== undefined);
   const { plan } = first;
-  const client = new PatientClient({ endpoints: cluster.endpoints });
+  const client = new Client({ endpoints: cluster.endpoints });
   t.after(() => client.close({ drainMs: 0 }));
   const cache = await LiveCache.open(client, { prefix: '' });
   const printed: string[] = [];

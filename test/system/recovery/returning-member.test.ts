@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { type Client, Maintenance, Members } from '@lockstep/client';
+import { Client, Maintenance, Members } from '@lockstep/client';
 import { restoreBackup } from '../../../server/src/backup/restore.ts';
 import { Machine } from '../../../server/src/core/machine.ts';
 import { emptyMembership } from '../../../server/src/core/raft/membership.ts';
@@ -12,7 +12,6 @@ import { EtcdWriter } from '../../../server/src/etcd/file/etcd-writer.ts';
 import { type RunningMember, type Settings, startMember } from '../../../server/src/main.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 class Host {
   readonly name: string;
@@ -36,7 +35,7 @@ class Host {
   }
 
   async ask<Result>(use: (client: Client) => Promise<Result>): Promise<Result> {
-    await using client = new PatientClient({
+    await using client = new Client({
       endpoints: this.running?.clientAddress,
       learnEndpoints: false,
     });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, type TestContext, test } from 'node:test';
-import type { ClientOptions } from '@lockstep/client';
+import { Client, type ClientOptions } from '@lockstep/client';
 import { startMember } from '@lockstep/server';
 import { build } from 'esbuild';
 import { TestAuthority } from '../../support/certificates.ts';
@@ -12,7 +12,6 @@ import { freePorts } from '../../support/ports.ts';
 import { http, Program, temporaryDirectory } from '../../support/processes.ts';
 import { isListening, Server } from '../../support/server.ts';
 import { TcpProxy } from '../../support/tcp-proxy.ts';
-import { PatientClient } from '../support/patient-client.ts';
 import { installNode, installPackage, noNode } from './install.ts';
 
 const expected = {
@@ -64,7 +63,7 @@ async function serve(t: TestContext, authority?: TestAuthority): Promise<ClientO
     tls,
   });
   const proxy = await TcpProxy.start(member.clientAddress);
-  const client = new PatientClient(optionsFor(member.clientAddress));
+  const client = new Client(optionsFor(member.clientAddress));
   t.after(async () => {
     proxy.close();
     await client.close({ drainMs: 0 });

@@ -1,13 +1,12 @@
 /** One table of calls and rights, for a member and for a gateway over the installed etcd. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Auth, op } from '@lockstep/client';
+import { Auth, Client, op } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import { receiptPrefix } from '../../../server/src/gateway/once/user-keys.ts';
 import { noEtcd } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 /** A method, its params, and what the user "app" lacks for it. */
 type Row = readonly [method: string, params: object, lacking?: string];
@@ -88,7 +87,7 @@ async function send(address: string, method: string, params: object, user?: stri
 }
 
 async function setUp(address: string): Promise<void> {
-  await using client = new PatientClient({ endpoints: address });
+  await using client = new Client({ endpoints: address });
   for (const [folder, id] of Object.entries(leases)) {
     await send(address, 'lease.grant', { id, ttl: 600 });
     await client.put(`${folder}/k`, 'first', { lease: id });
@@ -132,7 +131,7 @@ async function checkTable(t: TestContext, address = ''): Promise<void> {
   t.diagnostic(`${rows.length} rows, ${calls} calls`);
   assert.deepEqual(wrong, []);
 
-  await using app = new PatientClient({
+  await using app = new Client({
     endpoints: address,
     auth: { name: 'app', password: 'pw' },
   });

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Auth, type Client, type ClientAuth, Maintenance } from '@lockstep/client';
+import { Auth, Client, type ClientAuth, Maintenance } from '@lockstep/client';
 import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 type Code = string | undefined;
 
@@ -28,7 +27,7 @@ async function login(address: string, name: string, password: string): Promise<s
 test('permission changes apply to all members at once, and survive kills and snapshots', async (t) => {
   const cluster: RealCluster = await startCluster(t, 3);
   const client = (auth?: ClientAuth, endpoints = cluster.endpoints): Client => {
-    const made = new PatientClient({ endpoints, learnEndpoints: false, auth });
+    const made = new Client({ endpoints, learnEndpoints: false, auth });
     t.after(() => made.close({ drainMs: 0 }));
     return made;
   };

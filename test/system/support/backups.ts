@@ -2,10 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { RangeReply } from '@lockstep/client';
+import { Client, type RangeReply } from '@lockstep/client';
 import { lockstep, temporaryDirectory } from '../../support/processes.ts';
 import { type MemberPlan, MemberProcess, startCluster } from '../../support/real-cluster.ts';
-import { PatientClient } from './patient-client.ts';
 
 /** Small segments, because a new data directory is then created faster. */
 const smallSegments = { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' };
@@ -41,7 +40,7 @@ export async function typeCommand(
 }
 
 export async function readAll(endpoints: string | string[], prefix = ''): Promise<RangeReply> {
-  await using client = new PatientClient({ endpoints });
+  await using client = new Client({ endpoints });
   return await client.range({ prefix });
 }
 
@@ -54,7 +53,7 @@ export async function saved(t: TestContext, members = 1) {
   const cluster = await startCluster(t, members);
   const directory = temporaryDirectory();
   const file = join(directory, 'backup.snap');
-  await using client = new PatientClient({ endpoints: cluster.endpoints });
+  await using client = new Client({ endpoints: cluster.endpoints });
   const lease = await client.leases.grant({ ttl: 600 });
   for (const key of ['a', 'b', 'c']) await client.put(key, `1 of ${key}`);
   await client.put('b', '2 of b');

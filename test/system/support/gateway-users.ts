@@ -1,11 +1,10 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Auth, type Client } from '@lockstep/client';
+import { Auth, Client } from '@lockstep/client';
 import { receiptPrefix } from '../../../server/src/gateway/once/user-keys.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { type TestLike, temporaryDirectory } from '../../support/processes.ts';
-import { PatientClient } from './patient-client.ts';
 
 export interface GatewaysWithUsers {
   readonly endpoints: readonly string[];
@@ -24,7 +23,7 @@ export async function startWithUsers(
   { flags = [], gateways = 1 }: { readonly flags?: readonly string[]; readonly gateways?: number },
 ): Promise<GatewaysWithUsers> {
   const { endpoints } = await startGateways(t, { flags, gateways });
-  await using anonymous = new PatientClient({ endpoints });
+  await using anonymous = new Client({ endpoints });
   const auth = new Auth(anonymous);
   await auth.addUser(root.name, root.password);
   await auth.grantRole('root', 'root');
@@ -33,7 +32,7 @@ export async function startWithUsers(
   await auth.grantPermission('app', 'readwrite', { prefix: Buffer.from(receiptPrefix, 'latin1') });
   await addAda(auth, 'old');
   await auth.enable();
-  const client = new PatientClient({ endpoints, auth: root });
+  const client = new Client({ endpoints, auth: root });
   t.after(() => client.close());
   return { endpoints, client, auth: new Auth(client) };
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { type Client, Session } from '@lockstep/client';
+import { Client, Session } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import { commandOf } from '../../released/build.ts';
 import { differencesOfCall } from '../../released/data/answers.ts';
@@ -22,7 +22,6 @@ import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { GatewayProcess, gatewaysTo } from '../../support/gateways.ts';
 import { freePorts } from '../../support/ports.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
-import { PatientClient } from '../support/patient-client.ts';
 
 const changing = [
   // Each gateway has an id of its own.
@@ -58,7 +57,7 @@ async function call(address: string, method: string, params: object, token?: str
 }
 
 function clientOf(t: TestContext, endpoints: string, name: keyof typeof users): Client {
-  const client = new PatientClient({ endpoints, auth: { name, password: users[name] } });
+  const client = new Client({ endpoints, auth: { name, password: users[name] } });
   t.after(() => client.close());
   return client;
 }
