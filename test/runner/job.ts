@@ -4,6 +4,7 @@ import { closeSync, fstatSync, mkdtempSync, openSync, readSync, rmSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { sourceFlags } from '../loader/flags.ts';
 import { AddedLines } from './added-lines.ts';
 import type { Consumption } from './consumption.ts';
 import { Deadline, describeLoad } from './deadline.ts';
@@ -107,7 +108,7 @@ class Job {
     return spawn(
       process.execPath,
       [
-        ...['--conditions=lockstep-source', '--import', import.meta.resolve('tsx')],
+        ...sourceFlags,
         `--test-reporter=${here('reporter.ts')}`,
         `--test-reporter-destination=${this.#events.path}`,
         here('entry.ts'),

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Patience } from './deadline.ts';
 
-/** Processes such as esbuild, which tsx starts, need a moment to exit after their parent. */
+/** Processes such as esbuild, which the loader starts, need a moment to exit after their parent. */
 const graceMs = 2000;
 const pollMs = 20;
 const hasProc = existsSync('/proc/self/stat');

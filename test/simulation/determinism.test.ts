@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { sourceFlags } from '../loader/flags.ts';
 import { adaptiveFaultOf, type Fault, planOf } from './plan.ts';
 import { simulate } from './simulate.ts';
 
@@ -40,15 +41,12 @@ test('the trace does not depend on the process, the time zone or the locale', as
   const env = { ...process.env, TZ: 'Pacific/Chatham', LANG: 'tr_TR.UTF-8', LC_ALL: 'tr_TR.UTF-8' };
   const elsewhere = `const { timeZone, locale } = Intl.DateTimeFormat().resolvedOptions();
     if (timeZone !== 'Pacific/Chatham' || !locale.startsWith('tr')) throw new Error(timeZone + locale);`;
-  const modules = [
-    import.meta.resolve('tsx'),
-    `data:text/javascript,${encodeURIComponent(elsewhere)}`,
-  ];
+  const check = `data:text/javascript,${encodeURIComponent(elsewhere)}`;
   const { stdout } = await promisify(execFile)(
     process.execPath,
     [
-      '--conditions=lockstep-source',
-      ...modules.flatMap((module) => ['--import', module]),
+      ...sourceFlags,
+      ...['--import', check],
       fileURLToPath(new URL('run.ts', import.meta.url)),
       ...['--seed', '7'],
     ],

@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { sourceFlags } from '../loader/flags.ts';
 import { Deadline, describeLoad } from '../runner/deadline.ts';
 import type { SimReport, SimTask, TaskRunner } from './sim-task.ts';
 
@@ -73,13 +74,9 @@ export class SimWorker implements TaskRunner {
       env = {},
       program = new URL('worker.ts', import.meta.url),
     } = this.#options;
-    const modules = [import.meta.resolve('tsx'), ...imports];
     const child = fork(fileURLToPath(program), [], {
       cwd: fileURLToPath(new URL('../..', import.meta.url)),
-      execArgv: [
-        '--conditions=lockstep-source',
-        ...modules.flatMap((module) => ['--import', module]),
-      ],
+      execArgv: [...sourceFlags, ...imports.flatMap((module) => ['--import', module])],
       env: { ...process.env, ...env },
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
+import { sourceFlags } from '../loader/flags.ts';
 
 export interface ScriptEnd {
   readonly code: number | null;
@@ -18,7 +19,7 @@ export async function runScript(
   script: string,
   through: readonly string[] = [],
 ): Promise<ScriptEnd> {
-  const node = [process.execPath, '--conditions=lockstep-source', '--import', 'tsx'];
+  const node = [process.execPath, ...sourceFlags];
   const [command = '', ...args] = [...through, ...node, '--input-type=module', '--eval', script];
   const child = spawn(command, args, { stdio: 'pipe', cwd: import.meta.dirname });
   t.after(() => child.kill('SIGKILL'));

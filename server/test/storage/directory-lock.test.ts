@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sourceFlags } from '../../../test/loader/flags.ts';
 import { lockDirectory } from '../../src/io/directory-lock.ts';
 
 const lockModule = new URL('../../src/io/directory-lock.ts', import.meta.url).href;
@@ -16,7 +17,7 @@ async function holder(directory: string): Promise<{ child: ChildProcess; output:
     `lockDirectory(${JSON.stringify(directory)})).then(` +
     `() => { console.log('locked'); setInterval(() => {}, 1000); }, ` +
     '(error) => console.log(error.message))';
-  const child = spawn(process.execPath, ['--import', 'tsx', '-e', script], {
+  const child = spawn(process.execPath, [...sourceFlags, '-e', script], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   assert.ok(child.stdout);

@@ -9,6 +9,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { sourceFlags } from '../../loader/flags.ts';
 import { Queue } from '../../runner/queue.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -47,7 +48,7 @@ describe('behind gateways', () => {
       temporaryDirectory(),
       files.map(([file]) => file),
     );
-    const node = ['--conditions=lockstep-source', '--import', 'tsx', '--import', hook];
+    const node = [...sourceFlags, '--import', hook];
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const args = [...node, '--test-reporter=tap', entry, queue.folder];
     // One process for all files: to load the sources takes longer than most of them.

@@ -12,6 +12,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Client } from '@lockstep/client';
 import { Random } from '../../../server/src/core/base/random.ts';
+import { sourceFlags } from '../../loader/flags.ts';
 import { iterate } from '../../support/clients.ts';
 import type { Deployment } from '../../support/deployment.ts';
 import { startGateways } from '../../support/gateways.ts';
@@ -54,7 +55,7 @@ export class Contenders {
     const child = fork(
       fileURLToPath(new URL('contest-process.ts', import.meta.url)),
       [JSON.stringify(plan)],
-      { execArgv: ['--conditions=lockstep-source', '--import', 'tsx'] },
+      { execArgv: [...sourceFlags] },
     );
     await once(child, 'message');
     return new Contenders(child);

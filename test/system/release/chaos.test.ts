@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { sourceFlags } from '../../loader/flags.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { parse, planOf, UsageError } from '../chaos/options.ts';
 
@@ -20,8 +21,7 @@ async function chaos(
   directory: string,
   ...args: readonly string[]
 ): Promise<Ended> {
-  const tsx = import.meta.resolve('tsx');
-  const node = ['--conditions=lockstep-source', '--import', tsx, program, ...args];
+  const node = [...sourceFlags, program, ...args];
   const child = spawn(process.execPath, node, { cwd: directory });
   t.after(() => child.kill('SIGTERM'));
   let output = '';

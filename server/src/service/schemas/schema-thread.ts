@@ -127,9 +127,9 @@ function threadProgram(): { readonly code: string; readonly execArgv: string[] }
   const entry = resolve('@lockstep/server/internal');
   const run = `${load(entry)}.then((all) => (all.default ?? all).answerSchemaJobs())`;
   if (!entry.endsWith('.ts')) return { code: run, execArgv: [] };
-  const loader = resolve('tsx/esm/api').replace(/cjs$/, 'mjs');
+  const loader = resolve('@lockstep/test/loader/register.js');
   return {
-    code: `${load(loader)}.then(({ register }) => register()).then(() => ${run})`,
+    code: `${load(loader)}.then(() => ${run})`,
     execArgv: ['--conditions=lockstep-source'],
   };
 }
