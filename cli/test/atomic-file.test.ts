@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { diskTmpdir } from '../../test/runner/environment.ts';
 import { turn } from '../../test/support/turn.ts';
 import { removeLeftovers, replaceSharedFile } from '../src/files/atomic-file.ts';
 
 function emptyDirectory(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-atomic-'));
+  const directory = mkdtempSync(join(diskTmpdir(), 'lockstep-atomic-'));
   t.after(() => rmSync(directory, { recursive: true }));
   return directory;
 }

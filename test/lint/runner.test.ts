@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { diskTmpdir } from '../runner/environment.ts';
 import { type JobOptions, runJob, type Trace } from '../runner/job.ts';
 import { inPool } from '../runner/pool.ts';
 import { Queue } from '../runner/queue.ts';
@@ -35,7 +36,12 @@ async function run(
     addFault: (what: string, why: string) => faults.push(`${what}: ${why}`),
     addStep: () => {},
   };
-  await runJob(Queue.write(join(folder, 'queue'), paths), { root, report, ...options });
+  await runJob(Queue.write(join(folder, 'queue'), paths), {
+    root,
+    scratch: folder,
+    report,
+    ...options,
+  });
   assert.deepEqual([...results.keys()], paths);
   const of = (name: string) => results.get(join(folder, `${name}.ts`)) ?? assert.fail(name);
   return { of, faults };
@@ -106,6 +112,30 @@ test('a property test without a seed has the same inputs in every run', async (t
   const { of } = await run(t, { one: sample, other: sample });
   assert.match(of('one').output, /^(-?\d+,){19}/);
   assert.equal(of('one').output, of('other').output);
+});
+
+test('a test process uses the scratch directory, and passes the CA bundle only to installers', async (t) => {
+  const { env } = process;
+  process.env = { ...env, NODE_EXTRA_CA_CERTS: '/dev/null', LOCKSTEP_USER: 'me' };
+  t.after(() => {
+    process.env = env;
+  });
+  const prints = `
+    import { tmpdir } from 'node:os';
+    import { diskTmpdir, installEnvironment } from '${import.meta.resolve('../runner/environment.ts')}';
+    test('a', () => console.log(JSON.stringify({
+      user: process.env.LOCKSTEP_USER,
+      bundle: process.env.NODE_EXTRA_CA_CERTS,
+      installerBundle: installEnvironment().NODE_EXTRA_CA_CERTS,
+      scratch: tmpdir(),
+      disk: diskTmpdir(),
+    })));`;
+  const { file, output } = (await run(t, { prints })).of('prints');
+  assert.deepEqual(JSON.parse(output), {
+    installerBundle: '/dev/null',
+    scratch: dirname(file),
+    disk: diskTmpdir(),
+  });
 });
 
 test('a test that hangs is killed and reported by name', async (t) => {

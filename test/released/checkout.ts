@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { installEnvironment } from '../runner/environment.ts';
 import { cached } from './cache.ts';
 import { idOf, root } from './history.ts';
 
@@ -43,7 +44,7 @@ export async function install(folder: string, flags: readonly string[]): Promise
   // `npm test -w PACKAGE` passes its selection on to other runs of npm.
   const selection = /^npm_config_(workspaces?|include_workspace_root|local_prefix)$/i;
   const env = Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !selection.test(name)),
+    Object.entries(installEnvironment()).filter(([name]) => !selection.test(name)),
   );
   const args = ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', ...flags];
   await execute('npm', args, { cwd: folder, env });

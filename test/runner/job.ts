@@ -8,6 +8,7 @@ import { sourceFlags } from '../loader/flags.ts';
 import { AddedLines } from './added-lines.ts';
 import type { Consumption } from './consumption.ts';
 import { Deadline, describeLoad } from './deadline.ts';
+import { testEnvironment } from './environment.ts';
 import { endProcessGroup, killProcessGroup } from './process-group.ts';
 import type { Queue } from './queue.ts';
 import type { Line } from './reporter.ts';
@@ -43,6 +44,8 @@ export interface Report {
 
 export interface JobOptions {
   readonly root: string;
+  /** The temporary directory of the tests. */
+  readonly scratch: string;
   readonly report: Report;
   /** A process in which no test begins or ends for this time is killed. See Deadline. */
   readonly idleMsMax?: number;
@@ -117,7 +120,7 @@ class Job {
       // Run in a separate process group, so that processes left by a failing test can be found and killed.
       {
         cwd: this.#options.root,
-        env: environment(),
+        env: testEnvironment(this.#options.scratch),
         stdio: ['ignore', this.#output, this.#output],
         detached: true,
       },
@@ -203,12 +206,4 @@ class Job {
   #unfinished(pid = 0): string[] {
     return this.#queue.takenBy(pid).filter((file) => !this.#finished.includes(file));
   }
-}
-
-/**
- * Removes the user's settings from the environment and keeps settings for tests (`LOCKSTEP_WAL_*`, `LOCKSTEP_FUZZ_*`).
- */
-function environment(): NodeJS.ProcessEnv {
-  const foreign = /^(LOCKSTEP_(?!WAL_|FUZZ_)|NODE_TEST_CONTEXT$|NODE_OPTIONS$)/;
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !foreign.test(name)));
 }

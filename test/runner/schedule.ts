@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { groupOf, isListed } from './groups.ts';
 import { type Report, runJob } from './job.ts';
 import { inPool } from './pool.ts';
 import { Queue } from './queue.ts';
+import { createScratch } from './scratch.ts';
 import { runScript } from './steps.ts';
 
 /** With more processes, tests exceed their timeouts because the machine is overloaded. */
@@ -68,9 +69,9 @@ type Task = () => Promise<void>;
 
 /** Runs scripts and tests beside each other. Only batches that need the build wait for it. */
 export async function runBatches(batches: readonly Batch[], run: Run): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-run-'));
+  const scratch = createScratch();
   // Also if the user stops the run.
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  process.once('exit', () => rmSync(scratch, { recursive: true, force: true }));
   const started = new Map<string, Promise<void>>();
   const script = (name: string): Promise<void> => {
     const step = started.get(name) ?? runStep(name, run);
@@ -78,10 +79,10 @@ export async function runBatches(batches: readonly Batch[], run: Run): Promise<v
     return step;
   };
   const tasksOf = (batch: Batch): Task[] => {
-    const queue = Queue.write(join(folder, `${batches.indexOf(batch)}`), batch.files);
+    const queue = Queue.write(join(scratch, `${batches.indexOf(batch)}`), batch.files);
     const task = async () => {
       if (batch.needsBuild) await script('build');
-      await runJob(queue, run);
+      await runJob(queue, { ...run, scratch });
     };
     return Array.from({ length: batch.processes }, () => task);
   };

@@ -12,11 +12,20 @@ import {
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { installEnvironment } from '../runner/environment.ts';
 import { temporaryDirectory } from './processes.ts';
 
 export const run = promisify(execFile);
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Runs an npm command that may contact the registry. */
+export function npm(
+  args: readonly string[],
+  cwd: string,
+): Promise<{ stdout: string; stderr: string }> {
+  return run('npm', args, { cwd, env: installEnvironment() });
+}
 
 /** Builds the npm packages of the built working tree. Returns the paths of the tarballs, that of `lockstep` first. */
 export async function npmPackages(repository: string): Promise<string[]> {
@@ -32,7 +41,7 @@ export async function projectWith(
 ): Promise<string> {
   const project = temporaryDirectory();
   write(project, { 'package.json': '{}', ...files });
-  await run('npm', ['install', '--no-audit', '--no-fund', source], { cwd: project });
+  await npm(['install', '--no-audit', '--no-fund', source], project);
   return project;
 }
 

@@ -1,12 +1,13 @@
 /** Real processes for the end-to-end tests, with their directories. They end with the test's process. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StatusResult } from '@lockstep/client/protocol';
 import { Deadline, describeLoad, Patience } from '../runner/deadline.ts';
+import { diskTmpdir } from '../runner/environment.ts';
 import { builtCommand } from './built-command.ts';
 
 const defaultTimeoutMs = 20_000;
@@ -35,26 +36,15 @@ export function atExit(undo: () => void): void {
   undone.push(undo);
 }
 
-export function temporaryDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
+export function temporaryDirectory(parent: string = tmpdir()): string {
+  const directory = mkdtempSync(join(parent, 'lockstep-test-'));
   atExit(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** Creates a temporary directory in memory if possible, for tests that need no durability. */
-export function memoryDirectory(): string {
-  const directory = mkdtempSync(join(memoryDisk(), 'lockstep-memory-'));
-  atExit(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
-
-function memoryDisk(): string {
-  try {
-    accessSync('/dev/shm', constants.W_OK);
-    return '/dev/shm';
-  } catch {
-    return tmpdir();
-  }
+/** For tests of durability and damage, which need a real file system. */
+export function diskDirectory(): string {
+  return temporaryDirectory(diskTmpdir());
 }
 
 export interface ProgramOptions {

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { sourceFlags } from '../../../test/loader/flags.ts';
+import { diskTmpdir } from '../../../test/runner/environment.ts';
 import { lockDirectory } from '../../src/io/directory-lock.ts';
 
 const lockModule = new URL('../../src/io/directory-lock.ts', import.meta.url).href;
@@ -26,7 +26,7 @@ async function holder(directory: string): Promise<{ child: ChildProcess; output:
 }
 
 async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-lock-'));
+  const directory = mkdtempSync(join(diskTmpdir(), 'lockstep-lock-'));
   try {
     await run(directory);
   } finally {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { diskTmpdir } from '../../../test/runner/environment.ts';
 import { SystemDisk } from '../../src/io/system-disk.ts';
 import { SimDisk } from '../../testing/sim-disk.ts';
 import { diskSuite } from '../support/disk-suite.ts';
@@ -12,7 +12,7 @@ import { Scheduler } from '../support/scheduler.ts';
 for (const { kind, make } of diskKinds) diskSuite(kind, make);
 
 test('system disk: the directory is created with its parents, and only the owner has access', () => {
-  const root = mkdtempSync(join(tmpdir(), 'lockstep-disk-'));
+  const root = mkdtempSync(join(diskTmpdir(), 'lockstep-disk-'));
   try {
     const disk = new SystemDisk(join(root, 'deep', 'down'));
     assert.equal(statSync(disk.location).mode & 0o777, 0o700);
@@ -23,7 +23,7 @@ test('system disk: the directory is created with its parents, and only the owner
 });
 
 test('system disk: a path with a file as a directory is refused with a reason', () => {
-  const root = mkdtempSync(join(tmpdir(), 'lockstep-disk-'));
+  const root = mkdtempSync(join(diskTmpdir(), 'lockstep-disk-'));
   try {
     writeFileSync(join(root, 'file'), '');
     for (const path of [join(root, 'file'), join(root, 'file', 'below')]) {
@@ -35,7 +35,7 @@ test('system disk: a path with a file as a directory is refused with a reason', 
 });
 
 test('system disk: a file name outside the directory is refused', () => {
-  const root = mkdtempSync(join(tmpdir(), 'lockstep-disk-'));
+  const root = mkdtempSync(join(diskTmpdir(), 'lockstep-disk-'));
   try {
     const disk = new SystemDisk(root);
     for (const name of ['../up', 'a/b', '..', '.']) {

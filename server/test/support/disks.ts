@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { diskTmpdir } from '../../../test/runner/environment.ts';
 import { SystemDisk } from '../../src/io/system-disk.ts';
 import type { Disk, Done } from '../../src/ports.ts';
 import { SimDisk } from '../../testing/sim-disk.ts';
@@ -18,7 +18,7 @@ export const diskKinds: readonly { readonly kind: string; readonly make: () => T
   {
     kind: 'system disk',
     make: () => {
-      const directory = mkdtempSync(join(tmpdir(), 'lockstep-disk-'));
+      const directory = mkdtempSync(join(diskTmpdir(), 'lockstep-disk-'));
       return {
         disk: new SystemDisk(directory),
         reopen: () => new SystemDisk(directory),

@@ -9,7 +9,7 @@ import {
   scanSegment,
   segmentHeaderBytes,
 } from '../../../server/src/storage/wal/segment.ts';
-import { until } from '../../support/processes.ts';
+import { diskDirectory, until } from '../../support/processes.ts';
 import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
 
 const smallest = ['--wal-segment-bytes', '65536', '--snapshot-bytes-min', '65536'];
@@ -21,7 +21,7 @@ function keyOf(number: number): string {
 }
 
 async function startMember(t: TestContext, flags?: readonly string[]): Promise<MemberProcess> {
-  const [plan] = await planMembers(1, flags);
+  const [plan] = await planMembers(1, flags, diskDirectory());
   assert(plan !== undefined);
   const member = new MemberProcess(plan);
   t.after(() => member.kill());

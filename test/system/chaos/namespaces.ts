@@ -4,8 +4,8 @@
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { diskTmpdir } from '../../runner/environment.ts';
 
 const own = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child=KILL'];
 /** The second form is for users other than root. */
@@ -36,7 +36,7 @@ export type Inside = 'namespaces' | 'group';
  */
 export async function runInside(args: readonly string[]): Promise<number> {
   const how = allowed();
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-chaos-'));
+  const directory = mkdtempSync(join(diskTmpdir(), 'lockstep-chaos-'));
   const program = [...process.execArgv, process.argv[1] ?? '', ...args];
   const [command = '', ...rest] =
     how === undefined
@@ -76,7 +76,7 @@ function killGroup(leader: number | undefined): void {
 export function endWithParent(): void {
   process.once('exit', () => {
     try {
-      rmSync(tmpdir(), { recursive: true, force: true });
+      rmSync(diskTmpdir(), { recursive: true, force: true });
     } catch {
       // Members that are still stopping may write to the directory; the parent removes it at the end.
     }

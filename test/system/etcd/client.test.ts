@@ -7,11 +7,11 @@ import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV, Maintenance, Watch } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { freePorts } from '../../support/ports.ts';
-import { memoryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { noProxies, startNginx } from '../support/reverse-proxies.ts';
 
 async function startEtcd(t: TestContext): Promise<string> {
-  const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'));
+  const etcd = await EtcdProcess.start(join(temporaryDirectory(), 'etcd'));
   t.after(() => etcd.kill());
   return etcd.address;
 }

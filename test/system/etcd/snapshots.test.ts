@@ -9,7 +9,7 @@ import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { Permission_Type } from '../../../server/src/etcd/gen/auth_pb.ts';
 import { Auth, KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { EtcdProcess } from '../../support/etcd-process.ts';
-import { memoryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { planMembers, startCluster } from '../../support/real-cluster.ts';
 import { offline, saved, serveRestored } from '../support/backups.ts';
 
@@ -144,7 +144,7 @@ async function refusesDamage(directory: string, file: string): Promise<void> {
 
 describe('a snapshot', { skip }, () => {
   test('of an etcd restores into Lockstep with keys, history, leases, users and permissions', async (t) => {
-    const directory = memoryDirectory();
+    const directory = temporaryDirectory();
     const etcd = await EtcdProcess.start(join(directory, 'etcd'));
     t.after(() => etcd.kill());
     await fill(clientOf(t, etcd.address));
@@ -168,7 +168,7 @@ describe('a snapshot', { skip }, () => {
     const [endpoint = ''] = cluster.endpoints;
     await fill(clientOf(t, endpoint));
     const before = await contentOf(clientOf(t, endpoint, root));
-    const directory = memoryDirectory();
+    const directory = temporaryDirectory();
     const file = join(directory, 'save.db');
     etcdctl(['snapshot', 'save', file], endpoint);
     await cluster.kill();

@@ -10,14 +10,14 @@ import { TestAuthority } from '../../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { GatewayProcess, startGateways } from '../../support/gateways.ts';
 import { freePorts } from '../../support/ports.ts';
-import { memoryDirectory, type TestLike } from '../../support/processes.ts';
+import { type TestLike, temporaryDirectory } from '../../support/processes.ts';
 import { EtcdReader } from '../support/etcd-reader.ts';
 
 async function startEtcd(
   t: TestLike,
   options?: Parameters<typeof EtcdProcess.start>[1],
 ): Promise<EtcdProcess> {
-  const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'), options);
+  const etcd = await EtcdProcess.start(join(temporaryDirectory(), 'etcd'), options);
   t.after(() => etcd.kill());
   return etcd;
 }

@@ -13,7 +13,7 @@ import type { UpstreamCalls } from '../../../server/src/gateway/calls.ts';
 import type { UpstreamUser } from '../../../server/src/service/caller.ts';
 import type { RequestOf } from '../../../server/src/store.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { memoryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 
 /** Sends each call with the token of its user, over a connection of its own. */
 function callsTo(endpoint: string): UpstreamCalls {
@@ -44,7 +44,7 @@ function tableErrorOf(error: Error): Error {
 }
 
 async function startEtcd(t: TestContext): Promise<UpstreamCalls> {
-  const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'));
+  const etcd = await EtcdProcess.start(join(temporaryDirectory(), 'etcd'));
   t.after(() => etcd.kill());
   return callsTo(etcd.address);
 }

@@ -17,7 +17,7 @@ import { iterate, take } from '../../support/clients.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { inRange } from '../../support/in-range.ts';
-import { http, memoryDirectory, until } from '../../support/processes.ts';
+import { http, temporaryDirectory, until } from '../../support/processes.ts';
 
 /** The default of etcd. A shorter interval would hide missing progress requests. */
 const flags = ['--experimental-watch-progress-notify-interval', '10m'];
@@ -53,7 +53,7 @@ class Scene {
 
   static async start(t: TestContext, ...more: readonly string[]): Promise<Scene> {
     const options = { flags: [...flags, ...more] };
-    const scene = new Scene(await EtcdProcess.start(join(memoryDirectory(), 'etcd'), options));
+    const scene = new Scene(await EtcdProcess.start(join(temporaryDirectory(), 'etcd'), options));
     t.after(async () => {
       scene.watches.close();
       scene.cluster.close();

@@ -10,7 +10,7 @@ import { Auth, KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
 import { freePorts } from '../../support/ports.ts';
-import { lockstep, memoryDirectory, Program, until } from '../../support/processes.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { EtcdWorkload } from '../support/etcd-workload.ts';
 
@@ -36,7 +36,7 @@ function hex(bytes: Uint8Array): string {
 
 describe('a migration', { skip }, () => {
   test('from a live etcd and back loses no key when both sides and the command are killed', async (t) => {
-    const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'));
+    const etcd = await EtcdProcess.start(join(temporaryDirectory(), 'etcd'));
     t.after(() => etcd.kill());
     const cluster = await startCluster(t, 3);
     const [theirs, ours] = [clientOf(t, [etcd.address]), clientOf(t, cluster.endpoints)];
@@ -100,7 +100,7 @@ describe('a migration', { skip }, () => {
   });
 
   test('keeps the remaining time of a lease that is not renewed, and the TTL of a renewed lease', async (t) => {
-    const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'));
+    const etcd = await EtcdProcess.start(join(temporaryDirectory(), 'etcd'));
     t.after(() => etcd.kill());
     const cluster = await startCluster(t, 1);
     const [theirs, ours] = [clientOf(t, [etcd.address]), clientOf(t, cluster.endpoints)];
@@ -135,10 +135,10 @@ describe('a migration', { skip }, () => {
     const flags = [...files, '--trusted-ca-file', authority.caFile, '--client-cert-auth'];
     const [port, own] = await freePorts(2);
     const health = `127.0.0.1:${port}`;
-    const etcd = await EtcdProcess.start(join(memoryDirectory(), 'etcd'), { flags, health });
+    const etcd = await EtcdProcess.start(join(temporaryDirectory(), 'etcd'), { flags, health });
     t.after(() => etcd.kill());
     const listen = `127.0.0.1:${own}`;
-    const directory = join(memoryDirectory(), 'lockstep');
+    const directory = join(temporaryDirectory(), 'lockstep');
     const member = new Program([
       ...['serve', '--listen', listen, '--data-dir', directory, '--wal-segment-bytes', '1048576'],
       ...flags,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { bytesIn, projectWith, run, write } from '../../support/installed-package.ts';
+import { bytesIn, npm, projectWith, run, write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const program = `
@@ -34,9 +34,7 @@ async function assertWorks(project: string): Promise<void> {
 test('npm installs the command and the libraries from the git URL, without a warning', async () => {
   const project = temporaryDirectory();
   write(project, { 'package.json': '{}' });
-  const { stderr } = await run('npm', ['install', '--no-audit', '--no-fund', url], {
-    cwd: project,
-  });
+  const { stderr } = await npm(['install', '--no-audit', '--no-fund', url], project);
   // npm says this of every Git URL.
   assert.equal(stderr.replace(/.*skipping integrity check.*\n/, ''), '');
   await assertWorks(project);

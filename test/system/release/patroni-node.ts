@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts } from '../../support/ports.ts';
 import { binDirectory, owner } from '../../support/postgres.ts';
-import { atExit, type Exit, http, memoryDirectory, until } from '../../support/processes.ts';
+import { atExit, type Exit, http, temporaryDirectory, until } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
 const run = promisify(execFile);
@@ -35,7 +35,7 @@ export class PatroniNode extends Server {
   readonly #port: number;
 
   private constructor(name: string, endpoints: readonly string[], rest: number, port: number) {
-    const directory = memoryDirectory();
+    const directory = temporaryDirectory();
     const file = join(directory, 'patroni.json');
     const own = owner();
     super({

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { whyUnmaintained } from '../../../packaging/contained-node.js';
-import { run } from '../../support/installed-package.ts';
+import { npm, run } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -16,7 +16,7 @@ test('in a clean clone, npm run release writes the files that its notes and the 
 }, async () => {
   const clone = temporaryDirectory();
   await run('git', ['clone', '--quiet', root, clone]);
-  await run('npm', ['ci', '--ignore-scripts'], { cwd: clone });
+  await npm(['ci', '--ignore-scripts'], clone);
   const words = ['run', '--silent', 'release', '--', '--unmaintained'];
   const { stderr } = await run('npm', words, { cwd: clone });
   const unmaintained = whyUnmaintained(process.versions.node);

@@ -14,6 +14,7 @@ import {
   addModules,
   bytesIn,
   filesIn,
+  npm,
   npmPackages,
   projectWith,
   run,
@@ -234,7 +235,7 @@ test('the tarball of the root installs the command and the libraries', async () 
 describe('lockstep in the projects of other tools', () => {
   // From here on the project has more packages than `lockstep`.
   before(async () => {
-    if (!existsSync(modules)) await run('npm', ['ci', '--ignore-scripts'], { cwd: tools });
+    if (!existsSync(modules)) await npm(['ci', '--ignore-scripts'], tools);
     addModules(project, modules);
   });
 

@@ -1,7 +1,7 @@
 /** Installs the runtimes below this folder, once: Node from conda-forge, and the others from the packages of their makers. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../../support/installed-package.ts';
+import { npm } from '../../support/installed-package.ts';
 import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';
 
 const modules = join(import.meta.dirname, 'node_modules');
@@ -33,7 +33,7 @@ let installing: Promise<unknown> | undefined;
 /** Returns the path of a runtime. npm installs only the package for this machine in the scope of its maker. */
 export async function installPackage(name: keyof typeof places): Promise<string> {
   if (!existsSync(join(modules, '.package-lock.json'))) {
-    installing ??= run('npm', ['ci', '--ignore-scripts'], { cwd: import.meta.dirname });
+    installing ??= npm(['ci', '--ignore-scripts'], import.meta.dirname);
     await installing;
   }
   const [scope, file] = places[name];

@@ -6,7 +6,7 @@ import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { openBrowser, record } from '../../support/browser.ts';
 import { freePortRun } from '../../support/ports.ts';
-import { memoryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 
 export interface PageOptions {
@@ -49,8 +49,7 @@ export class ConsoleSuite {
     this.#member = new Server({
       name: 'the member',
       address,
-      // The page gives a write only five seconds, which a busy disk can exceed.
-      args: ['serve', ...addresses, ...flags, '--data-dir', memoryDirectory()],
+      args: ['serve', ...addresses, ...flags, '--data-dir', temporaryDirectory()],
       variables: { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' },
     });
     [this.#browser] = await Promise.all([openBrowser(), this.serve()]);

@@ -126,7 +126,10 @@ export class SetUpHost implements Machine {
     const { agent, agentState, member, dropIn } = this.paths;
     if (unit !== agentUnit) {
       const text = existsSync(dropIn) ? readFileSync(dropIn, 'utf8') : '';
-      const variables = variablesIn(text.replace('Environment=', ''));
+      const variables = {
+        LOCKSTEP_WAL_SEGMENT_BYTES: '1048576',
+        ...variablesIn(text.replace('Environment=', '')),
+      };
       this.services.set(unit, new Program(['serve', '--config', member], { variables }));
       return;
     }

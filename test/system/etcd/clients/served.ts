@@ -1,7 +1,7 @@
 /** The store under test: Lockstep, or etcd to check the test itself. */
 import { Deployment } from '../../../support/deployment.ts';
 import { planEtcd } from '../../../support/etcd-process.ts';
-import { memoryDirectory } from '../../../support/processes.ts';
+import { temporaryDirectory } from '../../../support/processes.ts';
 import { planMembers, RealCluster } from '../../../support/real-cluster.ts';
 
 export async function serveLockstep(count: number): Promise<Deployment> {
@@ -9,7 +9,7 @@ export async function serveLockstep(count: number): Promise<Deployment> {
 }
 
 export async function serveEtcd(count: number): Promise<Deployment> {
-  return started(new Deployment(await planEtcd(memoryDirectory(), count)));
+  return started(new Deployment(await planEtcd(temporaryDirectory(), count)));
 }
 
 async function started(deployment: Deployment): Promise<Deployment> {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { EtcdProcess } from '../../../support/etcd-process.ts';
-import { memoryDirectory } from '../../../support/processes.ts';
+import { temporaryDirectory } from '../../../support/processes.ts';
 import { MemberProcess, planMembers } from '../../../support/real-cluster.ts';
 import { GrpcApi } from './compared-api.ts';
 
@@ -12,13 +12,13 @@ export interface RunningServer {
 }
 
 export async function startEtcd(): Promise<RunningServer> {
-  return running('etcd', await EtcdProcess.start(join(memoryDirectory(), 'etcd')));
+  return running('etcd', await EtcdProcess.start(join(temporaryDirectory(), 'etcd')));
 }
 
 export async function startLockstep(): Promise<RunningServer> {
   const [plan] = await planMembers(1, []);
   if (plan === undefined) throw new Error('no member was planned');
-  const member = new MemberProcess({ ...plan, dataDir: join(memoryDirectory(), 'lockstep') });
+  const member = new MemberProcess(plan);
   member.start();
   await member.ready();
   return running('Lockstep', member);

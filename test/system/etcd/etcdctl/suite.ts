@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Deployment } from '../../../support/deployment.ts';
-import { memoryDirectory } from '../../../support/processes.ts';
+import { temporaryDirectory } from '../../../support/processes.ts';
 import { script } from './script.ts';
 import { runShell, type ShellCommand } from './shell-command.ts';
 
@@ -62,7 +62,7 @@ export function runsScript(count: number, serve: (count: number) => Promise<Depl
     // Some commands of etcdctl 3.4 send an endpoint with `http://` as the authority, so one suite uses this form.
     const scheme = count === 1 ? 'http://' : '';
     const endpoints = served.endpoints.map((endpoint) => scheme + endpoint).join(',');
-    const directory = memoryDirectory();
+    const directory = temporaryDirectory();
     variables = {
       ETCDCTL_API: '3',
       ETCDCTL_ENDPOINTS: endpoints,
