@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  defaultGroups,
-  type Group,
-  groups,
-  groupsForCi,
-  isListed,
-  selectTests,
-  sortTests,
-} from '../runner/groups.ts';
+import { groups, groupsForCi, isTimed, selectTests, sortTests } from '../runner/groups.ts';
+import { guarantees, quickTests } from '../runner/quick.ts';
+import { batchesOf } from '../runner/schedule.ts';
+import { recordedSeconds, secondsOf } from '../runner/times.ts';
 import { files } from './sources.ts';
 
 test('every test file belongs to a group and every group has tests', () => {
@@ -30,31 +25,52 @@ test('sortTests reports tests without a group, tests with another extension and 
   assert.match(none.join(), /system: no file cluster\/leases\.test\.ts, which is listed as timed/);
 });
 
-test('isListed matches the whole name of a file', () => {
-  assert.equal(isListed('test/system/cluster/leases.test.ts', 'timed'), true);
-  assert.equal(isListed('test/system/no-leases.test.ts', 'timed'), false);
-  assert.equal(isListed('test/system/always/leases.test.ts', 'timed'), false);
+test('isTimed matches the whole name of a file', () => {
+  assert.equal(isTimed('test/system/cluster/leases.test.ts'), true);
+  assert.equal(isTimed('test/system/locks/no-cli-lock.test.ts'), false);
+  assert.equal(isTimed('test/system/always/cli-lock.test.ts'), false);
 });
 
-test('a run without arguments skips only slow files and the groups that run on request', () => {
-  const all = sortTests(files);
-  const quick = new Set([...defaultGroups(all).values()].flat());
+test('a run without arguments has the main guarantees and every fast file that installs nothing', () => {
+  const added = 'client/test/added.test.ts';
+  const all = sortTests([...files, added]);
+  const quick = new Set(quickTests(all));
+  for (const file of [added, ...Object.values(guarantees).flat()]) assert.ok(quick.has(file), file);
   const skipped = [...groupsForCi(all).values()].flat().filter((file) => !quick.has(file));
   assert.ok(skipped.includes('test/simulation/swarm.test.ts'));
   assert.deepEqual(
-    skipped.filter((file) => !isListed(file, 'slow') && !file.startsWith('test/system/')),
+    skipped.filter((file) => secondsOf(file) === 0 && !/^test\/(system|released)\//.test(file)),
     [],
   );
-  const left = [...all.byGroup.keys()].filter((group) => !defaultGroups(all).has(group));
+  const left = [...all.byGroup].filter(([, own]) => !own.some((file) => quick.has(file)));
   assert.deepEqual(
-    left.map(({ name }) => name),
-    ['system', 'release'],
+    left.map(([{ name }]) => name),
+    ['released', 'system', 'release'],
   );
-  assert.ok(selectTests(all, ['system']).get(left[0] as Group)?.length);
+  assert.ok([...selectTests(all, ['system']).values()].flat().length > 0);
   const inCi = groupsForCi(all);
   assert.deepEqual(
-    left.filter((group) => !inCi.has(group)).map(({ name }) => name),
+    groups.filter((group) => !inCi.has(group)).map(({ name }) => name),
     ['release'],
+  );
+});
+
+test('times.json names only existing files, so that a renamed slow file stays out of the quick run', () => {
+  assert.deepEqual(
+    Object.keys(recordedSeconds).filter((file) => !files.includes(file)),
+    [],
+  );
+});
+
+test('simulations, real clusters and timing-sensitive files run in separate phases', () => {
+  const own = ['simulation/a', 'system/cluster/a', 'system/cluster/leases'];
+  const batches = batchesOf(
+    own.map((name) => `test/${name}.test.ts`),
+    () => false,
+  );
+  assert.deepEqual(
+    batches.map(({ phase }) => phase),
+    ['in-process', 'multi-process', 'timing-sensitive'],
   );
 });
 

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { diskTmpdir } from '../runner/environment.ts';
 import { type JobOptions, runJob, type Trace } from '../runner/job.ts';
-import { inPool } from '../runner/pool.ts';
+import { admissionIntervalMs, inPool } from '../runner/pool.ts';
 import { Queue } from '../runner/queue.ts';
 import { runScript } from '../runner/steps.ts';
 import { Summary } from '../runner/summary.ts';
@@ -205,6 +205,31 @@ test('inPool starts tasks in order and runs at most `width` at a time', async ()
     await new Promise(setImmediate);
     open--;
   });
-  await inPool(2, tasks);
+  await inPool({ width: 2 }, tasks);
   assert.deepEqual([began, widest], [[0, 1, 2, 3, 4], 2]);
+});
+
+test('inPool exceeds its width only while there is spare CPU time, up to the maximum', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const running: (() => void)[] = [];
+  const task = () => new Promise<void>((finish) => running.push(finish));
+  let isIdle = false;
+  const done = inPool(
+    { width: 1, overflow: { widthMax: 3, hasSpareCpu: () => isIdle } },
+    Array(5).fill(task),
+  );
+  const widths = [false, true, true, true].map((idle) => {
+    isIdle = idle;
+    t.mock.timers.tick(admissionIntervalMs);
+    return running.length;
+  });
+  assert.deepEqual(widths, [1, 2, 3, 3]);
+  const draining = [];
+  while (running.length > 0) {
+    running.shift()();
+    await new Promise(setImmediate);
+    draining.push(running.length);
+  }
+  assert.deepEqual(draining, [2, 1, 1, 1, 0]);
+  await done;
 });

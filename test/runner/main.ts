@@ -2,10 +2,10 @@ import { isCi } from './ci.ts';
 import { groupOf, sortTests } from './groups.ts';
 import { type Report, stopJobs } from './job.ts';
 import { References } from './references.ts';
-import { batchesOf, processesAtOnce, runBatches } from './schedule.ts';
+import { batchesOf, runBatches } from './schedule.ts';
 import { isWhole, type Selection, select } from './selection.ts';
 import { count, Summary } from './summary.ts';
-import { Times } from './times.ts';
+import { saveTimes } from './times.ts';
 import { projectFiles } from './tree.ts';
 
 /** Tests that import this file start the built command. */
@@ -40,18 +40,15 @@ export async function main(root: string, words: readonly string[]): Promise<numb
   }
   for (const reason of selection.reasons) print(reason);
   if (selection.files.length === 0) return summary.endWithoutTests();
-  const times = new Times(root);
-  print(announce(selection.files, times));
+  print(count(selection.files.length, 'test file'));
   const references = new References(files);
-  const batches = batchesOf(whole ? times.longestFirst(selection.files) : selection.files, (file) =>
-    references.imports(file, builtCommand),
-  );
+  const batches = batchesOf(selection.files, (file) => references.imports(file, builtCommand));
+  const times = new Map<string, number>();
   const cpuMs = new Map<string, number>();
   const report = remember(times, cpuMs, summary);
-  await runBatches(batches, { root, report, scripts: selection.scripts });
-  times.save();
-  const spent = [...cpuMs].map(([group, ms]) => `${group} ${Math.round(ms / 1000)} s`);
-  if (whole) print(`\nCPU time: ${spent.join(', ')}`);
+  const phaseMs = await runBatches(batches, { root, report, scripts: selection.scripts });
+  if (whole && words[0] === 'all') saveTimes(root, times);
+  if (whole) print(`\nElapsed time: ${listSeconds(phaseMs)}\nCPU time: ${listSeconds(cpuMs)}`);
   return summary.end();
 }
 
@@ -69,21 +66,19 @@ function endWith(summary: Summary): void {
   }
 }
 
-function announce(files: readonly string[], times: Times): string {
-  const ms = times.sum(files, processesAtOnce);
-  const long =
-    ms === undefined
-      ? ''
-      : `, about ${ms < 90_000 ? `${Math.ceil(ms / 1000)} s` : `${Math.round(ms / 60_000)} minutes`}`;
-  return `${count(files.length, 'test file')}${long}`;
+function listSeconds(msByName: ReadonlyMap<string, number>): string {
+  return [...msByName].map(([name, ms]) => `${name} ${Math.round(ms / 1000)} s`).join(', ');
 }
 
-/** Adds the times of files that passed to those of earlier runs, and the CPU time of each file to that of its group. */
-function remember(times: Times, cpuMs: Map<string, number>, summary: Summary): Report {
+/** Records the duration of each file and the CPU time of each group. */
+function remember(
+  times: Map<string, number>,
+  cpuMs: Map<string, number>,
+  summary: Summary,
+): Report {
   return {
     addFile(result, trace) {
-      if (result.failures.length === 0 && result.stopped !== true)
-        times.set(result.file, result.ms);
+      times.set(result.file, result.ms);
       const group = groupOf(result.file)?.name ?? '';
       cpuMs.set(group, (cpuMs.get(group) ?? 0) + trace.cpuMs);
       summary.addFile(result, trace);

@@ -1,24 +1,28 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { groupOf, isListed } from './groups.ts';
+import { groupOf, isTimed } from './groups.ts';
 import { type Report, runJob } from './job.ts';
-import { inPool } from './pool.ts';
+import { inPool, type Task } from './pool.ts';
 import { Queue } from './queue.ts';
 import { createScratch } from './scratch.ts';
+import { spareCpuMeter } from './spare-cpu.ts';
 import { runScript } from './steps.ts';
 
-/** With more processes, tests exceed their timeouts because the machine is overloaded. */
-const processesMax = 4;
-/** Processes in addition to one per core, because tests of real processes often wait. */
-const extraProcesses = 2;
+/** Capped, because memory use grows with the number of concurrent clusters. */
+const cores = Math.min(4, availableParallelism());
 
-export const processesAtOnce = Math.min(processesMax, availableParallelism() + extraProcesses);
+/**
+ * The phases run one after another, so that simulations never starve a cluster whose elections and leases run in real
+ * time. A phase runs `width` processes, and up to `widthMax` while the CPUs have time to spare.
+ */
+const phases = [
+  { name: 'in-process', width: cores, widthMax: cores + 1 },
+  { name: 'multi-process', width: cores, widthMax: cores + 4 },
+  { name: 'timing-sensitive', width: 1, widthMax: 1 },
+] as const;
 
-/** Tests in shared processes compute most of the time. */
-const sharedMax = Math.min(processesMax - 1, availableParallelism());
-
-/** Files that share a process have no use for another one before there are so many. */
+/** Starting another shared process only pays off for this many files. */
 const filesPerProcess = 4;
 
 /** Files that run in the same processes. */
@@ -27,8 +31,7 @@ export interface Batch {
   /** The number of processes that take files of the batch. */
   readonly processes: number;
   readonly needsBuild: boolean;
-  /** Whether nothing else may run beside the batch. */
-  readonly alone: boolean;
+  readonly phase: (typeof phases)[number]['name'];
 }
 
 /** @param needsBuild whether the tests of a file start what the build makes. */
@@ -36,21 +39,17 @@ export function batchesOf(
   files: readonly string[],
   needsBuild: (file: string) => boolean,
 ): Batch[] {
-  const single = (file: string) => groupOf(file)?.ownProcesses === true;
-  const batch = (own: readonly string[], alone = false): Batch => ({
+  const batch = (own: readonly string[], phase: Batch['phase']): Batch => ({
     files: own,
-    processes: Math.min(sharedMax, Math.ceil(own.length / filesPerProcess)),
+    processes: Math.min(phases[0].widthMax, Math.ceil(own.length / filesPerProcess)),
     needsBuild: own.some(needsBuild),
-    alone,
+    phase,
   });
-  const shared = files.filter((file) => !single(file));
-  const [timed, others] = split(files.filter(single), (file) => isListed(file, 'timed'));
-  const [long, short] = split(others, (file) => isListed(file, 'long'));
+  const [single, shared] = split(files, (file) => groupOf(file)?.ownProcesses === true);
   const [late, early] = split(shared, needsBuild);
   return [
-    ...[early, late].filter((own) => own.length > 0).map((own) => batch(own)),
-    ...[...long, ...short].map((file) => batch([file])),
-    ...timed.map((file) => batch([file], true)),
+    ...[early, late].filter((own) => own.length > 0).map((own) => batch(own, 'in-process')),
+    ...single.map((file) => batch([file], isTimed(file) ? 'timing-sensitive' : 'multi-process')),
   ];
 }
 
@@ -61,14 +60,15 @@ function split<Item>(all: readonly Item[], test: (one: Item) => boolean): [Item[
 export interface Run {
   readonly root: string;
   readonly report: Report;
-  /** Scripts of package.json that run beside the tests. */
+  /** Scripts of package.json that run in the first phase. */
   readonly scripts: readonly string[];
 }
 
-type Task = () => Promise<void>;
-
-/** Runs scripts and tests beside each other. Only batches that need the build wait for it. */
-export async function runBatches(batches: readonly Batch[], run: Run): Promise<void> {
+/** Runs the scripts and tests, and returns the milliseconds that each phase took. */
+export async function runBatches(
+  batches: readonly Batch[],
+  run: Run,
+): Promise<Map<string, number>> {
   const scratch = createScratch();
   // Also if the user stops the run.
   process.once('exit', () => rmSync(scratch, { recursive: true, force: true }));
@@ -90,15 +90,19 @@ export async function runBatches(batches: readonly Batch[], run: Run): Promise<v
     ...(batches.some(({ needsBuild }) => needsBuild) ? ['build'] : []),
     ...run.scripts,
   ]);
-  const [alone, beside] = split(batches, (batch) => batch.alone);
-  const tasks = beside.map(tasksOf);
-  await inPool(processesAtOnce, [
-    ...[...scripts].map((name) => () => script(name)),
-    // One process of each batch first, so that tests which wait overlap with tests which compute.
-    ...tasks.flatMap((own) => own.slice(0, 1)),
-    ...tasks.flatMap((own) => own.slice(1)),
-  ]);
-  await inPool(1, alone.flatMap(tasksOf));
+  const durations = new Map<string, number>();
+  for (const { name, width, widthMax } of phases) {
+    const began = performance.now();
+    const tasks = batches.filter(({ phase }) => phase === name).map(tasksOf);
+    await inPool({ width, overflow: { widthMax, hasSpareCpu: spareCpuMeter() } }, [
+      ...(name === 'in-process' ? [...scripts].map((one) => () => script(one)) : []),
+      // One process of each batch first, so that a small batch does not end up running alone.
+      ...tasks.flatMap((own) => own.slice(0, 1)),
+      ...tasks.flatMap((own) => own.slice(1)),
+    ]);
+    if (tasks.length > 0) durations.set(name, performance.now() - began);
+  }
+  return durations;
 }
 
 async function runStep(name: string, { root, report }: Run): Promise<void> {

@@ -1,7 +1,9 @@
 import { changeIn, testsReached } from './changed.ts';
-import { defaultGroups, groupOf, groups, groupsForCi, type Sorted, selectTests } from './groups.ts';
+import { groupOf, groups, groupsForCi, type Sorted, selectTests } from './groups.ts';
+import { quickTests } from './quick.ts';
 import { References } from './references.ts';
 import { count } from './summary.ts';
+import { longestFirst } from './times.ts';
 
 /** The tests of a run. */
 export interface Selection {
@@ -31,11 +33,13 @@ export function select(
 ): Selection {
   const [first, reference, ...more] = words;
   if (isWhole(words)) {
-    const chosen = first === undefined ? defaultGroups(tests) : groupsForCi(tests);
-    return { files: [...chosen.values()].flat(), reasons: [], scripts: ['build', 'lint'] };
+    const chosen =
+      first === undefined ? quickTests(tests) : [...groupsForCi(tests).values()].flat();
+    return { files: longestFirst(chosen), reasons: [], scripts: ['build', 'lint'] };
   }
   if (first !== 'changed') {
-    return { files: [...selectTests(tests, words).values()].flat(), reasons: [], scripts: [] };
+    const chosen = [...selectTests(tests, words).values()].flat();
+    return { files: longestFirst(chosen), reasons: [], scripts: [] };
   }
   if (more.length > 0) throw new Error('"changed" takes one commit, such as "changed HEAD~3"');
   return selectChanged(root, reference, files, tests);

@@ -7,11 +7,13 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { sourceFlags } from '../../loader/flags.ts';
 import { Queue } from '../../runner/queue.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const hook = fileURLToPath(new URL('../../support/through-gateways.js', import.meta.url));
@@ -40,12 +42,13 @@ const files: readonly (readonly [file: string, passedMin: number])[] = [
 ];
 
 describe('behind gateways', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-gateways-'));
   let output = '';
   let stop = (): unknown => undefined;
 
   before(async () => {
     const queue = Queue.write(
-      temporaryDirectory(),
+      folder,
       files.map(([file]) => file),
     );
     const node = [...sourceFlags, '--import', hook];
@@ -63,7 +66,10 @@ describe('behind gateways', () => {
     });
     await once(child, 'close');
   });
-  after(() => stop());
+  after(() => {
+    stop();
+    rmSync(folder, { recursive: true });
+  });
 
   for (const [file, passedMin] of files) {
     test(`the tests of ${file} pass`, () => {
