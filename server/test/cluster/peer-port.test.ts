@@ -38,7 +38,6 @@ async function scene(t: TestContext, isSecure: boolean) {
     new Client({
       endpoints: `127.0.0.1:${port}`,
       learnEndpoints: false,
-      callTimeoutMs: 30_000,
       ...(isSecure ? { tls: { ca: authority.ca } } : {}),
     });
   /** Leaves a member b running, which has joined a. */

@@ -36,7 +36,7 @@ async function scene(t: TestContext, founders: number) {
 }
 
 function clientOf({ clientAddress: endpoints }: { clientAddress: string }) {
-  return new Client({ endpoints, learnEndpoints: false, callTimeoutMs: 30_000 });
+  return new Client({ endpoints, learnEndpoints: false });
 }
 
 const statusOf = (client: Client) => new Maintenance(client).status();

@@ -201,7 +201,7 @@ test('a member closes the open connections of a revoked client, and no others', 
   authority.revoke(lost);
   await assert.rejects(finished(ofLost), { code: 'ECONNRESET' });
   const tls = { ca: authority.ca, cert: kept.cert, key: kept.key };
-  await using client = new Client({ endpoints: member.clientAddress, tls, callTimeoutMs: 20_000 });
+  await using client = new Client({ endpoints: member.clientAddress, tls });
   await client.put('a', '1');
   assert.equal(ofKept.destroyed, false);
 });

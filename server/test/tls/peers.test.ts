@@ -256,7 +256,7 @@ test('three members form a cluster over TLS, and a client learns their https add
   const [first] = members;
   assert.ok(first);
   const tls = { ca: authority.ca, cert, key };
-  const options = { endpoints: first.clientAddress, tls, callTimeoutMs: 20_000 };
+  const options = { endpoints: first.clientAddress, tls };
   await using early = new Client(options);
   await early.put('over', 'tls');
   // Each member registers its address with a log entry after its start.

@@ -7,8 +7,6 @@ import { http, lockstep, Program, temporaryDirectory, until } from '../../suppor
 
 /** Members start faster with small log segments. They inherit this environment. */
 const variables = { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' };
-/** On a busy machine, an election can take longer than a call's default 5 s. */
-const patience = '--timeout=60s';
 
 function isAlive(pid: number): boolean {
   try {
@@ -44,7 +42,7 @@ describe('lockstep dev', { concurrency: 2 }, () => {
       ['a', 'b', 'c'],
     );
 
-    const to = ['--endpoints', endpoints.join(','), patience];
+    const to = ['--endpoints', endpoints.join(',')];
     await until(
       'the cluster has a leader',
       async () => (await http(endpoints[0] ?? '', '/readyz')).status === 200,
@@ -87,7 +85,7 @@ describe('lockstep dev', { concurrency: 2 }, () => {
       await dev.exited;
     });
     const [, kill = ''] = await dev.said(/^ {2}(kill .*it stays down)$/m);
-    const to = ['--endpoints', `127.0.0.1:${base}`, patience];
+    const to = ['--endpoints', `127.0.0.1:${base}`];
     const put = await lockstep(['put', 'hello', 'world', ...to]);
     assert.deepEqual(put, { code: 0, stdout: 'OK\n', stderr: '' });
     execFileSync('sh', ['-c', kill]);

@@ -13,8 +13,7 @@ const electionMs = 3_000;
 describe('changes of the leader under load', { concurrency: 2 }, () => {
   test('a rolling restart under load transfers leadership and fails no write', async (t) => {
     const cluster = await startCluster(t, 3, [...smallFiles, '--election-ms', String(electionMs)]);
-    // A write that is lost still fails, but one that a busy machine delays does not.
-    const load = await startLoad(t, cluster, { clients: 10, rate: 250, callTimeoutMs: 60_000 });
+    const load = await startLoad(t, cluster, { clients: 10, rate: 250 });
     // Restarts the leader first, so that at least one transfer happens.
     const { leader } = await cluster.leader();
     for (const member of [leader, ...cluster.others(leader)]) {

@@ -13,7 +13,7 @@ test('an import does its work and keeps its exit code when the reader of its out
   const document = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`k${at}`, at]));
   const file = folders.file('json', JSON.stringify(document));
   const exitCodeOf = async (flag) => {
-    const words = ['import', file, 'p/', flag, '--endpoints', address, '--timeout', '60s'];
+    const words = ['import', file, 'p/', flag, '--endpoints', address];
     const child = spawn(process.execPath, [builtCommand, ...words], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });

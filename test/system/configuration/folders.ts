@@ -14,7 +14,7 @@ export class Folders {
 
   constructor(address: string) {
     this.#address = address;
-    this.client = new Client({ endpoints: address, learnEndpoints: false, callTimeoutMs: 60_000 });
+    this.client = new Client({ endpoints: address, learnEndpoints: false });
   }
 
   fresh(): string {
@@ -22,7 +22,7 @@ export class Folders {
   }
 
   run(...words: string[]): Promise<Outcome> {
-    return lockstep([...words, '--timeout', '60s'], { env: { LOCKSTEP_ENDPOINTS: this.#address } });
+    return lockstep(words, { env: { LOCKSTEP_ENDPOINTS: this.#address } });
   }
 
   /** Returns what a command that must succeed prints. */

@@ -53,7 +53,6 @@ async function startStore() {
   const root = new Client({
     endpoints,
     auth: { name: 'root', password: 'secret' },
-    callTimeoutMs: 30_000,
   });
   const auth = new Auth(root);
   await auth.addRole('ada');
@@ -68,7 +67,7 @@ async function startStore() {
     LOCKSTEP_WAL_SEGMENT_BYTES: '1048576',
   };
   const run = async (words, input = '') => {
-    const { exitCode, stderr } = await lockstep([...words, '--timeout=30s'], { env, input });
+    const { exitCode, stderr } = await lockstep(words, { env, input });
     assert.equal(exitCode, 0, stderr);
   };
   const backup = join(home, 'backup');

@@ -22,7 +22,7 @@ const lacking = { root: 'nothing', part: 'read', reader: 'readwrite' };
 const users = ['root', 'part', 'reader'] as const;
 
 async function withUsers(t: TestContext, address: string): Promise<Store> {
-  const options = { endpoints: address, learnEndpoints: false, callTimeoutMs: 60_000 };
+  const options = { endpoints: address, learnEndpoints: false };
   await using first = new Client(options);
   const auth = new Auth(first);
   for (const name of users) {
@@ -47,12 +47,7 @@ async function withUsers(t: TestContext, address: string): Promise<Store> {
   t.after(() => root.close());
   const run: Store['run'] = (user, words, file) =>
     lockstep(
-      [
-        ...(file ? ['import', '--format=json', '-'] : []),
-        ...words,
-        `--token=${tokens.get(user)}`,
-        '--timeout=60s',
-      ],
+      [...(file ? ['import', '--format=json', '-'] : []), ...words, `--token=${tokens.get(user)}`],
       { env: { LOCKSTEP_ENDPOINTS: address }, input: JSON.stringify(file) },
     );
   return { root, run };
@@ -154,7 +149,7 @@ test('through a gateway', async (t) => {
   const { gateways } = await startGateways(t, { gateways: 1, flags: ['--max-txn-ops=32'] });
   const address = gateways[0]?.address ?? '';
   await t.test('each transaction of a large change has the types of its values', async () => {
-    await using client = new Client({ endpoints: address, callTimeoutMs: 60_000 });
+    await using client = new Client({ endpoints: address });
     const filled = (count: number, value: unknown): object =>
       Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, value]));
     const env = { LOCKSTEP_ENDPOINTS: address };
@@ -167,7 +162,7 @@ test('through a gateway', async (t) => {
       ['copy big/b/ big/a/'],
       ['rename big/a/ big/c/'],
     ] as const) {
-      const flags = [...(file ? ['--format=json', '--delete'] : []), '--yes', '--timeout=60s'];
+      const flags = [...(file ? ['--format=json', '--delete'] : []), '--yes'];
       const { stdout, stderr, exitCode } = await lockstep([...words.split(' '), ...flags], {
         env,
         input: JSON.stringify(file),

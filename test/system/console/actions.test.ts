@@ -21,7 +21,6 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     root = new Client({
       endpoints: suite.address,
       auth: { name: 'root', password: 'secret' },
-      callTimeoutMs: 20_000,
     });
     operator = new Operator(root, { by: 'the test' });
     const auth = new Auth(root);

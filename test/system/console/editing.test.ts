@@ -190,7 +190,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     skip: noEtcd,
   }, async (t) => {
     const { endpoints } = await startGateways(t, { members: 1 });
-    const client = new Client({ endpoints, callTimeoutMs: 20_000 });
+    const client = new Client({ endpoints });
     t.after(() => client.close());
     await client.put('lost/a', '1');
     await client.put('lost/a', '2');

@@ -97,7 +97,7 @@ describe('the members in the console', { skip: noBrowser }, () => {
 
   test('moves to another member with its unsaved text, and shows in red which member is down', async (t) => {
     const cluster = await startCluster(t, 3);
-    const client = new Client({ endpoints: cluster.endpoints, callTimeoutMs: 20_000 });
+    const client = new Client({ endpoints: cluster.endpoints });
     t.after(() => client.close());
     await client.put('a', 'old');
     const lists = async () =>

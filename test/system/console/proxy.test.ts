@@ -41,7 +41,7 @@ describe('the console behind the nginx of the manual', { skip: noBrowser || noPr
 
   test('works below the path, with all its parts, and names the cluster', async (t) => {
     const { member, proxy } = await startAllowed(t);
-    const client = new Client({ endpoints: member, callTimeoutMs: 20_000 });
+    const client = new Client({ endpoints: member });
     t.after(() => client.close());
     await client.put('app/port', '80');
     await client.put('.lockstep-schema/app/', '{"properties":{"port":{"type":"integer"}}}');

@@ -28,7 +28,6 @@ test('the demo has all uses alive, lets the visitor act, and leaves nothing behi
   assert.match(await (await fetch(address)).text(), /Lockstep/);
   const client = new Client({
     endpoints: /LOCKSTEP_ENDPOINTS=(\S+)/.exec(output)[1],
-    callTimeoutMs: 30_000,
   });
   t.after(() => client.close({ drainMs: 0 }));
   await until(

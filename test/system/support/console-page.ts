@@ -54,7 +54,7 @@ export class ConsoleSuite {
     });
     [this.#browser] = await Promise.all([openBrowser(), this.serve()]);
     this.#browser.setDefaultTimeout(20_000);
-    this.client = new Client({ endpoints: this.address, callTimeoutMs: 20_000 });
+    this.client = new Client({ endpoints: this.address });
   }
 
   serve(): Promise<void> {

@@ -41,7 +41,7 @@ async function check(command: ShellCommand, variables: Record<string, string>): 
 function patientEtcdctl(directory: string): string {
   const folder = join(directory, 'bin');
   mkdirSync(folder);
-  const script = `#!/bin/sh\nPATH='${process.env.PATH}'\nexec etcdctl --dial-timeout=60s --command-timeout=60s "$@"\n`;
+  const script = `#!/bin/sh\nPATH='${process.env.PATH}'\nexec etcdctl --dial-timeout=5s "$@"\n`;
   writeFileSync(join(folder, 'etcdctl'), script, { mode: 0o755 });
   return folder;
 }
