@@ -1,16 +1,18 @@
-/** Debian's Chromium for the end-to-end tests. Each run has a new profile. */
+/** Debian's Chromium for the end-to-end tests. The headless shell has the same engine without the costly browser UI. */
 import { existsSync } from 'node:fs';
 import { type BrowserContext, chromium, type Page } from 'playwright-core';
 import { temporaryDirectory } from './processes.ts';
 
-const executable = '/usr/bin/chromium';
+export const browserPath = '/usr/bin/chromium-headless-shell';
 
 /** The reason to skip tests that need a browser, or false. */
-export const noBrowser = existsSync(executable) ? false : `there is no ${executable}`;
+export const noBrowser = existsSync(browserPath)
+  ? false
+  : `${browserPath} is missing; install Debian's package chromium-headless-shell`;
 
 export function openBrowser(flags: readonly string[] = []): Promise<BrowserContext> {
   return chromium.launchPersistentContext(temporaryDirectory(), {
-    executablePath: executable,
+    executablePath: browserPath,
     headless: true,
     chromiumSandbox: false,
     viewport: { width: 1280, height: 800 },

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { chromium } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
+import { browserPath, noBrowser } from '../../support/browser.ts';
 import { builtCommand } from '../../support/built-command.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { Program, temporaryDirectory } from '../../support/processes.ts';
@@ -107,7 +107,7 @@ describe('the certificates and commands of lockstep certs dev', {
   test('open the console in a browser with the certificate', { skip: noBrowser }, async (t) => {
     const origin = `https://127.0.0.1:${port}`;
     const browser = await chromium.launch({
-      executablePath: '/usr/bin/chromium',
+      executablePath: browserPath,
       chromiumSandbox: false,
     });
     t.after(() => browser.close());
