@@ -7,6 +7,8 @@ export interface Group {
    * few processes: to load the server takes longer than most files.
    */
   readonly ownProcesses?: true;
+  /** Whether its members start from the single executable; see executable.ts. */
+  readonly usesExecutable?: true;
   /** Names of files whose real processes must renew leases of a few seconds. They run last and one at a time. */
   readonly timed?: readonly string[];
   /** Whether `npm test` without arguments skips the group, to stay short. */
@@ -62,6 +64,7 @@ export const groups: readonly Group[] = [
     name: 'system',
     folders: ['test/system'],
     ownProcesses: true,
+    usesExecutable: true,
     timed: ['cli-lock', 'cluster/leases', 'locks/locks', 'session-thread', 'job-thread'],
     onRequest: true,
   },

@@ -8,7 +8,7 @@ import { sourceFlags } from '../loader/flags.ts';
 import { AddedLines } from './added-lines.ts';
 import type { Consumption } from './consumption.ts';
 import { Deadline, describeLoad } from './deadline.ts';
-import { testEnvironment } from './environment.ts';
+import { type TestSettings, testEnvironment } from './environment.ts';
 import { endProcessGroup, killProcessGroup } from './process-group.ts';
 import type { Queue } from './queue.ts';
 import type { Line } from './reporter.ts';
@@ -42,10 +42,8 @@ export interface Report {
   addStep(what: string, ms: number): void;
 }
 
-export interface JobOptions {
+export interface JobOptions extends TestSettings {
   readonly root: string;
-  /** The temporary directory of the tests. */
-  readonly scratch: string;
   readonly report: Report;
   /** A process in which no test begins or ends for this time is killed. See Deadline. */
   readonly idleMsMax?: number;
@@ -120,7 +118,7 @@ class Job {
       // Run in a separate process group, so that processes left by a failing test can be found and killed.
       {
         cwd: this.#options.root,
-        env: testEnvironment(this.#options.scratch),
+        env: testEnvironment(this.#options),
         stdio: ['ignore', this.#output, this.#output],
         detached: true,
       },

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { canBuildExecutable } from './executable.ts';
 import { groupOf, isTimed } from './groups.ts';
 import { type Report, runJob } from './job.ts';
 import { inPool, type Task } from './pool.ts';
@@ -53,6 +54,10 @@ export function batchesOf(
   ];
 }
 
+function usesExecutable({ files, needsBuild }: Batch): boolean {
+  return needsBuild && files.some((file) => groupOf(file)?.usesExecutable === true);
+}
+
 function split<Item>(all: readonly Item[], test: (one: Item) => boolean): [Item[], Item[]] {
   return [all.filter(test), all.filter((one) => !test(one))];
 }
@@ -78,11 +83,14 @@ export async function runBatches(
     started.set(name, step);
     return step;
   };
+  const hasExecutable = batches.some(usesExecutable) && canBuildExecutable();
+  const built = hasExecutable ? join(run.root, 'dist/executable/lockstep') : undefined;
   const tasksOf = (batch: Batch): Task[] => {
     const queue = Queue.write(join(scratch, `${batches.indexOf(batch)}`), batch.files);
     const task = async () => {
       if (batch.needsBuild) await script('build');
-      await runJob(queue, { ...run, scratch });
+      const executable = usesExecutable(batch) ? built : undefined;
+      await runJob(queue, { ...run, scratch, executable });
     };
     return Array.from({ length: batch.processes }, () => task);
   };
@@ -90,12 +98,16 @@ export async function runBatches(
     ...(batches.some(({ needsBuild }) => needsBuild) ? ['build'] : []),
     ...run.scripts,
   ]);
+  const steps = [...scripts].map((name) => async () => {
+    await script(name);
+    if (name === 'build' && hasExecutable) await script('build:executable');
+  });
   const durations = new Map<string, number>();
   for (const { name, width, widthMax } of phases) {
     const began = performance.now();
     const tasks = batches.filter(({ phase }) => phase === name).map(tasksOf);
     await inPool({ width, overflow: { widthMax, hasSpareCpu: spareCpuMeter() } }, [
-      ...(name === 'in-process' ? [...scripts].map((one) => () => script(one)) : []),
+      ...(name === 'in-process' ? steps : []),
       // One process of each batch first, so that a small batch does not end up running alone.
       ...tasks.flatMap((own) => own.slice(0, 1)),
       ...tasks.flatMap((own) => own.slice(1)),

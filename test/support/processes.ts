@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StatusResult } from '@lockstep/client/protocol';
 import { Deadline, describeLoad, Patience } from '../runner/deadline.ts';
-import { diskTmpdir } from '../runner/environment.ts';
+import { builtExecutable, diskTmpdir } from '../runner/environment.ts';
 import { builtCommand } from './built-command.ts';
 
 const defaultTimeoutMs = 20_000;
@@ -83,7 +83,7 @@ export class Program {
   #exit: Exit | undefined;
 
   constructor(args: readonly string[], options: ProgramOptions = {}) {
-    const { command = builtCommand, executable, openFilesMax } = options;
+    const { executable, openFilesMax } = options;
     const { outputMax = outputMaxDefault } = options;
     this.#line = [executable ?? 'lockstep', ...args].join(' ');
     // A member stops when the IPC channel to its parent closes, so it is never left behind by a killed test.
@@ -93,7 +93,7 @@ export class Program {
     const needsShell = openFilesMax !== undefined || options.redirection !== undefined;
     const [program = '', ...words] = [
       ...(needsShell ? ['/bin/sh', '-c', script] : []),
-      ...(executable === undefined ? [process.execPath, command] : [executable]),
+      ...launcherOf(args, options),
       ...args,
     ];
     const child = spawn(program, words, {
@@ -180,6 +180,13 @@ export class Program {
       this.exited.then(resolve, reject).finally(() => deadline.cancel());
     });
   }
+}
+
+/** Returns the part of the command line that precedes the arguments. */
+function launcherOf(args: readonly string[], { command, executable }: ProgramOptions): string[] {
+  const isMember = command === undefined && args[0] === 'serve';
+  const program = executable ?? (isMember ? builtExecutable() : undefined);
+  return program === undefined ? [process.execPath, command ?? builtCommand] : [program];
 }
 
 export async function lockstep(
