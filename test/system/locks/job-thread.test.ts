@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { Client } from '@lockstep/client';
 import { inspectJob } from '@lockstep/election';
 import { build } from 'esbuild';
 import { until } from '../../support/processes.ts';

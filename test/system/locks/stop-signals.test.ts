@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { Client } from '@lockstep/client';
 import { inspectMutex } from '@lockstep/locks';
 import { until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
