@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { buildProgram } from '../../../cli/src/program.ts';
 import { pathOf } from '../../../cli/src/shell/commands.ts';
 import { processIo } from '../../../cli/src/shell/io.ts';
-import { builtCommand } from '../../support/built-command.ts';
+import { lockstepScript } from '../../support/built-command.ts';
 import { lockstep } from '../../support/command.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { http, Program, temporaryDirectory, until } from '../../support/processes.ts';
@@ -82,10 +82,7 @@ describe('the examples of the help texts', () => {
   before(async () => {
     // Some examples write files into the current directory.
     process.chdir(home);
-    writeFileSync(
-      join(home, 'lockstep'),
-      `#!/bin/sh\nexec '${process.execPath}' '${builtCommand}' "$@"\n`,
-    );
+    writeFileSync(join(home, 'lockstep'), `#!/bin/sh\n${lockstepScript()}\n`);
     chmodSync(join(home, 'lockstep'), 0o755);
     mkdirSync(join(home, '.zsh'));
     const base = await freePortRun(6);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { memberUnit } from '../../../cli/src/set-up/machine.ts';
 import { read, root } from '../../lint/sources.ts';
-import { builtCommand } from '../../support/built-command.ts';
+import { lockstepScript } from '../../support/built-command.ts';
 import { SetUpHost } from '../support/set-up-host.ts';
 import { Running } from './shell.ts';
 
@@ -12,7 +12,7 @@ const programs = ['sh', 'cat', 'cp', 'echo', 'mkdir', 'install', 'openssl', 'rm'
 
 /** Scripts in the place of programs that need root or other hosts. */
 const standIns = {
-  lockstep: `exec '${process.execPath}' '${builtCommand}' "$@"`,
+  lockstep: lockstepScript(),
   apt: `[ "$*" = "install ./lockstep_${JSON.parse(read('package.json')).version}_amd64.deb" ]
     cp '${root}/packaging/linux/member.yaml' "$HOME/etc/lockstep"`,
   chown: 'shift; cat "$@" > /dev/null',

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { builtCommand } from '../../support/built-command.ts';
+import { lockstepScript } from '../../support/built-command.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory, until } from '../../support/processes.ts';
 
@@ -48,7 +48,7 @@ export class Shell {
     for (const folder of [this.folder, programs]) mkdirSync(folder);
     // Without it, curl succeeds if the member responds with an error.
     writeFileSync(join(this.folder, '.curlrc'), 'fail\nsilent\nshow-error\n');
-    const script = `#!/bin/sh\nexec '${process.execPath}' '${builtCommand}' "$@"\n`;
+    const script = `#!/bin/sh\n${lockstepScript()}\n`;
     writeFileSync(join(programs, 'lockstep'), script, { mode: 0o755 });
     this.#variables = {
       PATH: `${programs}:${process.env.PATH ?? ''}`,
