@@ -9,7 +9,7 @@ export interface Group {
   readonly ownProcesses?: true;
   /** Whether its members start from the single executable; see executable.ts. */
   readonly usesExecutable?: true;
-  /** Names of files whose real processes must renew leases of a few seconds. They run last and one at a time. */
+  /** Names of files whose real processes must renew leases of a few seconds. They run last, on an almost idle machine. */
   readonly timed?: readonly string[];
   /** Whether `npm test` without arguments skips the group, to stay short. */
   readonly onRequest?: true;

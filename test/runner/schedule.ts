@@ -20,7 +20,7 @@ const cores = Math.min(4, availableParallelism());
 const phases = [
   { name: 'in-process', width: cores, widthMax: cores + 1 },
   { name: 'multi-process', width: cores, widthMax: cores + 4 },
-  { name: 'timing-sensitive', width: 1, widthMax: 1 },
+  { name: 'timing-sensitive', width: 1, widthMax: 3 },
 ] as const;
 
 /** Starting another shared process only pays off for this many files. */
