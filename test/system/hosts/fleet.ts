@@ -7,17 +7,17 @@ import { lockstep, temporaryDirectory } from '../../support/processes.ts';
 import { Server } from '../../support/server.ts';
 import { Requests, serverStates, startBalancer } from './balancer.ts';
 import { startCaddy, upstreamStates } from './caddy.ts';
-import type { Kernels } from './debian.ts';
-import { Guest } from './guest.ts';
+import type { Debian, Versions } from './debian.ts';
+import type { Guest } from './guest.ts';
 import { endpoint, installAgent } from './manual.ts';
 import { addBridge } from './network.ts';
+import { type PlatformName, platforms } from './platforms.ts';
 
 export interface FleetPlan {
-  /** The disk of the guests. */
+  readonly platform: PlatformName;
+  /** The system from which the image was built. */
+  readonly debian: Debian;
   readonly image: string;
-  readonly kernels: Kernels;
-  /** The folder with the packages of the new kernel. */
-  readonly updates: string;
   /** The `lockstep` command for the store and the operator. */
   readonly command: string;
 }
@@ -53,8 +53,8 @@ const withinMsDefault = 5 * 60_000;
 
 export class Fleet {
   readonly guests: Guest[] = [];
-  readonly kernels: Kernels;
-  readonly updates: string;
+  readonly debian: Debian;
+  readonly versions: Versions;
   readonly requests = new Requests();
   balancer: Server | undefined;
   readonly print: (line: string) => void;
@@ -66,8 +66,8 @@ export class Fleet {
   #behind: 'HAProxy' | 'Caddy' = 'HAProxy';
 
   constructor(plan: FleetPlan, print: (line: string) => void) {
-    this.kernels = plan.kernels;
-    this.updates = plan.updates;
+    this.debian = plan.debian;
+    this.versions = plan.debian.versions;
     this.#plan = plan;
     this.print = print;
   }
@@ -76,7 +76,7 @@ export class Fleet {
   async start({ guests, behind, agentOptions, prepare, setUp }: FleetSetUp): Promise<void> {
     await addBridge();
     for (let number = 1; number <= guests; number++) {
-      this.guests.push(await Guest.start(number, this.#plan.image));
+      this.guests.push(await this.#startGuest(number));
     }
     const asksAgents = agentOptions?.includes('--drain') !== true;
     this.#behind = behind ?? 'HAProxy';
@@ -105,6 +105,10 @@ export class Fleet {
     });
   }
 
+  #startGuest(number: number): Promise<Guest> {
+    return platforms[this.#plan.platform].start(number, this.#plan.image);
+  }
+
   /** Names no statistics page, so the agents guess. */
   async #setUpByHand(agentOptions: string | undefined): Promise<void> {
     const args = ['serve', '--listen', endpoint, '--data-dir', temporaryDirectory()];
@@ -128,7 +132,7 @@ export class Fleet {
   /** Destroys a guest, and switches on a machine with its address and a new disk. */
   async replace(number: number): Promise<Guest> {
     await this.guest(number).destroy();
-    const guest = await Guest.start(number, this.#plan.image);
+    const guest = await this.#startGuest(number);
     this.guests[number - 1] = guest;
     await this.until(`a new ${guest.name} answers`, () => guest.answers());
     return guest;
@@ -238,7 +242,7 @@ export class Fleet {
   async #look(): Promise<void> {
     this.#states = await (this.#behind === 'Caddy' ? upstreamStates(this.guests) : serverStates());
     for (const guest of this.guests) {
-      assert.ok(!guest.hasExited, `the emulator of ${guest.name} has exited`);
+      assert.ok(!guest.hasExited, `the process of ${guest.name} has exited`);
       this.#printChange(guest);
     }
     for (const rule of this.#rules) await rule();
@@ -247,7 +251,7 @@ export class Fleet {
   #printChange(guest: Guest): void {
     const { name, boots } = guest;
     if (boots.length === 0) return;
-    const boot = `boot ${boots.length} runs ${boots.at(-1)?.kernel}`;
+    const boot = `boot ${boots.length} runs ${boots.at(-1)?.version}`;
     const line = `${name}: ${boot}, ${this.#states.get(name)} in ${this.#behind}`;
     if (this.#printed.get(guest) !== line) this.print(line);
     this.#printed.set(guest, line);

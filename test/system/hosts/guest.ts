@@ -1,85 +1,68 @@
-/** A machine under qemu's software emulation. It keeps its process through a reboot. */
+/** A container or virtual machine, controlled through its console and a root shell on a TCP port. */
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
-import { join } from 'node:path';
-import { run } from '../../support/installed-package.ts';
-import { Program, temporaryDirectory } from '../../support/processes.ts';
-import { shellPort } from './image.ts';
-import { addTap, removeTap } from './network.ts';
+import { Program } from '../../support/processes.ts';
+import { shellPort } from './guest-system.ts';
+import { guestAddress, removePort } from './network.ts';
 import { quoted } from './shell.ts';
 
 export interface Boot {
   readonly id: string;
-  readonly kernel: string;
+  /** See `Versions`. */
+  readonly version: string;
 }
+
+/** What Linux prints at the end of a reboot's shutdown. */
+export const restartMessage = 'reboot: Restarting system';
 
 const commandMsMax = 15 * 60_000;
 const answerMsMax = 60_000;
 
+export function guestName(number: number): string {
+  return `web-${number}`;
+}
+
 export class Guest {
   readonly name: string;
   readonly address: string;
-  readonly #qemu: Program;
-  readonly #monitor: string;
-  readonly #tap: string;
+  readonly #number: number;
+  readonly #machine: Program;
   #isDestroyed = false;
 
-  /** Switches on a machine with its own copy of the image. The guest number 2 is web-2, at 10.0.1.2. */
-  static async start(number: number, image: string): Promise<Guest> {
-    const disk = join(temporaryDirectory(), 'disk');
-    await run('qemu-img', ['create', '-f', 'qcow2', '-F', 'raw', '-b', image, disk]);
-    return new Guest(number, disk, await addTap(number));
+  /** @param command runs the machine through all of its reboots, and prints its console. */
+  constructor(number: number, [executable, ...args]: readonly [string, ...string[]]) {
+    this.name = guestName(number);
+    this.address = guestAddress(number);
+    this.#number = number;
+    this.#machine = new Program(args, { executable, outputMax: 1 << 20 });
   }
 
-  /** Ends the machine at once, and frees its address for a new one. */
+  /** Cuts the power, and frees the address for a new machine. */
   async destroy(): Promise<void> {
     this.#isDestroyed = true;
-    this.#qemu.kill('SIGKILL');
-    await this.#qemu.ended();
-    await removeTap(this.#tap);
-  }
-
-  private constructor(number: number, disk: string, tap: string) {
-    this.name = `web-${number}`;
-    this.address = `10.0.1.${number}`;
-    const mac = `52:54:00:00:01:${number.toString(16).padStart(2, '0')}`;
-    this.#tap = tap;
-    this.#monitor = `${disk}.monitor`;
-    const words = [
-      ...['-monitor', `unix:${this.#monitor},server,nowait`],
-      ...['-accel', 'tcg,tb-size=512', '-m', '768', '-nodefaults', '-display', 'none'],
-      ...['-uuid', randomUUID(), '-smbios', `type=1,serial=${this.name}`, '-serial', 'stdio'],
-      ...['-drive', `file=${disk},if=virtio,cache=unsafe`],
-      ...['-netdev', `tap,id=net,ifname=${tap},script=no,downscript=no`],
-      ...['-device', `virtio-net-pci,netdev=net,mac=${mac},romfile=`],
-    ];
-    this.#qemu = new Program(words, { executable: 'qemu-system-x86_64', outputMax: 1 << 20 });
+    this.#machine.kill('SIGKILL');
+    await this.#machine.ended();
+    await removePort(this.#number);
   }
 
   /** All boots so far, as the guest has announced them on its console. */
   get boots(): Boot[] {
-    const lines = [...this.#qemu.stdout.matchAll(/boot ([\da-f-]{36}) runs (\S+)\.\r?\n/g)];
-    return lines.map(([, id = '', kernel = '']) => ({ id, kernel }));
+    const lines = [...this.#machine.stdout.matchAll(/boot ([\da-f-]{36}) runs (\S+)\.\r*\n/g)];
+    return lines.map(([, id = '', version = '']) => ({ id, version }));
   }
 
   /** Whether the guest has finished a shutdown, also if it has not yet announced its next boot. */
   get hasRebooted(): boolean {
-    return this.boots.length > 1 || this.#qemu.stdout.includes('reboot: Restarting system');
+    return this.boots.length > 1 || this.#machine.stdout.includes(restartMessage);
   }
 
   /** Returns how often the console has shown this text. */
   timesShown(text: string): number {
-    return this.#qemu.stdout.split(text).length - 1;
-  }
-
-  /** Presses the reset button. What the guest has not written to its disk is lost. */
-  reset(): void {
-    connect(this.#monitor).end('system_reset\n').resume();
+    return this.#machine.stdout.split(text).length - 1;
   }
 
   get hasExited(): boolean {
-    return this.#qemu.exit !== undefined && !this.#isDestroyed;
+    return this.#machine.exit !== undefined && !this.#isDestroyed;
   }
 
   /** Runs a script as root, and returns both its outputs. @throws Error if the script fails or is interrupted. */
@@ -112,7 +95,7 @@ export class Guest {
   /** Returns the end of the journal, or the end of the console if the guest does not answer. */
   async describe(): Promise<string> {
     const journal = 'journalctl --no-pager --no-hostname --lines 200 _TRANSPORT=stdout + _PID=1';
-    const text = await this.run(journal, answerMsMax).catch(() => this.#qemu.describe());
+    const text = await this.run(journal, answerMsMax).catch(() => this.#machine.describe());
     return `-- ${this.name}:\n${text}`;
   }
 }

@@ -1,4 +1,5 @@
 /** The network of a scene, with the addresses of the manual. Call these functions only in a network namespace of the scene. */
+import { randomUUID } from 'node:crypto';
 import { run } from '../../support/installed-package.ts';
 
 /** The address of the store and of HAProxy, which run outside of the guests. */
@@ -16,14 +17,38 @@ export async function addBridge(): Promise<void> {
   await ip('link set guests up');
 }
 
-/** Returns the name of a new port of the bridge. */
-export async function addTap(number: number): Promise<string> {
-  const name = `tap${number}`;
-  await ip(`tuntap add ${name} mode tap`);
-  await ip(`link set ${name} master guests up`);
-  return name;
+export function guestAddress(number: number): string {
+  return `10.0.1.${number}`;
 }
 
-export async function removeTap(name: string): Promise<void> {
-  await ip(`link delete ${name}`);
+/** A replacement machine gets the same MAC address, so that no ARP entry goes stale. */
+export function guestMac(number: number): string {
+  return `52:54:00:00:01:${number.toString(16).padStart(2, '0')}`;
+}
+
+/** Adds a bridge port for a virtual machine, and returns its name. */
+export async function addTap(number: number): Promise<string> {
+  const port = portName(number);
+  await ip(`tuntap add ${port} mode tap`);
+  await ip(`link set ${port} master guests up`);
+  return port;
+}
+
+/** Connects a new network namespace for a container to the bridge, and returns the namespace's path. */
+export async function addNamespace(number: number): Promise<string> {
+  const name = randomUUID();
+  const peer = `name eth0 address ${guestMac(number)} netns ${name}`;
+  await ip(`netns add ${name}`);
+  await ip(`link add ${portName(number)} up master guests type veth peer ${peer}`);
+  await ip(`-netns ${name} address add ${guestAddress(number)}/16 dev eth0`);
+  for (const device of ['lo', 'eth0']) await ip(`-netns ${name} link set ${device} up`);
+  return `/run/netns/${name}`;
+}
+
+export async function removePort(number: number): Promise<void> {
+  await ip(`link delete ${portName(number)}`);
+}
+
+function portName(number: number): string {
+  return `guest${number}`;
 }

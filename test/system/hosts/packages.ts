@@ -5,6 +5,7 @@ import { cached } from '../../released/cache.ts';
 import { checkoutRecipe, releasedCheckout } from '../../released/checkout.ts';
 import { root } from '../../released/history.ts';
 import type { Release } from '../../released/releases.ts';
+import { builtExecutable } from '../../runner/environment.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { quoted, shell } from './shell.ts';
 
@@ -12,7 +13,9 @@ import { quoted, shell } from './shell.ts';
 const release: Release = '085b682';
 
 export function packageOfWorkingTree(): Promise<string> {
-  return buildPackage(root);
+  const executable = builtExecutable();
+  // Under the test runner, another build would replace files that other tests are using.
+  return executable === undefined ? buildPackage(root) : packageExecutable(root, executable);
 }
 
 export async function packageOfRelease(): Promise<string> {
@@ -36,12 +39,16 @@ export async function commandOf(file: string): Promise<string> {
   return join(folder, 'usr/bin/lockstep');
 }
 
-function buildPackage(checkout: string): Promise<string> {
-  const output = quoted(temporaryDirectory());
-  return shell(
+async function buildPackage(checkout: string): Promise<string> {
+  const executable = join(temporaryDirectory(), 'lockstep');
+  await shell(
     checkout,
-    `npm run build >&2
-    node packaging/executable.js --output ${output}/lockstep >&2
-    node packaging/deb.js --executable ${output}/lockstep --output ${output}`,
+    `npm run build; node packaging/executable.js --output ${quoted(executable)}`,
   );
+  return packageExecutable(checkout, executable);
+}
+
+function packageExecutable(checkout: string, executable: string): Promise<string> {
+  const options = `--executable ${quoted(executable)} --output ${quoted(temporaryDirectory())}`;
+  return shell(checkout, `node packaging/deb.js ${options}`);
 }

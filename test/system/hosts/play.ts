@@ -10,7 +10,7 @@ const minutesMax = 60;
 export async function play(scene: Scene, plan: FleetPlan): Promise<boolean> {
   const print = (line: string): void => {
     const seconds = String(Math.round(process.uptime())).padStart(4);
-    console.log(`${scene.name.padEnd(18)} ${seconds} s  ${line}`);
+    console.log(`${scene.name.padEnd(16)} ${plan.debian.codename.padEnd(8)} ${seconds} s  ${line}`);
   };
   const fleet = new Fleet(plan, print);
   const printRequests = () =>

@@ -1,17 +1,17 @@
 /** What a scene is, and the steps that several scenes share. */
 import assert from 'node:assert/strict';
-import { newKernelPackage } from './debian.ts';
+import { updatePackage } from './debian.ts';
 import type { Fleet, FleetSetUp } from './fleet.ts';
 import type { Guest } from './guest.ts';
-import { packageUnderTest } from './image.ts';
+import { packageUnderTest } from './guest-system.ts';
 
 export interface Scene extends FleetSetUp {
   /** Selects the scene on the command line. */
   readonly name: string;
   /** The behaviour that the scene expects. */
   readonly title: string;
-  /** Whether the guests begin with the released version instead of the package under test. */
-  readonly beginsWithRelease?: true;
+  /** By default, the guests begin with the package under test installed. */
+  readonly beginsWith?: 'a release' | 'no package';
   /** Begins when all hosts are up, under requests, and with the rule that at most one host is down. */
   play(fleet: Fleet): Promise<void>;
 }
@@ -28,8 +28,9 @@ export const longMs = 12 * 60_000;
 /** The time in which one host must get its slot and reboot. */
 const turnMsMax = 5 * 60_000;
 
-export async function installKernel(fleet: Fleet, guest: Guest): Promise<void> {
-  await fleet.during(guest.runAsService(`dpkg -i ${newKernelPackage}`));
+/** Installs the update that requires a reboot: in a virtual machine, the new kernel. */
+export async function installUpdate(fleet: Fleet, guest: Guest): Promise<void> {
+  await fleet.during(guest.runAsService(`dpkg -i ${updatePackage}`));
 }
 
 /** Installs the package anew and restarts the agent, on one host after another. */
@@ -81,7 +82,7 @@ export async function untilFallenBack(fleet: Fleet, kernel: string): Promise<voi
     return fleet.down.length === 0 && resting.length === fleet.guests.length;
   };
   await fleet.until('all hosts serve, and none waits', allRest, longMs);
-  for (const guest of fleet.guests) assert.equal(await guest.run('uname -r'), fleet.kernels.old);
+  for (const guest of fleet.guests) assert.equal(await guest.run('uname -r'), fleet.versions.old);
 }
 
 /** Returns how often the consoles of all guests have shown this text. */
@@ -89,10 +90,10 @@ export function timesShown({ guests }: Fleet, text: string): number {
   return guests.reduce((sum, guest) => sum + guest.timesShown(text), 0);
 }
 
-/** Requires that the guest has rebooted exactly once, runs this kernel, and has no unfinished package. */
-export async function assertRebootedInto(guest: Guest, kernel: string): Promise<void> {
+/** Requires that the guest has rebooted exactly once, runs this version, and has no unfinished package. */
+export async function assertRebootedInto(guest: Guest, version: string): Promise<void> {
   assert.equal(guest.boots.length, 2, `the boots of ${guest.name}`);
-  assert.equal(await guest.run('uname -r'), kernel);
+  assert.equal(guest.boots[1]?.version, version);
   assert.equal(await guest.run('dpkg --audit'), '');
 }
 
@@ -101,12 +102,12 @@ export function assertNoFailedRequest({ requests }: Fleet): void {
   assert.deepEqual(requests.failures, []);
 }
 
-/** Waits for the end of a rollout, and requires that it has brought the new kernel without a failed request. */
+/** Waits for the end of a rollout, and requires that it has brought the update without a failed request. */
 export async function assertUpdated(fleet: Fleet): Promise<void> {
   const allRebooted = () => fleet.guests.every(({ boots }) => boots.length > 1);
   await fleet.until('all hosts have rebooted', allRebooted, fleet.guests.length * turnMsMax);
   for (const guest of fleet.guests) await untilDone(fleet, guest);
   await untilPatched(fleet);
-  for (const guest of fleet.guests) await assertRebootedInto(guest, fleet.kernels.new);
+  for (const guest of fleet.guests) await assertRebootedInto(guest, fleet.versions.new);
   assertNoFailedRequest(fleet);
 }

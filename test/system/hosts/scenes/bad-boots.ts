@@ -1,10 +1,10 @@
 /** Hosts that come back from a reboot, but not as they should. */
 import assert from 'node:assert/strict';
-import { webProgram } from '../image.ts';
+import { webProgram } from '../guest-system.ts';
 import {
   assertNoFailedRequest,
   assertRebootedInto,
-  installKernel,
+  installUpdate,
   keepInService,
   reactionMs,
   type Scene,
@@ -21,17 +21,17 @@ export const pinnedKernel: Scene = {
     const [pinned, other] = [fleet.guest(1), fleet.guest(2)];
     // In the submenu, the new kernel and its recovery mode come first.
     await pinned.run(`sed -i 's/^GRUB_DEFAULT=.*/GRUB_DEFAULT="1>2"/' /etc/default/grub`);
-    await installKernel(fleet, pinned);
+    await installUpdate(fleet, pinned);
     await untilRebooted(fleet, pinned);
     await fleet.until(`${pinned.name} serves again`, () => fleet.serves(pinned));
 
     fleet.always(() => assert.ok(fleet.serves(pinned), `${pinned.name} has left service again`));
-    await installKernel(fleet, other);
+    await installUpdate(fleet, other);
     await untilRebooted(fleet, other);
     await untilDone(fleet, other);
     await fleet.hold(`${pinned.name} has not begun another reboot`, reactionMs);
-    await assertRebootedInto(pinned, fleet.kernels.old);
-    await assertRebootedInto(other, fleet.kernels.new);
+    await assertRebootedInto(pinned, fleet.versions.old);
+    await assertRebootedInto(other, fleet.versions.new);
     assertNoFailedRequest(fleet);
     assert.notEqual(await fleet.stateOf(pinned), 'failed');
 
@@ -41,8 +41,8 @@ export const pinnedKernel: Scene = {
       // The other host runs the new kernel, so its lines prove nothing.
       const lines = output.split('\n').filter((line) => !line.includes(other.name));
       assert.ok(
-        [pinned.name, fleet.kernels.new].every((name) => lines.join().includes(name)),
-        `the output does not name ${pinned.name} and ${fleet.kernels.new}: ${output}`,
+        [pinned.name, fleet.versions.new].every((name) => lines.join().includes(name)),
+        `the output does not name ${pinned.name} and ${fleet.versions.new}: ${output}`,
       );
     }
   },
@@ -99,7 +99,7 @@ WantedBy=multi-user.target
 
     await guest.run('systemctl stop endless.service');
     await untilDone(fleet, guest);
-    await assertRebootedInto(guest, fleet.kernels.old);
+    await assertRebootedInto(guest, fleet.versions.old);
     assertNoFailedRequest(fleet);
   },
 };

@@ -6,7 +6,7 @@ import { setUpWithOutsideStore } from '../init-and-join.ts';
 import { Repository } from '../repository.ts';
 import {
   assertNoFailedRequest,
-  installKernel,
+  installUpdate,
   longMs,
   type Scene,
   timesShown,
@@ -17,17 +17,19 @@ import {
 const repository = new Repository();
 const shorter = '-- --verify-within 1m --poll 10s';
 /** How the manual lets the agents install updates. */
-const installing: Pick<Scene, 'prepare' | 'setUp'> = {
-  async prepare(fleet) {
-    await repository.start(fleet);
-    for (const guest of fleet.guests)
-      await guest.run('systemctl disable --now apt-daily-upgrade.timer');
-  },
-  setUp: (fleet) => setUpWithOutsideStore(fleet, `--install apt --trial-boot ${shorter}`),
-};
+function installing(moreOptions = ''): Pick<Scene, 'prepare' | 'setUp'> {
+  return {
+    async prepare(fleet) {
+      await repository.start(fleet);
+      for (const guest of fleet.guests)
+        await guest.run('systemctl disable --now apt-daily-upgrade.timer');
+    },
+    setUp: (fleet) => setUpWithOutsideStore(fleet, `--install apt ${moreOptions} ${shorter}`),
+  };
+}
 
 function kernelsOf({ boots }: Guest): string[] {
-  return boots.map(({ kernel }) => kernel);
+  return boots.map(({ version }) => version);
 }
 
 /** Resolves when the host serves, and leaves out an update because it is stopped. */
@@ -44,9 +46,9 @@ export const correctedKernel: Scene = {
   name: 'corrected-kernel',
   title: 'a kernel that panics reaches one host, and all end on the next one without a command',
   guests: 2,
-  ...installing,
+  ...installing('--trial-boot'),
   async play(fleet) {
-    const { old, new: corrected } = fleet.kernels;
+    const { old, new: corrected } = fleet.versions;
     const panic = 'Kernel panic - not syncing';
     const bad = await repository.offerBadKernel(fleet, 1, 'busybox cpio -o -H newc </dev/null');
     await untilFallenBack(fleet, bad);
@@ -72,7 +74,7 @@ export const brokenSshd: Scene = {
   name: 'broken-sshd',
   title: 'an update that breaks only sshd stops at the first host, also after its repair',
   guests: 2,
-  ...installing,
+  ...installing(),
   async play(fleet) {
     const file = 'etc/ssh/sshd_config.d/site.conf';
     await repository.offer(fleet, {
@@ -109,15 +111,15 @@ export const missingModule: Scene = {
   guests: 1,
   async prepare(fleet) {
     const guest = fleet.guest(1);
-    const module = `*/modules/${fleet.kernels.new}/*/nf_tables.ko*`;
+    const module = `*/modules/${fleet.versions.new}/*/nf_tables.ko*`;
     await guest.write('/etc/dpkg/dpkg.cfg.d/missing-module', `path-exclude=${module}\n`);
     await guest.run('systemctl enable --now nftables');
   },
   setUp: (fleet) => setUpWithOutsideStore(fleet, `--trial-boot ${shorter}`),
   async play(fleet) {
     const guest = fleet.guest(1);
-    const { old, new: bad } = fleet.kernels;
-    await installKernel(fleet, guest);
+    const { old, new: bad } = fleet.versions;
+    await installUpdate(fleet, guest);
     await untilFallenBack(fleet, bad);
     assert.deepEqual(kernelsOf(guest), [old, bad, old]);
     assert.match(await fleet.order('history'), /nftables\.service/);
@@ -141,7 +143,7 @@ export const replacedLibrary: Scene = {
   name: 'replaced-library',
   title: 'an installation restarts the service whose library it has replaced, without a reboot',
   guests: 1,
-  ...installing,
+  ...installing(),
   async play(fleet) {
     const guest = fleet.guest(1);
     const pidOfSshd = 'systemctl show --value --property MainPID ssh';

@@ -4,11 +4,11 @@ import { Requests } from '../balancer.ts';
 import { setUpWithOutsideStore } from '../init-and-join.ts';
 import { healthPortOptions } from '../manual.ts';
 import { outside } from '../network.ts';
-import { assertUpdated, installKernel, type Scene, upgradeAgents } from '../scene.ts';
+import { assertUpdated, installUpdate, type Scene, upgradeAgents } from '../scene.ts';
 
 export const behindCaddy: Scene = {
   name: 'behind-caddy',
-  title: 'two hosts behind Caddy get a new agent and a new kernel',
+  title: 'two hosts behind Caddy get a new agent and an update',
   guests: 2,
   behind: 'Caddy',
   setUp: (fleet) => setUpWithOutsideStore(fleet, healthPortOptions, []),
@@ -16,7 +16,7 @@ export const behindCaddy: Scene = {
     const downloads = new Requests();
     void downloads.send(outside, '/download');
     await upgradeAgents(fleet);
-    await Promise.all(fleet.guests.map((guest) => installKernel(fleet, guest)));
+    await Promise.all(fleet.guests.map((guest) => installUpdate(fleet, guest)));
     await assertUpdated(fleet);
     fleet.print(`${downloads.count} downloads`);
     assert.deepEqual(downloads.failures, []);

@@ -4,7 +4,7 @@ import { commandsOf } from '../../manual/blocks.ts';
 import type { Fleet } from '../fleet.ts';
 import type { Guest } from '../guest.ts';
 import { setUpInGuests } from '../init-and-join.ts';
-import { installKernel, longMs, type Scene } from '../scene.ts';
+import { installUpdate, longMs, type Scene } from '../scene.ts';
 
 const survives = /3 voters, and survives the loss of 1 host/;
 const keptFiles = 'ca.pem ca-key.pem admin.env join-token';
@@ -44,10 +44,10 @@ export const threeMembers: Scene = {
     const [lost, ...others] = fleet.guests as [Guest, ...Guest[]];
     const kept = await lost.run(`tar -cz -C /etc/lockstep ${keptFiles} | base64 -w0`);
     const lostId = (await fleet.hosts()).find(({ name }) => name === lost.name)?.id ?? '';
-    await Promise.all(others.map((guest) => installKernel(fleet, guest)));
+    await Promise.all(others.map((guest) => installUpdate(fleet, guest)));
     const isDone = async (guest: Guest) => (await fleet.stateOf(guest)) === 'done';
     const oneIsDone = async () => (await Promise.all(others.map(isDone))).includes(true);
-    await fleet.until('one host has the new kernel', oneIsDone, longMs);
+    await fleet.until('one host has the update', oneIsDone, longMs);
     const [waiting] = others.filter(({ hasRebooted }) => !hasRebooted);
     assert.ok(waiting !== undefined, 'the rollout has ended too early');
 
@@ -67,6 +67,6 @@ export const threeMembers: Scene = {
     await fleet.until(`${next.name} serves`, () => fleet.serves(next));
     await fleet.order('decommission', lostId);
     await fleet.until(`${waiting.name} is done`, () => isDone(waiting), longMs);
-    for (const guest of others) assert.equal(await guest.run('uname -r'), fleet.kernels.new);
+    for (const guest of others) assert.equal(guest.boots.at(-1)?.version, fleet.versions.new);
   },
 };

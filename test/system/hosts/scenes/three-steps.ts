@@ -11,7 +11,7 @@ const reloadEveryMs = 45_000;
 
 export const threeSteps: Scene = {
   name: 'three-steps',
-  title: 'after init and join, three hosts boot the kernel that unattended-upgrade installs',
+  title: 'after init and join, three hosts reboot into the update that unattended-upgrade installs',
   guests: 3,
   setUp: setUpInGuests,
 

@@ -4,7 +4,7 @@ import type { Guest } from '../guest.ts';
 import { Repository } from '../repository.ts';
 import {
   assertNoFailedRequest,
-  installKernel,
+  installUpdate,
   longMs,
   reactionMs,
   type Scene,
@@ -12,6 +12,7 @@ import {
   untilFallenBack,
   untilNamed,
 } from '../scene.ts';
+import { pressReset } from '../vm/virtual-machine.ts';
 
 const repository = new Repository();
 const serves = '--group web --serves http://127.0.0.1:8080/health --poll 10s';
@@ -40,12 +41,13 @@ export const badKernels: Scene = {
       `cd $(mktemp -d); mkdir dev; cp /bin/busybox .; printf '${init}' >init; chmod +x init; ls | busybox cpio -o -H newc`,
     );
     await fleet.until('a host hangs', () => timesShown(fleet, hanging) > 0, longMs);
-    for (const guest of fleet.guests.filter((one) => one.timesShown(hanging) > 0)) guest.reset();
+    for (const guest of fleet.guests.filter((one) => one.timesShown(hanging) > 0))
+      pressReset(guest);
     await untilFallenBack(fleet, hangs);
 
     await repository.offerNewKernel(fleet);
     const allRunIt = () =>
-      fleet.guests.every(({ boots }) => boots.at(-1)?.kernel === fleet.kernels.new);
+      fleet.guests.every(({ boots }) => boots.at(-1)?.version === fleet.versions.new);
     await fleet.until('all hosts run the good kernel', allRunIt, 2 * longMs);
     await fleet.until(
       '"patched" exits with 0',
@@ -54,7 +56,7 @@ export const badKernels: Scene = {
     for (const guest of fleet.guests)
       assert.match(
         await guest.run('cat /boot/grub/grubenv'),
-        new RegExp(`saved_entry=.*${fleet.kernels.new}`),
+        new RegExp(`saved_entry=.*${fleet.versions.new}`),
       );
     assert.deepEqual(
       [timesShown(fleet, 'Kernel panic - not syncing'), timesShown(fleet, hanging)],
@@ -70,15 +72,15 @@ export const failingService: Scene = {
   guests: 2,
   agentOptions: `${serves} --trial-boot --verify-within 1m`,
   async play(fleet) {
-    const unit = `[Service]\nExecStartPre=/bin/grep -q ${fleet.kernels.old} /proc/version\n`;
+    const unit = `[Service]\nExecStartPre=/bin/grep -q ${fleet.versions.old} /proc/version\n`;
     for (const guest of fleet.guests) {
       await guest.run('mkdir /etc/systemd/system/web.service.d');
       await guest.write('/etc/systemd/system/web.service.d/kernel.conf', unit);
     }
-    await Promise.all(fleet.guests.map((guest) => installKernel(fleet, guest)));
-    await untilFallenBack(fleet, fleet.kernels.new);
-    const boots = fleet.guests.map((guest) => guest.boots.map(({ kernel }) => kernel));
-    const { old, new: bad } = fleet.kernels;
+    await Promise.all(fleet.guests.map((guest) => installUpdate(fleet, guest)));
+    await untilFallenBack(fleet, fleet.versions.new);
+    const boots = fleet.guests.map((guest) => guest.boots.map(({ version }) => version));
+    const { old, new: bad } = fleet.versions;
     assert.deepEqual(
       boots.sort((a, b) => a.length - b.length),
       [[old], [old, bad, old]],
@@ -148,15 +150,15 @@ export const powerCuts: Scene = {
 
     // The power also fails in place of the reboot command, and again during the trial.
     await fleet.order('pause', '--all');
-    await installKernel(fleet, guest);
+    await installUpdate(fleet, guest);
     await guest.run('sync');
     await fleet.order('resume', '--all');
     await untilBoot(9, 'true');
-    guest.reset();
+    pressReset(guest);
     await untilBoot(10, 'true');
     assert.deepEqual(
-      guest.boots.slice(7).map(({ kernel }) => kernel),
-      [fleet.kernels.old, fleet.kernels.new, fleet.kernels.old],
+      guest.boots.slice(7).map(({ version }) => version),
+      [fleet.versions.old, fleet.versions.new, fleet.versions.old],
     );
 
     await fleet.during(guest.run('dpkg --remove lockstep'));
@@ -165,7 +167,7 @@ export const powerCuts: Scene = {
     const remains = ['lockstep_bad', 'zz-before-lockstep.cfg'];
     assert.deepEqual(restored.match(/[\w-]*lockstep[\w.]*/g), remains);
     assert.doesNotMatch(restored, /panic=|^saved_entry=/m);
-    assert.match(restored, new RegExp(`set default=".*${fleet.kernels.old}`));
+    assert.match(restored, new RegExp(`set default=".*${fleet.versions.old}`));
     assert.equal(await fleet.during(guest.run(`update-grub 2>/dev/null; ${files}`)), restored);
   },
 };

@@ -2,11 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { scriptOptions } from '../../../released/haproxy-script.ts';
-import { newKernelPackage } from '../debian.ts';
-import { packageUnderTest } from '../image.ts';
+import { updateHooks } from '../container/image.ts';
+import { updatePackage } from '../debian.ts';
+import { packageUnderTest } from '../guest-system.ts';
 import {
   assertUpdated,
-  installKernel,
+  installUpdate,
   keepInService,
   reactionMs,
   type Scene,
@@ -19,13 +20,13 @@ export const slowDpkg: Scene = {
   guests: 1,
   async play(fleet) {
     const guest = fleet.guest(1);
-    // Debian asks for the reboot before it runs update-grub, which waits in this script.
+    // Like a kernel package before update-grub, the update requests the reboot while dpkg still has work to do.
     const wait = '#!/bin/sh\ntouch /run/waiting\nwhile [ -e /run/waiting ]; do sleep 2; done\n';
-    await guest.write('/etc/grub.d/50_slow', wait, '755');
+    await guest.write(`${updateHooks}/slow`, wait, '755');
     const lift = keepInService(fleet, guest, 'while dpkg runs');
-    await guest.run(`systemd-run dpkg -i ${newKernelPackage}`);
+    await guest.run(`systemd-run dpkg -i ${updatePackage}`);
     const isWaiting = async () => (await guest.run('find /run/ -maxdepth 1 -name waiting')) !== '';
-    await fleet.until('dpkg waits in update-grub', isWaiting);
+    await fleet.until('dpkg waits in a hook', isWaiting);
     await guest.run('test -e /run/reboot-required');
     await fleet.hold('the host has stayed in service', reactionMs);
     await untilNamed(fleet, ['status'], 'dpkg');
@@ -48,14 +49,14 @@ export const pausedVersion: Scene = {
   guests: 1,
   async play(fleet) {
     const guest = fleet.guest(1);
-    await fleet.order('pause', '--os-version', fleet.kernels.new);
+    await fleet.order('pause', '--os-version', fleet.versions.new);
     const lift = keepInService(fleet, guest, 'although its new kernel is paused');
-    await installKernel(fleet, guest);
+    await installUpdate(fleet, guest);
     await fleet.hold('the host has stayed in service', reactionMs);
     assert.equal(await fleet.stateOf(guest), 'waiting');
 
     lift();
-    await fleet.order('resume', '--os-version', fleet.kernels.new);
+    await fleet.order('resume', '--os-version', fleet.versions.new);
     await assertUpdated(fleet);
   },
 };
@@ -64,7 +65,7 @@ export const upgradedAgent: Scene = {
   name: 'upgraded-agent',
   title: 'a released agent is upgraded in place, keeps its identity and settings, and reboots',
   guests: 1,
-  beginsWithRelease: true,
+  beginsWith: 'a release',
   agentOptions: scriptOptions,
   async play(fleet) {
     const guest = fleet.guest(1);
@@ -79,7 +80,7 @@ export const upgradedAgent: Scene = {
 
     // The package does not restart the agent, so the released agent begins this reboot and the new agent ends it.
     lift();
-    await installKernel(fleet, guest);
+    await installUpdate(fleet, guest);
     await assertUpdated(fleet);
     assert.deepEqual(await identityAndSettings(), before);
   },

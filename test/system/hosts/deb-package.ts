@@ -1,0 +1,33 @@
+/** Small Debian packages that play the updates of a scene. */
+import { write } from '../../support/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
+import { quoted, shell } from './shell.ts';
+
+export interface Package {
+  readonly name: string;
+  readonly version: string;
+  readonly depends?: string;
+  readonly postinst?: string;
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+/** @param output a file, or a directory in which the package is named `NAME_VERSION_all.deb`. */
+export async function buildDeb(
+  { name, version, depends = '', postinst = '', files = {} }: Package,
+  output: string,
+): Promise<void> {
+  const work = temporaryDirectory();
+  const control = `Package: ${name}
+Version: ${version}
+Architecture: all
+Depends: ${depends}
+Maintainer: Lockstep maintainers
+Description: an update
+`;
+  write(work, {
+    ...files,
+    'DEBIAN/control': control,
+    'DEBIAN/postinst': `#!/bin/sh -e\n${postinst}\n`,
+  });
+  await shell(work, `chmod -R 755 .; dpkg-deb -Zgzip --build . ${quoted(output)}`);
+}
