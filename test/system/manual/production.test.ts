@@ -84,6 +84,10 @@ async function assertCronSavesBackup(admin: Machine): Promise<void> {
   const before = backups();
   assert.equal(before.length, 1);
   const job = readFileSync(file, 'utf8').replace(/^0 \* \* \* \* +root +/m, '');
+  // Backups are named by the second, so two in the same second would collide.
+  const second = () => Math.floor(Date.now() / 1_000);
+  const lastBackup = second();
+  await until('the next second has begun', () => second() > lastBackup);
   const cron = admin.start(job);
   assert.equal(await cron.exit, '0', cron.describe());
   assert.equal(backups().length, 2);
