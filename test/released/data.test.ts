@@ -29,11 +29,11 @@ for (const release of releases) {
       {
         await using member = await startStored(dataDir);
         assert.deepEqual(await compareAnswers(member, answers), []);
-        await using client = new Client({ endpoints: member.clientAddress, callTimeoutMs: 30_000 });
+        await using client = new Client({ endpoints: member.clientAddress });
         await client.put('new', '1');
       }
       await using member = await startStored(dataDir);
-      await using client = new Client({ endpoints: member.clientAddress, callTimeoutMs: 30_000 });
+      await using client = new Client({ endpoints: member.clientAddress });
       assert.equal((await client.get('new'))?.value, '1');
       await client.delete('new');
       const reads = answers.filter(({ args }) => args[0] !== 'watch');
@@ -100,11 +100,7 @@ for (const release of releases) {
       assert.equal((await command(first, 'alarm', 'disarm')).exitCode, 0);
       assert.equal((await command(first, 'put', 'new', '1')).exitCode, 0);
       for (const { clientAddress: endpoints } of [a, b, d]) {
-        await using client = new Client({
-          endpoints,
-          learnEndpoints: false,
-          callTimeoutMs: 30_000,
-        });
+        await using client = new Client({ endpoints, learnEndpoints: false });
         assert.equal((await client.get('new'))?.value, '1');
       }
     });

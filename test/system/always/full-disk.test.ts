@@ -46,7 +46,7 @@ async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void>
     }
   };
   for (let number = 0; number < 20; number++) {
-    assert(await write(`before/${number}`, { timeoutMs: 30_000 }));
+    assert(await write(`before/${number}`, { timeoutMs: 5_000 }));
   }
   disk.fill(member.program.pid);
   let number = 0;

@@ -15,7 +15,7 @@ export class EtcdReader implements Disposable {
   readonly #range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 
   constructor(address: string, { key, rangeEnd = '' }: Keys, user?: EtcdUser) {
-    this.#client = new EtcdClient({ endpoints: [address], user, callTimeoutMs: 20_000 });
+    this.#client = new EtcdClient({ endpoints: [address], user, callTimeoutMs: 5_000 });
     this.#range = { key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
   }
 
