@@ -1,7 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { cached } from '../released/cache.ts';
-import { checkoutRecipe, releasedCheckout } from '../released/checkout.ts';
+import { builtCheckout } from '../released/built-checkout.ts';
 import { builtCommand } from '../support/built-command.ts';
 import type { System } from './clusters.ts';
 import { comparedRelease } from './compared-release.ts';
@@ -23,22 +21,11 @@ export async function comparedSystems(options: Options): Promise<ComparedSystem[
     system: lockstep([], command),
     client: lockstepProgram([], command),
   });
-  const released = options.released ? await builtRelease() : '';
+  const released = options.released ? await builtCheckout(comparedRelease) : '';
   const all: ComparedSystem[] = [
     { name: 'etcd', system: etcd(options.etcd), client: [`${options.etcd}ctl`] },
     ours('released', join(released, 'cli/bin/lockstep.js')),
     ours('lockstep', builtCommand),
   ];
   return all.filter(({ name }) => isMeasured(name, options));
-}
-
-function builtRelease(): Promise<string> {
-  return cached({
-    name: `built-${comparedRelease}`,
-    inputs: [checkoutRecipe, process.platform, process.arch],
-    make: async (folder) => {
-      execFileSync('cp', ['-a', `${await releasedCheckout(comparedRelease)}/.`, folder]);
-      execFileSync('npm', ['run', 'build'], { cwd: folder });
-    },
-  });
 }
