@@ -89,10 +89,12 @@ await withVersions(['a5d7deb'], ([old]) => {
   });
 });
 
-await withVersions(['085b682'], ([released]) => {
-  testJobSchedules(released);
-  testRequestedRuns(released);
-  for (const [first, second] of eitherWay(released)) testPausesAndRetries(first, second);
+await withVersions(['085b682', '7b56f3a'], (versions) => {
+  for (const released of versions) {
+    testJobSchedules(released);
+    testRequestedRuns(released);
+    for (const [first, second] of eitherWay(released)) testPausesAndRetries(first, second);
+  }
 });
 
 await withVersions(releasesSince('085b682'), (versions) => {

@@ -12,7 +12,7 @@ import { releases, releasesSince } from './releases.ts';
 import { withVersions } from './with-versions.ts';
 
 await withVersions(releases, (released) => {
-  const size = { contenders: 6, rounds: 2, versions: [present, ...released] };
+  const size = { contenders: released.length + 1, rounds: 2, versions: [present, ...released] };
 
   test('a mutex has one holder when processes of all versions compete', async (t) => {
     const { entries } = await contendForMutex(t, 1, size);

@@ -241,6 +241,16 @@ await withVersions(['a5d7deb'], ([old]) => {
   });
 });
 
+await withVersions(['085b682'], ([old]) => {
+  test('a group cannot become its own canary while an agent of 1.1 runs', async (t) => {
+    const fleet = await startFleet(t);
+    await fleet.group('web', { limit: { count: 1 } });
+    fleet.add('web-1', { group: 'web' }, old);
+    await fleet.pass(5_000);
+    await assert.rejects(fleet.group('web', { canary: 'web' }), /first upgrade and restart web-1$/);
+  });
+});
+
 await withVersions(releasesSince('085b682'), (versions) => {
   for (const [first, second] of versions.flatMap(eitherWay)) {
     test(`an agent of the ${first.name} version undrains when a coordinator of the ${second.name} version refuses after the drain`, async (t) => {
@@ -332,9 +342,15 @@ await withVersions(releasesSince('085b682'), (released) => {
     test(`a canary's stop and the limit hold after a coordinator of the ${version.name} version has taken over`, async (t) => {
       const fleet = await startWithoutCoordinator(t);
       await fleet.group('web', { ...policy, canary: 'early' });
-      stand(fleet, version);
+      // Coordinators before 1.3 yield to this version. Later ones have its priority, so they must queue behind it.
+      const yields = !releasesSince('19bf1c8').includes(version.name);
+      if (yields) stand(fleet, version);
       await fleet.pass(5_000);
       const resign = stand(fleet, present);
+      if (!yields) {
+        await fleet.pass(5_000);
+        stand(fleet, version);
+      }
       const first = fleet.add('first', { group: 'early', ...slow });
       first.habits.installed = 'v2';
       await fleet.inState('first', 'done');

@@ -49,11 +49,7 @@ for (const release of releasesSince('a5d7deb')) {
     test('the stored schema refuses a wrong value, and a new change continues the archived history', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'settings'));
       const auth = { name: 'writer', password: users.writer };
-      await using client = new Client({
-        endpoints: member.clientAddress,
-        auth,
-        callTimeoutMs: 30_000,
-      });
+      await using client = new Client({ endpoints: member.clientAddress, auth });
       await assert.rejects(client.put('app/db/port', 'many'), { code: 'schema_violation' });
       await client.put('app/db/port', '5441');
       await assert.rejects(client.get('app/db/port', { revision: 2 }), { code: 'compacted' });
@@ -105,11 +101,7 @@ for (const release of releasesSince('085b682')) {
       for (const dataDir of [storedDirectory(t, release, 'settings'), restored.dataDir]) {
         await using member = await startStored(dataDir);
         const auth = { name: 'root', password: users.root };
-        await using client = new Client({
-          endpoints: member.clientAddress,
-          auth,
-          callTimeoutMs: 30_000,
-        });
+        await using client = new Client({ endpoints: member.clientAddress, auth });
         const { events } = await new KeyHistory(client).changes(erased.key);
         assert.deepEqual(
           events.map(({ kv }) => kv.value),
@@ -118,14 +110,15 @@ for (const release of releasesSince('085b682')) {
       }
     });
 
-    test('the data has cluster version 6, so a member that is held at 5 refuses it', async (t) => {
+    const version = releasesSince('19bf1c8').includes(release) ? 7 : 6;
+    test(`the data has cluster version ${version}, so a member that is held below it refuses it`, async (t) => {
       const starting = startStored(storedDirectory(t, release, 'settings'), {
         name: 'a',
-        clusterVersionMax: 5,
+        clusterVersionMax: version - 1,
       });
       await assert.rejects(
         starting.then((member) => member.stop()),
-        /is at version 6/,
+        new RegExp(`is at version ${version}`),
       );
     });
   });
@@ -151,11 +144,7 @@ for (const release of releasesSince('7b56f3a')) {
     test('a schema that came with an import sees a name with a slash as one property', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'settings'));
       const auth = { name: 'root', password: users.root };
-      await using client = new Client({
-        endpoints: member.clientAddress,
-        auth,
-        callTimeoutMs: 30_000,
-      });
+      await using client = new Client({ endpoints: member.clientAddress, auth });
       await assert.rejects(client.put('nested/mail/port', 'many'), { code: 'schema_violation' });
       await client.put('nested/mail/port', '587');
     });

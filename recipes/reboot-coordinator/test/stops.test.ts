@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { noHistory } from '../../../test/released/history.ts';
-import { latestRelease } from '../../../test/released/releases.ts';
 import { versionOf } from '../../../test/released/version.ts';
 import { skipTime } from '../../../test/support/skip-time.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
@@ -157,7 +156,7 @@ test('a soak that is longer than the other deadlines fails no host, even with a 
   assert.equal((await fleet.inState('web-1', 'done')).failure, undefined);
 });
 
-for (const release of ['085b682', latestRelease] as const) {
+for (const release of ['085b682', '7b56f3a'] as const) {
   test(`a coordinator of ${release} gives way to this version`, { skip: noHistory }, async (t) => {
     const fleet = await startFleet(t, { hostsCoordinate: true });
     await fleet.group('web', { limit: { count: 1 } });

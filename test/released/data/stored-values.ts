@@ -97,3 +97,18 @@ export const kindsOfUpdates: readonly string[] = ['installing', 'long wait'];
 
 /** The URL of a webhook whose messages are still pending. */
 export const webhook = 'https://hooks.example/reboots';
+
+/** Since 1.3: the load balancer of the fleet in `backends.br`, and its backend of two servers. */
+export const statsPage = 'http://lb.example:8404/';
+export const storedBackend = { name: `web at ${statsPage}`, spares: 1, isUsed: true } as const;
+
+/** Since 1.3: the host in `first-host.br`. Its certificates expire in December 2036. */
+export const firstHost = {
+  name: 'web-1',
+  address: '127.0.0.1:12710',
+  /** Held by a test while it runs the stored member. */
+  lockPort: 12_712,
+  /** Replaces the host's root directory in `filesWithPaths`. */
+  rootMarker: '{root}',
+  filesWithPaths: ['member', 'dropIn', 'admin', 'agent'],
+} as const;

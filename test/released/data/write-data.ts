@@ -32,7 +32,9 @@ import {
   watchQuestion,
 } from './questions.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';
+import { writeBackends } from './write-backends.ts';
 import { giveWay, writeCluster } from './write-cluster.ts';
+import { writeFirstHost } from './write-first-host.ts';
 import { writeFleet } from './write-fleet.ts';
 import { writeHost } from './write-host.ts';
 import { makeOnceCalls, writeKeys } from './write-keys.ts';
@@ -205,6 +207,20 @@ async function writeUpdatesDirectory(): Promise<void> {
   pack(plan.dataDir, join(folder, 'updates.br'));
 }
 
+async function writeBackendsDirectory(): Promise<void> {
+  const member = await startAlone();
+  const processes = new OwnProcesses(member.address);
+  await writeBackends(processes);
+  processes.crashAll();
+  save('backends', { answers: await askAll(member.address, updateQuestions), onceCalls: [] });
+  await member.stop();
+  pack(member.plan.dataDir, join(folder, 'backends.br'));
+}
+
+async function writeFirstHostFiles(): Promise<void> {
+  pack(await writeFirstHost(), join(folder, 'first-host.br'));
+}
+
 async function writeHostFiles(): Promise<void> {
   const { address } = await startAlone();
   pack(await writeHost(address), join(folder, 'host.br'));
@@ -258,7 +274,9 @@ const parts = {
   users: writeUserDirectory,
   settings: writeSettingsDirectory,
   updates: writeUpdatesDirectory,
+  backends: writeBackendsDirectory,
   host: writeHostFiles,
+  'first-host': writeFirstHostFiles,
   'gave-way': writeGaveWayDirectory,
   gateway: writeEtcdDirectory,
   member: writeMember,

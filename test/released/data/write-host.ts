@@ -5,9 +5,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { addGrub } from '../../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../../recipes/reboot-coordinator/test/support/fake-root.ts';
-import { atExit, lockstep, temporaryDirectory } from '../../support/processes.ts';
-import { extract } from '../checkout.ts';
-import { idOf } from '../history.ts';
+import { atExit, lockstep } from '../../support/processes.ts';
+import { releasedCheckout } from '../checkout.ts';
 import { latestRelease } from '../releases.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { joinToken, storedPackages, storedSlot } from './stored-values.ts';
@@ -65,8 +64,7 @@ async function writeFollowedFiles(root: FakeRoot, endpoints: string): Promise<vo
 
 /** Calls the release's own function, because `lockstep reboot init` would change this machine. */
 async function encodedToken(): Promise<string> {
-  const sources = temporaryDirectory();
-  await extract(idOf(latestRelease), sources);
+  const sources = await releasedCheckout(latestRelease);
   const file = pathToFileURL(join(sources, 'cli/src/reboots/set-up/token.ts'));
   return (await import(file.href)).encodeToken(joinToken);
 }

@@ -8,13 +8,13 @@ import { publicEntries } from './packages.ts';
 import { releasedSurface, subjects } from './surface.ts';
 
 /** Exports since the last release that are made for users, such as `@lockstep/locks Mutex`. Each is promised for ever. */
-const additions: readonly string[] = ['@lockstep/election JobContext'];
+const additions: readonly string[] = [];
 
 const released = releasedSurface();
 const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));
 
 for (const { name, kinds, list } of subjects) {
-  test(`${name}: this version has everything that version 1.2 has`, async () => {
+  test(`${name}: this version has everything that the latest release has`, async () => {
     const present = new Set(await list());
     const missing = released.filter((fact) => kinds.includes(kindOf(fact)) && !present.has(fact));
     assert.ok(missing.length === 0, report(missing));
@@ -70,7 +70,7 @@ function importedNames(source: string): string[] {
 
 function report(missing: readonly string[]): string {
   return [
-    'Programs written for version 1.2 use these. Restore them, and keep old names as aliases.',
+    'Programs written for the latest release use these. Restore them, and keep old names as aliases.',
     ...withoutParts(missing).map((fact) => `missing: ${fact}`),
   ].join('\n');
 }

@@ -1,6 +1,7 @@
-import { earlierReleases } from '../../released/releases.ts';
+import { releases, upgradedInCi } from '../../released/releases.ts';
 import { testOneLockDuringUpgrade } from '../upgrades/released-lock-contest.ts';
 import { testUpgradeFrom } from '../upgrades/released-upgrade.ts';
 
-for (const release of earlierReleases) await testUpgradeFrom(release);
+for (const release of releases.filter((one) => !upgradedInCi.includes(one)))
+  await testUpgradeFrom(release);
 testOneLockDuringUpgrade('085b682');

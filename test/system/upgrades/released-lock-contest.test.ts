@@ -4,13 +4,13 @@ import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
 import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
-import { latestRelease, releasesSince } from '../../released/releases.ts';
+import { releasesSince, upgradedInCi } from '../../released/releases.ts';
 import { versionOf } from '../../released/version.ts';
 import { gatewaysTo } from '../../support/gateways.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { testOneLockDuringUpgrade } from './released-lock-contest.ts';
 
-testOneLockDuringUpgrade(latestRelease);
+for (const release of upgradedInCi) testOneLockDuringUpgrade(release);
 
 for (const release of releasesSince('085b682')) {
   for (const isReleased of [true, false]) {

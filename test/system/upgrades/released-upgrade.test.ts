@@ -1,4 +1,4 @@
-import { latestRelease } from '../../released/releases.ts';
+import { upgradedInCi } from '../../released/releases.ts';
 import { testUpgradeFrom } from './released-upgrade.ts';
 
-await testUpgradeFrom(latestRelease);
+for (const release of upgradedInCi) await testUpgradeFrom(release);

@@ -1,0 +1,42 @@
+/** Tests that this version takes over a host that `init` and `join` of a release have set up. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { localAccess } from '../../../cli/src/reboots/set-up/local-access.ts';
+import { agentUnit, memberUnit } from '../../../cli/src/set-up/machine.ts';
+import { unpack } from '../../released/data/archive.ts';
+import { holdPort } from '../../released/data/port-lock.ts';
+import { storedFile } from '../../released/data/stored-member.ts';
+import { firstHost } from '../../released/data/stored-values.ts';
+import { releasesSince } from '../../released/releases.ts';
+import { lockstep } from '../../support/command.ts';
+import { until } from '../../support/processes.ts';
+import { filesOf, SetUpHost } from '../support/set-up-host.ts';
+
+for (const release of releasesSince('19bf1c8')) {
+  test(`the member and agent of a host from ${release} start, and its join token stays valid`, async (t) => {
+    const host = new SetUpHost(t, firstHost.name);
+    await holdPort(t, firstHost.lockPort);
+    unpack(storedFile(release, 'first-host.br'), host.root);
+    for (const name of firstHost.filesWithPaths) {
+      const path = host.paths[name];
+      writeFileSync(path, readFileSync(path, 'utf8').replaceAll(firstHost.rootMarker, host.root));
+    }
+    const before = filesOf(host);
+
+    for (const unit of [memberUnit, agentUnit])
+      await host.run('systemctl', 'enable', '--now', unit);
+    const env = localAccess(host.paths).variables;
+    const hosts = await until('the agent has registered again', async () => {
+      const { stdout } = await lockstep(['reboot', 'status', '--output', 'json'], { env });
+      const { hosts } = JSON.parse(stdout);
+      return hosts.every(({ isAlive }) => isAlive) && hosts;
+    });
+    assert.deepEqual(
+      hosts.map(({ id, group, refused }) => ({ id, group, refused })),
+      [{ id: firstHost.name, group: 'web', refused: undefined }],
+    );
+    assert.equal((await host.init({})).token, before['join-token'].trim());
+    assert.deepEqual(filesOf(host), before);
+  });
+}
