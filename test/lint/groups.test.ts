@@ -4,7 +4,7 @@ import { groups, groupsForCi, isTimed, selectTests, sortTests } from '../runner/
 import { guarantees, quickTests } from '../runner/quick.ts';
 import { batchesOf } from '../runner/schedule.ts';
 import { recordedSeconds, secondsOf } from '../runner/times.ts';
-import { files } from './sources.ts';
+import { files, read } from './sources.ts';
 
 test('every test file belongs to a group and every group has tests', () => {
   const { byGroup, faults } = sortTests(files);
@@ -52,6 +52,15 @@ test('a run without arguments has the main guarantees and every fast file that i
   assert.deepEqual(
     groups.filter((group) => !inCi.has(group)).map(({ name }) => name),
     ['release'],
+  );
+});
+
+test('the quick run needs neither the Git history nor a registry to build a release', () => {
+  const buildsRelease = /from '.*\/released\/(build|version|with-versions)\.ts'/;
+  assert.match(read('recipes/reboot-coordinator/test/stops.test.ts'), buildsRelease);
+  assert.deepEqual(
+    quickTests(sortTests(files)).filter((file) => buildsRelease.test(read(file))),
+    [],
   );
 });
 

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noHistory } from '../../../test/released/history.ts';
-import { versionOf } from '../../../test/released/version.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
 
 const minuteMs = 60_000;
@@ -229,13 +227,3 @@ for (const [how, reboot] of Object.entries(rollbacks)) {
     assert.equal(rebooted(), 2);
   });
 }
-
-test('a group cannot become its own canary while an agent of 1.1 runs', {
-  skip: noHistory,
-}, async (t) => {
-  const fleet = await startFleet(t);
-  await fleet.group('web', { limit: { count: 1 } });
-  fleet.add('web-1', { group: 'web' }, await versionOf('085b682'));
-  await fleet.pass(5_000);
-  await assert.rejects(fleet.group('web', { canary: 'web' }), /first upgrade and restart web-1$/);
-});
