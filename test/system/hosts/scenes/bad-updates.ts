@@ -146,10 +146,14 @@ export const replacedLibrary: Scene = {
   ...installing(),
   async play(fleet) {
     const guest = fleet.guest(1);
+    // On Debian 13, sshd shares all of its libraries with systemd, whose restart would take a reboot.
+    const library = '/usr/local/lib/sshd/libz.so.1';
+    await guest.run(`install -D /usr/lib/*/libz.so.1 ${library}
+      echo LD_LIBRARY_PATH=$(dirname ${library}) >>/etc/default/ssh
+      systemctl restart ssh`);
     const pidOfSshd = 'systemctl show --value --property MainPID ssh';
     const before = await guest.run(pidOfSshd);
-    const postinst = `library=$(realpath /usr/lib/*/libwrap.so.0)
-      cp $library $library.new; mv $library.new $library`;
+    const postinst = `cp ${library} ${library}.new; mv ${library}.new ${library}`;
     await repository.offer(fleet, { name: 'site', version: '2', postinst });
     const isDone = async (): Promise<boolean> => (await fleet.stateOf(guest)) === 'done';
     await fleet.until('the host is done', isDone, longMs);
