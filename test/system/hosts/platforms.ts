@@ -25,7 +25,7 @@ export const platforms = {
     start: startContainer,
   },
   kernels: {
-    guestsPerCore: 1,
+    guestsPerCore: 2,
     whyUnavailable: () => (process.getuid?.() === 0 ? undefined : 'virtual machines require root'),
     buildImage: buildDisk,
     start: startVirtualMachine,
