@@ -45,7 +45,7 @@ export async function runInside(args: readonly string[]): Promise<number> {
   const child = spawn(command, rest, {
     // The child exits when the IPC channel closes, so it cannot outlive this process.
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    env: { ...process.env, TMPDIR: directory },
+    env: { ...process.env, TMPDIR: directory, TEST_ISOLATED_DIRECTORY: directory },
     detached: true,
   });
   process.once('exit', () => {
@@ -74,9 +74,11 @@ function killGroup(leader: number | undefined): void {
 
 /** Makes the isolated process exit with its parent, and remove its files. */
 export function endWithParent(): void {
+  // Only `runInside` sets this variable. Any other temporary directory may be shared, like /tmp.
+  const { TEST_ISOLATED_DIRECTORY: directory } = process.env;
   process.once('exit', () => {
     try {
-      rmSync(diskTmpdir(), { recursive: true, force: true });
+      if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
     } catch {
       // Members that are still stopping may write to the directory; the parent removes it at the end.
     }
