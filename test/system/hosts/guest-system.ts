@@ -38,7 +38,7 @@ ExecStart=/usr/bin/socat TCP-LISTEN:${shellPort},fork,reuseaddr EXEC:/bin/sh,std
 WantedBy=multi-user.target
 `,
 
-  // A server that starts a process for each request would keep a guest busy. A download takes 30 seconds.
+  // A server that starts a process for each request would keep a guest busy. /download/N takes N seconds.
   [webProgram]: String.raw`#!/usr/bin/perl
 use IO::Socket::INET;
 $SIG{PIPE} = $SIG{CHLD} = 'IGNORE';
@@ -46,11 +46,11 @@ my $server = IO::Socket::INET->new(LocalPort => 8080, Listen => 64, ReuseAddr =>
 while (my $client = $server->accept) {
   my $request = <$client>;
   while (<$client>) { last if /^\r$/ }
-  if ($request =~ /download/) {
+  if (my ($seconds) = $request =~ m{/download/(\d+)}) {
     if (fork) { close $client; next }
     close $server;
-    print $client "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 30\r\n\r\n";
-    for (1 .. 30) { print $client 'x'; sleep 1 }
+    print $client "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: $seconds\r\n\r\n";
+    for (1 .. $seconds) { print $client 'x'; sleep 1 }
     exit;
   }
   print $client "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 3\r\n\r\nok\n";

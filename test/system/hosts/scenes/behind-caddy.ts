@@ -14,7 +14,7 @@ export const behindCaddy: Scene = {
   setUp: (fleet) => setUpWithOutsideStore(fleet, healthPortOptions, []),
   async play(fleet) {
     const downloads = new Requests();
-    void downloads.send(outside, '/download');
+    void downloads.send(outside, '/download/30');
     await upgradeAgents(fleet);
     await Promise.all(fleet.guests.map((guest) => installUpdate(fleet, guest)));
     await assertUpdated(fleet);

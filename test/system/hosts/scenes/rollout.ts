@@ -2,10 +2,13 @@
 import assert from 'node:assert/strict';
 import { packageUnderTest } from '../guest-system.ts';
 import { setUpInGuests } from '../init-and-join.ts';
+import { outside } from '../network.ts';
 import { assertUpdated, type Scene } from '../scene.ts';
 
 /** Together with the fleet's own client, these send about 25 requests per second. */
 const moreClients = 4;
+/** HAProxy retries a refused connection, so only a request in flight exposes a reboot without a drain. */
+const downloads = 9;
 
 export const rollout: Scene = {
   name: 'rollout',
@@ -25,6 +28,8 @@ export const rollout: Scene = {
   async play(fleet) {
     await fleet.order('groups', 'set', 'web', '--canary-for', '10s', '--soak', '3s');
     for (let client = 0; client < moreClients; client++) void fleet.requests.send();
+    for (let client = 0; client < downloads; client++)
+      void fleet.requests.send(outside, '/download/3');
     const upgrades = fleet.guests.map((guest) => guest.runAsService('unattended-upgrade'));
     await fleet.during(Promise.all(upgrades));
     await assertUpdated(fleet);

@@ -22,7 +22,7 @@ export const threeSteps: Scene = {
     void fleet.requests.send(secondBalancer);
     const downloads = new Requests();
     for (const address of [outside, secondBalancer, outside])
-      void downloads.send(address, '/download');
+      void downloads.send(address, '/download/30');
     let reloads = 0;
     void (async () => {
       for (;;) {
