@@ -184,6 +184,12 @@ export async function writeCommandRuns(endpoints: string): Promise<void> {
       async () => (await lockstep(args, { command })).stdout !== '',
     );
   }
+  // Otherwise this key could expire while the expected output is being recorded.
+  await using client = new released.client.Client({ endpoints });
+  await until(
+    'the last start has expired',
+    async () => !(await client.get('jobs/command.once/start')),
+  );
 }
 
 export async function writeRendezvous(processes: OwnProcesses): Promise<void> {
