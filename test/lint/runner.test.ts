@@ -78,7 +78,13 @@ test('every test result is reported under its own file', async (t) => {
 
 test('a test that times out does not cancel the next files', async (t) => {
   const { of, faults } = await run(t, {
-    hangs: "test('a', { timeout: 1 }, () => new Promise(() => {})); test('b', () => {});",
+    // Node's timeout does not keep the event loop alive, so the test holds a handle until it is cancelled.
+    hangs: `
+      test('a', { timeout: 1 }, (t) => new Promise(() => {
+        const handle = setInterval(() => {}, 1000);
+        t.signal.onabort = () => clearInterval(handle);
+      }));
+      test('b', () => {});`,
     next: "test('a', () => {});",
   });
   assert.deepEqual(failuresOf(of('hangs')), ['a: test timed out after 1ms']);
