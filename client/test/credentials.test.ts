@@ -12,7 +12,7 @@ import {
   UnavailableError,
 } from '@lockstep/client';
 import { type OpenApis, openApis } from '../../test/support/apis.ts';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, failedAttempt, startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
 import { enforceRights, openSecuredApis } from '../../test/support/secured-apis.ts';
 
@@ -85,6 +85,7 @@ test('the error of a call names a function that fails, returns nothing or does n
   ];
   for (const [options, message] of cases) {
     const client = connect(t, member, { callTimeoutMs: 100, ...options });
+    await failedAttempt(client);
     await assert.rejects(client.get('a'), message);
   }
   assert.equal(member.connectionsMade, 0);

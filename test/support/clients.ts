@@ -38,6 +38,20 @@ export function connect(
   return client;
 }
 
+/**
+ * Resolves once a connection attempt has failed. Without it, a call with a short timeout may expire before the client
+ * knows why it cannot connect.
+ */
+export async function failedAttempt(client: Client): Promise<void> {
+  const over = new AbortController();
+  const connecting = client.ready({ signal: over.signal, timeoutMs: Infinity }).catch(() => {});
+  for await (const { reason, state } of client.connections()) {
+    if (reason !== undefined || state === 'connected') break;
+  }
+  over.abort();
+  await connecting;
+}
+
 /** Returns the next `count` events as "type key=value@revision". */
 export async function take(watch: AsyncIterator<WatchEvent>, count: number): Promise<string[]> {
   const taken: string[] = [];

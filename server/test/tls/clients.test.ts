@@ -18,6 +18,7 @@ import {
   openIdentity,
   TestAuthority,
 } from '../../../test/support/certificates.ts';
+import { failedAttempt } from '../../../test/support/clients.ts';
 import { setProxyVariables, startProxy } from '../../../test/support/proxy.ts';
 import { RangeRequestSchema, RangeResponseSchema } from '../../src/etcd/gen/rpc_pb.ts';
 import type { TlsIdentityOptions } from '../../src/io/tls/tls-identity.ts';
@@ -114,6 +115,7 @@ test('every API refuses a client without a certificate', async (t) => {
   assert.match(await failure(https(port, '/version', tls)), /CERTIFICATE_REQUIRED|ECONNRESET/);
   await failure(https2(port, { ':path': '/version' }, tls));
   const client = new Client({ endpoints: `127.0.0.1:${port}`, tls, callTimeoutMs: 500 });
+  await failedAttempt(client);
   assert.match(await failure(client.get('a')), /it requires a client certificate/);
   await client.close();
   assert.ok(refused.length >= 3);
@@ -308,6 +310,7 @@ test('the client refuses a member with an unknown CA, an expired certificate or 
   const scene = await secureApis(t, 'anyone');
   const said = async (endpoints: string, tls = {}): Promise<string> => {
     const client = new Client({ endpoints, tls, callTimeoutMs: 300 });
+    await failedAttempt(client);
     const reason = await failure(client.get('a'));
     await client.close();
     return reason;
@@ -351,6 +354,7 @@ test('a plaintext request to a TLS port gets an HTTP error that explains the pro
     new Set(['refused a client from 127.0.0.1: it does not use TLS']),
   );
   const client = new Client({ endpoints: url, callTimeoutMs: 300 });
+  await failedAttempt(client);
   assert.match(
     await failure(client.get('a')),
     /it refused the connection: this port requires TLS; use https/,
@@ -373,6 +377,7 @@ test('a TLS client connects through the proxy in HTTPS_PROXY', async (t) => {
 test('a TLS client reports that a port does not use TLS', async (t) => {
   const { apis } = await openApis(t);
   const client = new Client({ endpoints: `https://${apis.address}`, callTimeoutMs: 300 });
+  await failedAttempt(client);
   assert.match(await failure(client.get('a')), /it does not use TLS: write http/);
   await client.close();
 });
