@@ -240,7 +240,8 @@ describe('the settings of a common deployment of etcd start a member', { concurr
       const words = await localAddresses();
       const program = new Program(...given(words));
       t.after(() => program.kill('SIGKILL'));
-      await program.serving;
+      // `ended` has a deadline, and reports the member's output if it never becomes ready.
+      await Promise.race([program.serving, program.ended()]);
       const lines = program.stderr.split('\n').filter((line) => line !== '');
       assert.equal(lines.length, warnings.length, program.stderr);
       for (const warning of warnings) assert.match(program.stderr, warning);
