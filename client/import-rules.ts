@@ -47,7 +47,7 @@ export const modules: readonly ModuleRule[] = [
       'client/src/connection/transport-node.ts',
       'client/src/client-options-node.ts',
       'client/src/replace-file-node.ts',
-      'client/src/session/stand-in-thread-node.ts',
+      'client/src/session/renewal-thread-node.ts',
       'client/src/session/keep-alive-thread.ts',
       'client/src/stop/npm-and-pm2-node.ts',
       'client/src/stop/signals-node.ts',

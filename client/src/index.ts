@@ -41,6 +41,7 @@ export type {
   TracingChannels,
 } from './connection/trace.ts';
 export type { ClientTls, Dial, Transport, TransportHandler } from './connection/transport.ts';
+export * from './deprecated-exports.ts';
 export { type DocumentOptions, LiveDocument } from './documents/live-document.ts';
 export {
   AmbiguousError,
@@ -66,7 +67,6 @@ export {
   UnavailableError,
   WatchCompactedError,
 } from './errors.ts';
-export * from './inner-names.ts';
 export {
   type ChangesOptions,
   type ChangesReply,

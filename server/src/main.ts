@@ -49,7 +49,7 @@ export {
   type MemberConfig,
   type Settings,
 } from './config/config.ts';
-export * from './start/inner-names.ts';
+export * from './start/deprecated-exports.ts';
 export type { Logger } from './start/log.ts';
 
 /** The settings of `lockstep serve` in camelCase, and the log. */

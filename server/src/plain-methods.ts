@@ -1,6 +1,6 @@
 /**
  * The methods that only copy fields between an API and the store. From the row of a method follow its JSON handler,
- * its handler in etcd's API, and the call that a gateway sends to an etcd. Its rights are in `who-may-call.ts`.
+ * its handler in etcd's API, and the call that a gateway sends to an etcd. Its permissions are in `access-rules.ts`.
  */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import type { ParamsOf, ResultOf } from '@lockstep/client/protocol';

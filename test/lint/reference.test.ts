@@ -28,11 +28,11 @@ test('the reference of the libraries has comments and members, but no old or inn
   assert.match(text, /\*\/\nclass Mutex extends Lockable \{\n {2}readonly name: string;/);
   assert.match(text, /assertHeld/);
   assert.match(text, /readonly maxMs\?/, 'an option of a type that is not exported');
-  assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|claimsOf|#private|@deprecated/);
+  assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|lockSpecsOf|#private|@deprecated/);
 });
 
 test('the reference lists inner names apart, by name only', () => {
-  const inner = pages.get('libraries/inner-names.md') ?? '';
+  const inner = pages.get('libraries/deprecated-exports.md') ?? '';
   const reboots = pages.get('libraries/reboot-coordinator.md') ?? '';
   for (const name of ['checkedClient', 'checkedName', 'voterFault', 'hostLines', 'runMember'])
     assert.ok(inner.includes(`\`${name}\``), name);

@@ -28,7 +28,7 @@ const libraries = {
 };
 
 const hiddenTag = /@(deprecated|internal)\b/;
-const innerNamesFile = 'libraries/inner-names.md';
+const deprecatedExportsFile = 'libraries/deprecated-exports.md';
 
 /** Returns an index, a page for each library, and a page with the inner names, by file name. */
 export function libraryPages(): [string, string][] {
@@ -40,7 +40,7 @@ export function libraryPages(): [string, string][] {
   ]);
   const index = page(
     '# Libraries',
-    `These pages are generated from the types and comments that your editor shows. They leave out old names and [inner names](${innerNamesFile}), which keep working.`,
+    `These pages are generated from the types and comments that your editor shows. They leave out old names and [inner names](${deprecatedExportsFile}), which keep working.`,
     table(['import from', 'for'], rows),
     `The names that the guides use can also be imported from ${code('lockstep')} itself.`,
     '[Extras](../extras/README.md) keep working, but get no new features.',
@@ -59,7 +59,7 @@ export function libraryPages(): [string, string][] {
         const own = exportsOf(name).filter((one) => !isInnerName(one));
         return [fileOf(name), libraryPage(name, withUsedTypes(own, all, checker))];
       }),
-      [innerNamesFile, innerNamesPage(found)],
+      [deprecatedExportsFile, innerNamesPage(found)],
     ];
   });
 }

@@ -22,7 +22,7 @@ const bytesPerStep = 128 * 1024;
 /** Each search within this time adds {@link stepsToSearch}, so that clients of a slow cluster stay. */
 const recentMs = 30_000;
 
-interface Surroundings {
+interface Dependencies {
   readonly machine: ConnectionMachine;
   readonly settings: ConnectionSettings;
   readonly clock: Clock;
@@ -30,12 +30,12 @@ interface Surroundings {
 }
 
 /** Returns a dial function whose connections end if their member freezes while a call waits. */
-export function leavingFrozenMembers(dial: Dial, surroundings: Surroundings): Dial {
-  const client = { ...surroundings, dial, searchedAt: [] };
+export function leavingFrozenMembers(dial: Dial, dependencies: Dependencies): Dial {
+  const client = { ...dependencies, dial, searchedAt: [] };
   return (url, handler, tls) => new WatchedTransport(client, url, handler, tls);
 }
 
-interface WatchingClient extends Surroundings {
+interface WatchingClient extends Dependencies {
   readonly dial: Dial;
   searchedAt: number[];
 }

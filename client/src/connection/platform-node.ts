@@ -33,8 +33,8 @@ export const platform: Platform = {
   onStopSignal,
   guard: async (client, lease) =>
     (await import('../guardian/guardian-node.ts')).Guardian.guard(client, lease),
-  startStandIn: async (wire, lease, events) =>
-    (await import('../session/stand-in-thread-node.ts')).startStandIn(wire, lease, events),
+  startRenewer: async (wire, lease, events) =>
+    (await import('../session/renewal-thread-node.ts')).startRenewer(wire, lease, events),
 };
 
 function explainBundle(cause: unknown): never {

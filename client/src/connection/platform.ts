@@ -1,6 +1,6 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../client.ts';
-import type { HeldLease, StandInEvents, StandInLine } from '../session/stand-in.ts';
+import type { HeldLease, RenewerChannel, RenewerEvents } from '../session/lease-renewer.ts';
 import type { Dial } from './transport.ts';
 import type { Wire } from './wire.ts';
 
@@ -14,12 +14,12 @@ export interface Platform {
   readonly onStopSignal?: (service: Service) => void;
   /** Has a lease revoked when this process dies. Undefined in browsers. */
   readonly guard?: (client: Client, lease: GuardedLease) => Promise<Guard>;
-  /** Starts a stand-in in a thread. Undefined if the runtime has no worker threads. */
-  readonly startStandIn?: (
+  /** Starts a lease renewer in a thread. Undefined if the runtime has no worker threads. */
+  readonly startRenewer?: (
     wire: Wire,
     lease: HeldLease,
-    events: StandInEvents,
-  ) => Promise<StandInLine>;
+    events: RenewerEvents,
+  ) => Promise<RenewerChannel>;
 }
 
 export interface Service {

@@ -3,14 +3,14 @@
 import { parentPort } from 'node:worker_threads';
 import { Client } from '../client.ts';
 import { type Clock, systemClock } from '../clock.ts';
-import { StandIn } from './stand-in.ts';
+import { LeaseRenewer } from './lease-renewer.ts';
 import {
   type Access,
   type Assignment,
   type FromThread,
   hrtimeMs,
   type ToThread,
-} from './stand-in-thread-node.ts';
+} from './renewal-thread-node.ts';
 
 const askEveryMs = 1_000;
 /** After an outage, the lease may have only a few seconds left. */
@@ -39,13 +39,13 @@ function serve({ lease, access: first, port, clockOffsetMs }: Assignment): void 
     askedAt = clock.now();
     post({ kind: 'failing' });
   };
-  const standIn = new StandIn(client, lease, post, askForAccess);
+  const renewer = new LeaseRenewer(client, lease, post, askForAccess);
   port.on('message', (message: ToThread) => {
     if (message.kind === 'access') latest = message.access;
-    else standIn.obey(message);
+    else renewer.handle(message);
   });
   port.on('close', () => {
-    standIn.stop();
+    renewer.stop();
     void client.close({ drainMs: 0 });
   });
 }

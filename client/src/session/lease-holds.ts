@@ -8,22 +8,22 @@ import { wireOf } from '../connection/wire.ts';
 import { bundleAdvice, InvalidError, invalid } from '../errors.ts';
 import { warnOnce } from '../option-warnings.ts';
 import type { KeepAliveEvents } from './keep-alive.ts';
-import type { Lifetime } from './lifetime.ts';
 import {
   type HeldLease,
-  type HoldOrder,
+  type HoldMessage,
   isEntryOfJob,
   type KeyRead,
+  LeaseRenewer,
+  type RenewerChannel,
   type Report,
-  StandIn,
-  type StandInLine,
-} from './stand-in.ts';
+} from './lease-renewer.ts';
+import type { Lifetime } from './lifetime.ts';
 
 /** Keeps a lease alive for the task of a job. */
 export interface LeaseHold {
-  /** Lets the stand-in delete the job's entry after this time. */
+  /** Lets the lease renewer delete the job's entry after this time. */
   limit(ms: number): void;
-  /** Returns whether the lease is gone, and the stand-in has written a claim instead. */
+  /** Returns whether the lease is gone, and the lease renewer has written a claim instead. */
   isClaimed(): boolean;
   release(): void;
 }
@@ -34,12 +34,12 @@ interface HoldsOptions extends HeldLease {
   readonly keepAlive: 'loop' | 'worker' | undefined;
 }
 
-type Hold = Pick<HoldOrder, 'key' | 'claims' | 'until'>;
+type Hold = Pick<HoldMessage, 'key' | 'claims' | 'until'>;
 
 type LineState =
   | { readonly kind: 'none' }
   | { readonly kind: 'opening'; readonly opened: Promise<void> }
-  | { readonly kind: 'open'; readonly line: StandInLine; readonly leave: () => void };
+  | { readonly kind: 'open'; readonly channel: RenewerChannel; readonly leave: () => void };
 
 const beatsPerTtl = 5;
 /** A job of each minute keeps its thread, and a nightly job has none by day. */
@@ -47,12 +47,12 @@ const idleMsMax = 90_000;
 
 const simulatedThreads = new WeakMap<Client, () => Client>();
 
-/** Lets a simulation run the stand-ins of a client on another one, whose clock it does not stop. */
+/** Lets a simulation run the lease renewers of a client on another one, whose clock it does not stop. */
 export function simulateThread(client: Client, clientOfThread: () => Client): void {
   simulatedThreads.set(client, clientOfThread);
 }
 
-/** A session's side of its {@link StandIn}, which exists from the first hold until it is idle. */
+/** A session's side of its {@link LeaseRenewer}, which exists from the first hold until it is idle. */
 export class LeaseHolds {
   readonly #client: Client;
   readonly #options: HoldsOptions;
@@ -75,12 +75,12 @@ export class LeaseHolds {
 
   /** Holds the lease until the session ends. @throws InvalidError if the thread does not start. */
   async holdForSession(): Promise<void> {
-    if (platform.startStandIn === undefined)
+    if (platform.startRenewer === undefined)
       throw invalid("keepAlive: 'worker' requires Node; use 'loop' in this runtime");
     this.#ofSession = await this.hold(undefined);
   }
 
-  /** See {@link HoldOrder} for the parameters. */
+  /** See {@link HoldMessage} for the parameters. */
   async hold(key: string | undefined, claims?: string): Promise<LeaseHold> {
     const id = ++this.#lastId;
     if (this.#state.kind === 'none') this.#state = { kind: 'opening', opened: this.#open(key) };
@@ -111,37 +111,37 @@ export class LeaseHolds {
   }
 
   poll(): void {
-    this.#line?.poll();
+    this.#channel?.poll();
   }
 
   /**
-   * Calls `onRead` with what the stand-in learns of a key while no watch can tell it.
-   * @returns the end of that; undefined if no stand-in looks after the key.
+   * Calls `onRead` with what the lease renewer learns of a key while no watch can tell it.
+   * @returns the end of that; undefined if no lease renewer looks after the key.
    */
   follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
     const isRead = this.#options.keepAlive === 'worker';
     if (!isRead && !isEntryOfJob(key)) return undefined;
     const all = this.#followed.get(key) ?? new Set();
     this.#followed.set(key, all.add(onRead));
-    if (isRead) this.#line?.send({ kind: 'follow', key });
+    if (isRead) this.#channel?.send({ kind: 'follow', key });
     return () => {
       if (!all.delete(onRead) || all.size > 0) return;
       this.#followed.delete(key);
-      if (isRead) this.#line?.send({ kind: 'unfollow', key });
+      if (isRead) this.#channel?.send({ kind: 'unfollow', key });
     };
   }
 
-  get #line(): StandInLine | undefined {
-    return this.#state.kind === 'open' ? this.#state.line : undefined;
+  get #channel(): RenewerChannel | undefined {
+    return this.#state.kind === 'open' ? this.#state.channel : undefined;
   }
 
   #sayAlive(): void {
-    if (this.#session !== undefined) this.#line?.send({ kind: 'alive' });
+    if (this.#session !== undefined) this.#channel?.send({ kind: 'alive' });
   }
 
   #set(id: number, hold: Hold): void {
     this.#holds.set(id, hold);
-    this.#line?.send({ kind: 'hold', id, ...hold, renewed: this.#options.lifetime.sent });
+    this.#channel?.send({ kind: 'hold', id, ...hold, renewed: this.#options.lifetime.sent });
   }
 
   #release(id: number): void {
@@ -152,13 +152,13 @@ export class LeaseHolds {
     this.#claims.delete(id);
     if (!this.#holds.delete(id)) return;
     this.#releasedAt = this.#client.clock.now();
-    this.#line?.send({ kind: 'release', id });
+    this.#channel?.send({ kind: 'release', id });
     if (this.#session === undefined && this.#holds.size === 0) this.#close();
   }
 
   /** @throws InvalidError if the thread does not start for the hold of a whole session. */
   async #open(key: string | undefined): Promise<void> {
-    const line = await this.#lineToThread().catch((cause: unknown) => {
+    const channel = await this.#channelToThread().catch((cause: unknown) => {
       if (key !== undefined) return warnOfNoThread(cause);
       throw new InvalidError(
         'invalid_params',
@@ -167,45 +167,49 @@ export class LeaseHolds {
         { cause },
       );
     });
-    this.#use(line ?? this.#lineInThisThread());
+    this.#use(channel ?? this.#channelInThisThread());
   }
 
   /** Resolves with undefined if no thread is expected. */
-  async #lineToThread(): Promise<StandInLine | undefined> {
+  async #channelToThread(): Promise<RenewerChannel | undefined> {
     const { leaseId, ttlMs, handoverDelayMs, keepAlive } = this.#options;
     const wire = wireOf(this.#client);
     // A test cluster has a clock of its own, and no sockets.
     if (keepAlive === 'loop' || wire.clock !== systemClock) return undefined;
-    if (platform.startStandIn === undefined) return undefined;
+    if (platform.startRenewer === undefined) return undefined;
     if (keepAlive === undefined && wire.options.dial !== undefined)
       throw new Error('a thread cannot use the option dial');
-    return platform.startStandIn(
+    return platform.startRenewer(
       wire,
       { leaseId, ttlMs, handoverDelayMs },
       {
         report: (report) => this.#receive(report),
         broken: (reason) => {
           warnOfNoThread(reason);
-          if (this.#state.kind === 'open') this.#use(this.#lineInThisThread());
+          if (this.#state.kind === 'open') this.#use(this.#channelInThisThread());
         },
       },
     );
   }
 
-  #lineInThisThread(): StandInLine {
+  #channelInThisThread(): RenewerChannel {
     const simulated =
       this.#options.keepAlive === 'loop' ? undefined : simulatedThreads.get(this.#client);
     const client = simulated?.() ?? this.#client;
-    const standIn = new StandIn(client, this.#options, (report) => this.#receive(report));
-    return { send: (order) => standIn.obey(order), poll: () => {}, close: () => standIn.stop() };
+    const renewer = new LeaseRenewer(client, this.#options, (report) => this.#receive(report));
+    return {
+      send: (message) => renewer.handle(message),
+      poll: () => {},
+      close: () => renewer.stop(),
+    };
   }
 
-  #use(line: StandInLine): void {
+  #use(channel: RenewerChannel): void {
     const holds = [...this.#holds];
     this.#close();
     // The client no longer knows a session that is lost.
     const leave = addSession(wireOf(this.#client).life, async () => this.#close());
-    this.#state = { kind: 'open', line, leave };
+    this.#state = { kind: 'open', channel, leave };
     for (const [id, hold] of holds) this.#set(id, hold);
     this.#beatLater();
   }
@@ -222,12 +226,12 @@ export class LeaseHolds {
 
   #close(): void {
     if (this.#state.kind !== 'open') return;
-    const { line, leave } = this.#state;
+    const { channel, leave } = this.#state;
     this.#state = { kind: 'none' };
     this.#holds.clear();
     this.#cancelBeat();
     leave();
-    line.close();
+    channel.close();
   }
 
   #receive(report: Report): void {

@@ -17,9 +17,9 @@ import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { checkTtl } from '../option-warnings.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
 import { type LeaseHold, LeaseHolds } from './lease-holds.ts';
+import type { KeyRead } from './lease-renewer.ts';
 import { Lifetime, momentOf } from './lifetime.ts';
 import { SessionSupply } from './session-supply.ts';
-import type { KeyRead } from './stand-in.ts';
 
 /** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
 type KeepAliveOption =

@@ -1,9 +1,9 @@
 /** Acquires a lock: gets a session, enters the queues, waits if that is necessary, and holds the entries. */
 import { type CallOptions, type Client, LeaseLostError, type Session } from '@lockstep/client';
 import { admit } from './admission.ts';
-import type { Claim } from './claim.ts';
 import { closedErrorHere, isOutage } from './errors.ts';
 import type { Ownership } from './lock.ts';
+import type { LockSpec } from './lock-spec.ts';
 import { abandon, leave, QueueEntry } from './queue-entry.ts';
 import { waitInQueues } from './queue-wait.ts';
 import type { SessionSource } from './session-source.ts';
@@ -15,7 +15,7 @@ export interface LockRequest<Held> {
   readonly client: Client;
   readonly source: SessionSource;
   readonly name: string;
-  readonly claims: readonly Claim[];
+  readonly claims: readonly LockSpec[];
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number | undefined;
   readonly onQueued: ((position: number) => void) | undefined;
@@ -110,7 +110,7 @@ async function takeInTurn(
 
 async function removeAllStale(
   session: Session,
-  claims: readonly Claim[],
+  claims: readonly LockSpec[],
   call: CallOptions,
 ): Promise<void> {
   for (const { stale } of claims) {
@@ -120,7 +120,7 @@ async function removeAllStale(
 
 async function takeIfFree(
   session: Session,
-  claims: readonly Claim[],
+  claims: readonly LockSpec[],
   call: CallOptions,
 ): Promise<readonly QueueEntry[] | 'taken' | 'changed'> {
   const conditions = await Promise.all(claims.map((claim) => claim.free(call)));
@@ -132,7 +132,7 @@ async function takeIfFree(
 /** Enters the queues, and leaves them again if it would have to wait. */
 async function takeIfNext(
   session: Session,
-  claims: readonly Claim[],
+  claims: readonly LockSpec[],
   signal: AbortSignal,
 ): Promise<readonly QueueEntry[] | 'taken'> {
   const entries = await QueueEntry.take(session, claims, { signal });
@@ -158,7 +158,7 @@ function refuse(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise
 /** @throws LeaseLostError if the lease of the session has expired. */
 function ownershipOf(
   session: Session,
-  claims: readonly Claim[],
+  claims: readonly LockSpec[],
   entries: readonly QueueEntry[],
 ): Ownership {
   try {

@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client';
 import { TransientMap } from '@lockstep/client/internal';
-import type { Claim } from './claim.ts';
+import type { LockSpec } from './lock-spec.ts';
 import { runsOf } from './reentry.ts';
 
 /**
@@ -25,7 +25,7 @@ export interface Admission {
   leave(): void;
 }
 
-export function admit(client: Client, name: string, claims: readonly Claim[]): Admission {
+export function admit(client: Client, name: string, claims: readonly LockSpec[]): Admission {
   const runs = runsOf(client);
   // Only a wait in the queue is found to be part of a deadlock, so those under a lock do not stand behind the others.
   const isOwn = runs.some((run) => claims.some((claim) => run.isUnder(claim)));

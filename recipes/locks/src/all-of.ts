@@ -1,6 +1,6 @@
 import { invalid } from '@lockstep/client/internal';
-import { type Claim, claimsOf } from './claim.ts';
 import { Lock, type Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { type AcquireOptions, Lockable } from './lockable.ts';
 
 /** The maximum number of ranges of a watch. One watch covers all keys. */
@@ -30,7 +30,7 @@ export class AllOf extends Lockable {
       );
     }
     super(session);
-    const claims = locks.flatMap((lock) => lock[claimsOf]());
+    const claims = locks.flatMap((lock) => lock[lockSpecsOf]());
     const ids = claims.map(({ lock }) => lock);
     const twice = claims.find(({ lock }, at) => ids.indexOf(lock) !== at);
     if (twice !== undefined) {
@@ -42,8 +42,8 @@ export class AllOf extends Lockable {
     this.name = claims.map(({ name }) => name).join(', ');
   }
 
-  override [claimsOf](): readonly Claim[] {
-    return this.#locks.flatMap((lock) => lock[claimsOf]());
+  override [lockSpecsOf](): readonly LockSpec[] {
+    return this.#locks.flatMap((lock) => lock[lockSpecsOf]());
   }
 
   protected override hold(ownership: Ownership): Lock {

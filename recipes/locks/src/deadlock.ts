@@ -1,9 +1,9 @@
 import { type CallOptions, type Client, type KeyValue, op } from '@lockstep/client';
 import { kindInQueueKey, warn } from '@lockstep/client/internal';
-import type { Claim } from './claim.ts';
 import { DeadlockError, ReentryError } from './errors.ts';
 import { HeldLocks } from './held-locks.ts';
 import { objectIn } from './holder.ts';
+import type { LockSpec } from './lock-spec.ts';
 import { isQueueEntry } from './name.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { awaitingRuns, keysOf, type Run, runsOfCaller } from './reentry.ts';
@@ -24,7 +24,7 @@ const awaitedField = 'awaitedUnder';
 
 export interface Wait {
   readonly client: Client;
-  readonly claims: readonly Claim[];
+  readonly claims: readonly LockSpec[];
   readonly entries: readonly QueueEntry[];
   readonly deadline: WaitDeadline;
 }
@@ -164,7 +164,10 @@ class CheckedWait {
     return { signal };
   }
 
-  async #findReentry(own: readonly Claim[], held: readonly string[]): Promise<Error | undefined> {
+  async #findReentry(
+    own: readonly LockSpec[],
+    held: readonly string[],
+  ): Promise<Error | undefined> {
     const { claims, entries } = this.#wait;
     for (const claim of own) {
       const entry = entries[claims.indexOf(claim)];

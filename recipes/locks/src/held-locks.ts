@@ -9,9 +9,9 @@ import {
   warn,
   whenAborted,
 } from '@lockstep/client/internal';
-import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import { freedBy } from './free-lock.ts';
+import type { LockSpec } from './lock-spec.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { runsOf } from './reentry.ts';
 import { noDeadline } from './wait-deadline.ts';
@@ -29,7 +29,7 @@ export interface HeldLock {
 interface Holding {
   /** By the monotonic clock. */
   readonly since: number;
-  /** For each key, if the stand-in of the session follows it. */
+  /** For each key, if the lease renewer of the session follows it. */
   readonly unfollow: readonly ((() => void) | undefined)[];
   /** Called at the end: leaves the watch, and lets a closing client continue. */
   leave?: () => void;
@@ -211,7 +211,7 @@ export class HeldLocks {
 
 /** Returns undefined for the entry of an election, which has no claim. */
 function nameOf({ rules }: QueueEntry): string | undefined {
-  return (rules as Partial<Claim>).name;
+  return (rules as Partial<LockSpec>).name;
 }
 
 function queueOf(entry: QueueEntry): string {

@@ -1,5 +1,6 @@
 /** Distributed locks over a session. */
 export { AllOf, acquireAll } from './all-of.ts';
+export * from './deprecated-exports.ts';
 export {
   DeadlockError,
   LimitMismatchError,
@@ -9,7 +10,6 @@ export {
 } from './errors.ts';
 export { type FreeOptions, type FreeOutcome, freeLock } from './free-lock.ts';
 export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './holder.ts';
-export * from './inner-names.ts';
 export { Lock, type LockEnd, type Ownership } from './lock.ts';
 export { type AcquireOptions, Lockable, type RunOptions, type TryOptions } from './lockable.ts';
 export { inspectMutex, Mutex } from './mutex.ts';

@@ -8,8 +8,8 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { type LockRequest, tryLock, waitForLock } from './acquisition.ts';
-import { type Claim, claimsOf } from './claim.ts';
 import type { Lock, Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { measuredWait, type WaitDetails } from './measured-wait.ts';
 import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
@@ -73,7 +73,7 @@ export abstract class Lockable<
   }
 
   /** Returns the queues to enter. */
-  abstract [claimsOf](options?: Options): readonly Claim[];
+  abstract [lockSpecsOf](options?: Options): readonly LockSpec[];
   protected abstract hold(ownership: Ownership): Held;
 
   /**
@@ -122,7 +122,7 @@ export abstract class Lockable<
     } finally {
       waited?.();
     }
-    return await runTask(lock, this[claimsOf](), task, limit);
+    return await runTask(lock, this[lockSpecsOf](), task, limit);
   }
 
   /**
@@ -135,7 +135,7 @@ export abstract class Lockable<
   ): Promise<{ readonly result: Result } | undefined> {
     const limit = checkedRun('tryRun()', task, options);
     const lock = await this.tryAcquire(withoutLimit(options)).finally(this.#keepOpen());
-    return lock && { result: await runTask(lock, this[claimsOf](), task, limit) };
+    return lock && { result: await runTask(lock, this[lockSpecsOf](), task, limit) };
   }
 
   /** Tasks may have started a wait without awaiting it, such as for a mail. A client that is being closed lets it finish too. */
@@ -149,7 +149,7 @@ export abstract class Lockable<
   #request(options: AcquireOptions & Options): LockRequest<Held> & WaitDetails {
     const { name, session: source } = this;
     const { signal, timeoutMs, onQueued } = options;
-    const claims = this[claimsOf](options);
+    const claims = this[lockSpecsOf](options);
     const kind = (claims.length === 1 ? claims[0]?.kind : undefined) ?? 'several';
     const hold = (ownership: Ownership): Held => this.hold(ownership);
     return { client: source.client, source, name, kind, claims, signal, timeoutMs, onQueued, hold };

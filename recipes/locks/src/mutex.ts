@@ -1,6 +1,5 @@
 import type { Client, KeyValue, Session } from '@lockstep/client';
 import { checkedOptions } from '@lockstep/client/internal';
-import { type Claim, claimsOf } from './claim.ts';
 import {
   holderOf,
   type LockHolder,
@@ -10,6 +9,7 @@ import {
   record,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
 import { conditionsIfFree, readQueues } from './queue.ts';
@@ -29,7 +29,7 @@ const kind = 'mutex';
  */
 export class Mutex extends Lockable {
   readonly name: string;
-  readonly #claim: Claim;
+  readonly #claim: LockSpec;
 
   /** @throws InvalidError if the name or an option is invalid. */
   constructor(session: Session | Client, name: string, given: LockOptions = {}) {
@@ -52,7 +52,7 @@ export class Mutex extends Lockable {
     };
   }
 
-  override [claimsOf](): readonly Claim[] {
+  override [lockSpecsOf](): readonly LockSpec[] {
     return [this.#claim];
   }
 

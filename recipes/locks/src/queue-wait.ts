@@ -1,6 +1,7 @@
 /** The wait for a lock that is not free. */
-import type { Claim } from './claim.ts';
+
 import { untilTurnOrDeadlock, type Wait } from './deadlock.ts';
+import type { LockSpec } from './lock-spec.ts';
 import { abandon, type QueueEntry } from './queue-entry.ts';
 
 interface QueueWait extends Wait {
@@ -27,7 +28,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
 
 /** Admits the entry of a single claim, if that needs no wait. */
 async function admitsOnly(
-  [claim, ...more]: readonly Claim[],
+  [claim, ...more]: readonly LockSpec[],
   [entry]: readonly QueueEntry[],
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -36,7 +37,7 @@ async function admitsOnly(
 }
 
 function waitForTurns(
-  claims: readonly Claim[],
+  claims: readonly LockSpec[],
   entries: readonly QueueEntry[],
   waiting: {
     readonly signal: AbortSignal;

@@ -6,10 +6,10 @@ import {
   optionRule as rule,
   whenAborted,
 } from '@lockstep/client/internal';
-import type { Claim } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import { workUnder } from './held-locks.ts';
 import type { Lock } from './lock.ts';
+import type { LockSpec } from './lock-spec.ts';
 import { Run } from './reentry.ts';
 
 export interface RunLimit {
@@ -28,7 +28,7 @@ export type Task<Held, Result> = (lock: Held, stop: AbortSignal) => Promise<Resu
 /** Runs a task under a held lock, and releases the lock. For errors, see `Lockable.run`. */
 export async function runTask<Held extends Lock, Result>(
   lock: Held,
-  claims: readonly Claim[],
+  claims: readonly LockSpec[],
   task: Task<Held, Result>,
   { maxMs }: RunLimit,
 ): Promise<Result> {
@@ -73,7 +73,7 @@ function lateTask(maxMs: number): DeadlineError {
   return new DeadlineError(message, undefined, 'task');
 }
 
-interface Releasing<Held> {
+interface ReleaseOptions<Held> {
   /** Returns the lock to release. A task can downgrade its lock. */
   current(): Held;
   release(lock: Held): Promise<unknown>;
@@ -84,7 +84,7 @@ interface Releasing<Held> {
 /** Releases a lock when a task has ended. @throws the error of the task; LockLostError if the lock was lost before. */
 export async function releasedAfter<Result, Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
   running: Promise<Result>,
-  releasing: Releasing<Held>,
+  releasing: ReleaseOptions<Held>,
 ): Promise<Result> {
   let result: Result;
   try {
@@ -99,7 +99,7 @@ export async function releasedAfter<Result, Held extends Pick<Lock, 'remainingMs
 
 /** Returns a LockLostError if the lock was lost during the task. */
 async function release<Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
-  releasing: Releasing<Held>,
+  releasing: ReleaseOptions<Held>,
   details: { readonly cause?: unknown; readonly result?: unknown },
 ): Promise<LockLostError | undefined> {
   const lock = releasing.current();

@@ -1,6 +1,5 @@
 import { type Client, compare, type KeyValue, op, type Session } from '@lockstep/client';
 import { checkedOptions } from '@lockstep/client/internal';
-import { type Claim, claimsOf } from './claim.ts';
 import { LockLostError } from './errors.ts';
 import {
   holderOf,
@@ -11,6 +10,7 @@ import {
   record,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
 import { conditionsIfFree, readQueues } from './queue.ts';
@@ -74,7 +74,7 @@ export async function inspectRwLock(client: Client, name: string): Promise<RwLoc
 
 export class ReadLocks extends Lockable {
   readonly name: string;
-  readonly #claim: Claim;
+  readonly #claim: LockSpec;
 
   /** @internal Use {@link RwLock}. */
   constructor(session: Session | Client, name: string, options: LockOptions) {
@@ -96,7 +96,7 @@ export class ReadLocks extends Lockable {
     };
   }
 
-  override [claimsOf](): readonly Claim[] {
+  override [lockSpecsOf](): readonly LockSpec[] {
     return [this.#claim];
   }
 
@@ -107,7 +107,7 @@ export class ReadLocks extends Lockable {
 
 export class WriteLocks extends Lockable<WriteLock> {
   readonly name: string;
-  readonly #claim: Claim;
+  readonly #claim: LockSpec;
   readonly #options: LockOptions;
 
   /** @internal Use {@link RwLock}. */
@@ -133,7 +133,7 @@ export class WriteLocks extends Lockable<WriteLock> {
     };
   }
 
-  override [claimsOf](): readonly Claim[] {
+  override [lockSpecsOf](): readonly LockSpec[] {
     return [this.#claim];
   }
 

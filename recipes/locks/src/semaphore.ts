@@ -13,7 +13,6 @@ import {
   optionRule as rule,
   type TurnRule,
 } from '@lockstep/client/internal';
-import { type Claim, claimsOf } from './claim.ts';
 import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
 import {
   holderOf,
@@ -24,6 +23,7 @@ import {
   record,
 } from './holder.ts';
 import { Lock, type Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
 import { firstFound, noKeysAfter, readQueues } from './queue.ts';
@@ -105,7 +105,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     return weightRules;
   }
 
-  override [claimsOf](options: WeightOption = {}): readonly Claim[] {
+  override [lockSpecsOf](options: WeightOption = {}): readonly LockSpec[] {
     const weight = options.weight ?? this.#options.weight ?? 1;
     const permits = `${this.name}/permits/`;
     return [

@@ -32,7 +32,7 @@ export type {
   PolicyPreview,
 } from './coordinator/policies.ts';
 export type { HostPreview } from './coordinator/preview.ts';
-export * from './inner-names.ts';
+export * from './deprecated-exports.ts';
 export * from './policy/index.ts';
 export type { HostFacts } from './policy/steps/registration.ts';
 export { HostRefusedError } from './store/errors.ts';

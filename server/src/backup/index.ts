@@ -5,7 +5,7 @@ import { nodeLatin1 } from '../io/node-latin1.ts';
 
 /** Backups of a cluster's state, and new clusters from backups. These functions use files, not a running member. */
 export { type BackupStatus, backupStatus } from './backup-file.ts';
-export * from './inner-names.ts';
+export * from './deprecated-exports.ts';
 export type { RevisionBump } from './new-cluster.ts';
 export { type RecoverOptions, type Recovery, recoverMember } from './recover.ts';
 export { type Restored, type RestoreOptions, restoreBackup } from './restore.ts';

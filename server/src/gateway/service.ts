@@ -5,6 +5,7 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Place, Standing } from '../core/standing.ts';
+import { type Rule, rules, triesMax } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
 import type { RequestLimits } from '../service/checks.ts';
@@ -18,7 +19,6 @@ import {
   type StoreReports,
 } from '../service/service.ts';
 import { Watches, type WatchSource } from '../service/watches.ts';
-import { type Rule, rules, triesMax } from '../service/who-may-call.ts';
 import type {
   ReadOptions,
   ReplyOf,

@@ -11,13 +11,13 @@ import type {
   Store,
   StoreMethod,
 } from '../store.ts';
+import { type Rule, rules, triesMax } from './access-rules.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
 import type { Access } from './caller-permissions.ts';
 import type { RequestLimits } from './checks.ts';
 import { type CheckedWrites, needsCheck } from './schemas/checked-writes.ts';
 import type { CallerStore } from './service.ts';
-import { type Rule, rules, triesMax } from './who-may-call.ts';
 
 export interface AuthorisedStoreSetup {
   readonly store: Store;

@@ -8,7 +8,7 @@ import { anyone, authorise, type Caller, withoutExpiry } from './caller.ts';
 import { Access } from './caller-permissions.ts';
 import type { Counted } from './request-counts.ts';
 import { CheckedWrites } from './schemas/checked-writes.ts';
-import type { SchemaJudge } from './schemas/schema-job.ts';
+import type { AsyncSchemaValidator } from './schemas/schema-job.ts';
 import { type CallerStore, Service, type ServiceOptions } from './service.ts';
 import { Watches, WatchRights, type WatchSource } from './watches.ts';
 
@@ -16,7 +16,7 @@ export interface MemberServiceOptions extends ServiceOptions {
   readonly store: Store;
   /** Checks passwords and signs tokens. Without credentials, logins are refused. */
   readonly credentials?: Credentials;
-  readonly schemaJudge?: SchemaJudge;
+  readonly schemaJudge?: AsyncSchemaValidator;
   /** Refuses all requests until {@link MemberService.enableAuthIfNew} has succeeded. */
   readonly needsAuth?: boolean;
 }

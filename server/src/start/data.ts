@@ -10,10 +10,10 @@ import {
   type Recovered,
 } from '../member/bootstrap.ts';
 import type { ClusterMember } from '../member/membership/cluster-lookup.ts';
-import { type AskingHost, askFirst } from './ask-first.ts';
 import { discoverMembers } from './discovery.ts';
 import type { Log } from './log.ts';
 import { bootstrapOptions, findPlace } from './member-options.ts';
+import { type AskingHost, probePeers } from './peer-probe.ts';
 
 export interface DataHost extends AskingHost {
   readonly log: Log;
@@ -60,7 +60,7 @@ async function admit(
   found: Recovered | undefined,
 ): Promise<OpenedData> {
   const peerAddress = host.bound(config.peerAdvertise);
-  const place = await askFirst(config, host, found).catch(async (error: unknown) => {
+  const place = await probePeers(config, host, found).catch(async (error: unknown) => {
     await close(found);
     throw error;
   });

@@ -2,8 +2,8 @@
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { mustBeReplaced } from '../storage/errors.ts';
-import { askWithoutData, waitingPlace } from './ask-first.ts';
 import { close, type DataHost, type OpenedData, openData, takePlace } from './data.ts';
+import { askWithoutData, waitingPlace } from './peer-probe.ts';
 
 /** Opens the data directory, or the one of the successor if the cluster has replaced this member. */
 export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {

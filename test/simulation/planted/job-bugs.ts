@@ -87,7 +87,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-lease-not-held',
     edits: [
       {
-        file: 'client/src/session/stand-in.ts',
+        file: 'client/src/session/lease-renewer.ts',
         find: 'this.#renewals ??= this.#renewFrom(renewed);',
         replace: '',
       },

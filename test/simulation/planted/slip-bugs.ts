@@ -5,7 +5,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'wiped-founder-serves',
     edits: [
       {
-        file: 'server/src/start/right-of-way.ts',
+        file: 'server/src/start/split-brain-guard.ts',
         find: '!isAlone || rival === undefined',
         replace: 'true',
       },
@@ -18,7 +18,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'restored-member-serves',
     edits: [
       {
-        file: 'server/src/start/right-of-way.ts',
+        file: 'server/src/start/split-brain-guard.ts',
         find: 'rivals.length === 0',
         replace: 'true',
       },
@@ -31,7 +31,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'leaderless-rival-ignored',
     edits: [
       {
-        file: 'server/src/start/right-of-way.ts',
+        file: 'server/src/start/split-brain-guard.ts',
         find: "other.stage !== 'empty' :",
         replace: "other.stage === 'led' :",
       },
@@ -44,7 +44,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'old-members-serve',
     edits: [
       {
-        file: 'server/src/start/right-of-way.ts',
+        file: 'server/src/start/split-brain-guard.ts',
         find: 'successor === undefined',
         replace: 'true',
       },
@@ -57,7 +57,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'earlier-restore-serves',
     edits: [
       {
-        file: 'server/src/start/right-of-way.ts',
+        file: 'server/src/start/split-brain-guard.ts',
         find: 'other.formerClusterIds.length > 0',
         replace: 'other.formerClusterIds.includes(self.clusterId)',
       },
@@ -70,7 +70,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'majority-gives-way',
     edits: [
       {
-        file: 'server/src/start/right-of-way.ts',
+        file: 'server/src/start/split-brain-guard.ts',
         find: "['led', 'leaderless'].includes(other.stage)",
         replace: 'false',
       },
@@ -83,7 +83,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'giving-way-forgotten',
     edits: [
       {
-        file: 'server/src/start/ask-first.ts',
+        file: 'server/src/start/peer-probe.ts',
         find: 'readGaveWay(disk)',
         replace: 'void (readGaveWay(disk) && disk.remove(gaveWayFile))',
       },
@@ -109,7 +109,7 @@ export const slipBugs: readonly PlantedBug[] = [
     name: 'waiting-place-not-taken',
     edits: [
       {
-        file: 'server/src/start/ask-first.ts',
+        file: 'server/src/start/peer-probe.ts',
         find: 'place.memberId !== ownId',
         replace: 'false',
       },

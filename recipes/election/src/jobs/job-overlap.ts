@@ -12,7 +12,7 @@ interface Straggler {
   readonly over: AbortSignal;
 }
 
-interface Surroundings {
+interface Dependencies {
   readonly client: Client;
   readonly name: string;
   readonly feed: JobFeed;
@@ -27,7 +27,7 @@ const retryMs = 1_000;
  * @returns whether a later attempt has started meanwhile. Never rejects.
  */
 export async function watchForOverlap(
-  { client, name, feed, ended }: Surroundings,
+  { client, name, feed, ended }: Dependencies,
   { run, over }: Straggler,
 ): Promise<boolean> {
   const key = name + recordSuffix;

@@ -11,7 +11,7 @@ import { HostRefusedError, troubleText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { type AgentContext, isUnderRepair, policyOf } from './context.ts';
-import { Fitness } from './fitness.ts';
+import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
@@ -37,7 +37,7 @@ export class Agent {
   readonly #settings: AgentSettings;
   readonly #store: FleetStore;
   readonly #clock: FleetClock;
-  readonly #fitness = new Fitness();
+  readonly #healthMonitor = new HealthMonitor();
   readonly #retryPause = new RetryPause();
   readonly #requestUpdates = new RequestUpdates();
   readonly #outage: Outage;
@@ -108,7 +108,7 @@ export class Agent {
     const over = new AbortController();
     const record = new OwnRecord(this.#store, { id, isOurs: identity.isOurs, signal: until });
     try {
-      this.#fitness.newSession();
+      this.#healthMonitor.newSession();
       await this.#register(record, { ...this.#facts({ bootId, version }), bootedAt });
       if (this.#machine.isDrained === true) await record.change(leftDrained);
       const own = record.latest ?? (await record.read());
@@ -249,7 +249,7 @@ export class Agent {
         await pause(this.#client.clock, this.#settings.checkEveryMs, signal);
         if (signal.aborted) return;
         const own = await context.record.read();
-        await this.#fitness.run(own, await policyOf(own, context), context);
+        await this.#healthMonitor.run(own, await policyOf(own, context), context);
       }
     };
     const results = await Promise.allSettled([task.finally(() => over.abort()), checking()]);
@@ -268,7 +268,7 @@ export class Agent {
     let own = await record.read();
     let policy = await policyOf(own, context);
     while (!isHolding(own.phase)) {
-      const waitMs = await this.#fitness.run(own, policy, context);
+      const waitMs = await this.#healthMonitor.run(own, policy, context);
       const isChanged = await record.nextChange(
         Math.max(1, Math.min(waitMs, pollAt() - clock.now())),
       );

@@ -6,7 +6,7 @@ import {
   slotOf,
 } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import type { NewBoot } from '../policy/steps/canary-time.ts';
+import type { NewBoot } from '../policy/steps/canary-period.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities, HookFacts } from './host.ts';

@@ -10,7 +10,7 @@ import { unused } from '../policy/steps/deadlines.ts';
 import { drained, draining, installing, rebooting, withWait } from '../policy/steps/slots.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { advance, isAtStepOf } from './advance.ts';
-import { CallOff, notPermitted } from './call-off.ts';
+import { Cancellation, notPermitted } from './cancellation.ts';
 import { type AgentContext, checksOf, factsOf, policyOf } from './context.ts';
 import { type GivingUp, giveUp } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
@@ -80,11 +80,11 @@ function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
 /** Drains the host, and asks for the verdict. An agent that was restarted repeats the drain. */
 export async function drain(own: Holder, context: AgentContext): Promise<void> {
   const { until, record } = context;
-  const callOff = new CallOff(own, context);
-  const givingUp = await drainAndDecide(own, callOff, context);
+  const cancellation = new Cancellation(own, context);
+  const givingUp = await drainAndDecide(own, cancellation, context);
   if (until.aborted) return;
-  if (givingUp === undefined) callOff.disarm();
-  else callOff.abort();
+  if (givingUp === undefined) cancellation.disarm();
+  else cancellation.abort();
   if (givingUp === undefined && (await takePermission(own, context))) return;
   if (!isAtStepOf(own, await record.read(), context)) return;
   const stopped = 'paused, stopped, order cancelled, window closed, or the decision too old';
@@ -95,15 +95,15 @@ export async function drain(own: Holder, context: AgentContext): Promise<void> {
 /** Returns why the host gives up its slot; undefined if it is drained and may reboot. */
 async function drainAndDecide(
   own: Holder,
-  callOff: CallOff,
+  cancellation: Cancellation,
   context: AgentContext,
 ): Promise<GivingUp | undefined> {
   const { until } = context;
   const before = await ownObjection(own, context);
   if (before !== undefined) return { cause: 'objection', reason: before };
-  const result = await callOff.during(drainBesideSpares(own, callOff, context));
+  const result = await cancellation.during(drainBesideSpares(own, cancellation, context));
   if (until.aborted) return undefined;
-  if (callOff.why !== undefined) return { cause: 'objection', reason: callOff.why };
+  if (cancellation.why !== undefined) return { cause: 'objection', reason: cancellation.why };
   if (!result.isDone) return { cause: 'fault', reason: `draining failed: ${result.why}` };
   const { whyNot: reason, suspects } = await decideAgain(own, context);
   if (reason !== undefined) return { cause: 'objection', reason, suspects };
@@ -114,18 +114,23 @@ async function drainAndDecide(
 /** Drains the host if other servers stand in for it, and calls the drain off when the last of them fails. */
 async function drainBesideSpares(
   own: Holder,
-  callOff: CallOff,
+  cancellation: Cancellation,
   context: AgentContext,
 ): Promise<HookResult> {
   const onWait = showWait(own, context);
-  const why = await awaitSpares(own, context, onWait, callOff.signal);
+  const why = await awaitSpares(own, context, onWait, cancellation.signal);
   if (why !== undefined) return { isDone: false, why };
-  const ended = new LinkedController(callOff.signal);
+  const ended = new LinkedController(cancellation.signal);
   const watching = awaitEmptyBackend(own, context, ended.signal).then((empty) => {
-    if (empty !== undefined) callOff.abort(empty);
+    if (empty !== undefined) cancellation.abort(empty);
   });
   try {
-    return await context.settings.host.drain(factsOf(own), context.until, onWait, callOff.signal);
+    return await context.settings.host.drain(
+      factsOf(own),
+      context.until,
+      onWait,
+      cancellation.signal,
+    );
   } finally {
     ended.abort();
     await watching;

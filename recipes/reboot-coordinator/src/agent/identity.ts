@@ -8,7 +8,7 @@ import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities } from './host.ts';
 
-export interface Claim {
+export interface IdentityClaim {
   readonly id: string;
   readonly bootId: string;
   /** Identifies one run of the agent. */
@@ -50,7 +50,7 @@ const pollMs = 1_000;
  */
 export async function claimIdentity(
   store: FleetStore,
-  claim: Claim,
+  claim: IdentityClaim,
   signal: AbortSignal,
 ): Promise<Identity> {
   const { client } = store;
@@ -71,7 +71,7 @@ interface Attempt {
 
 async function claimed(
   store: FleetStore,
-  claim: Claim,
+  claim: IdentityClaim,
   { session, signal }: Attempt,
 ): Promise<Compare> {
   const { client, keys, clock } = store;

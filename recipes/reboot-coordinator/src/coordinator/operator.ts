@@ -11,7 +11,12 @@ import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
-import { callOf, FleetStore, orInvalid, type PoliciesOptions } from '../store/fleet-store.ts';
+import {
+  callOf,
+  FleetStore,
+  type PoliciesOptions,
+  rethrowAsInvalid,
+} from '../store/fleet-store.ts';
 import { followHistory, type HistoryOptions, readHistory } from '../store/history.ts';
 import { asksForMember, memberFaultOf } from '../store/member-health.ts';
 import { checkedGroup, checkedId } from '../store/names.ts';
@@ -184,7 +189,7 @@ export class Operator {
 
   async fleetPolicy(call: CallOptions = {}): Promise<FleetPolicy> {
     const kv = await this.#client.get(this.#keys.fleet, call);
-    return kv === undefined ? {} : orInvalid(() => readFleet(kv.value));
+    return kv === undefined ? {} : rethrowAsInvalid(() => readFleet(kv.value));
   }
 
   /**

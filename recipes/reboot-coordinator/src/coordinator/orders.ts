@@ -19,7 +19,7 @@ import { lostSlotFailure } from '../policy/steps/loss.ts';
 import { confirmed, machineToConfirm } from '../policy/steps/refusals.ts';
 import { forgiven, requested } from '../policy/steps/requests.ts';
 import { released } from '../policy/steps/slots.ts';
-import { callOf, type FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
 import { type FleetAt, writeVersionStop } from './write-stops.ts';
 
@@ -148,7 +148,7 @@ export class Orders {
     const { client, keys } = this.#store;
     if ((await client.get(keys.hostPause(host), call)) === undefined) return false;
     const kv = await client.get(keys.now(host), call);
-    return kv !== undefined && orInvalid(() => readOrder(kv.value)).isForGroup === true;
+    return kv !== undefined && rethrowAsInvalid(() => readOrder(kv.value)).isForGroup === true;
   }
 
   /**
@@ -348,7 +348,7 @@ function holdsIn(
   { replacesInvalid }: { readonly replacesInvalid: boolean },
 ): Partial<Holds> {
   try {
-    return text === undefined ? {} : decodeHolds(orInvalid(() => readVersionHold(text)));
+    return text === undefined ? {} : decodeHolds(rethrowAsInvalid(() => readVersionHold(text)));
   } catch (error) {
     if (replacesInvalid && error instanceof InvalidError) return {};
     throw error;

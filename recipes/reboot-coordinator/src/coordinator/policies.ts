@@ -22,7 +22,7 @@ import { decide } from '../policy/rules/decision.ts';
 import { downMax, type Limits, type Raise, raisesBetween } from '../policy/rules/raise.ts';
 import { type FleetStatus, statusOf } from '../policy/status.ts';
 import type { Usage } from '../policy/usage.ts';
-import { callOf, type FleetStore, orInvalid } from '../store/fleet-store.ts';
+import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { earlierCandidates } from './coordinate.ts';
 
 /** The fields to change. A field that is set to undefined is reset to its default. */
@@ -222,7 +222,7 @@ export class Policies {
     const { fleet, what } = await this.#read(call);
     const key = this.#keyOf(group);
     const kv = await this.#store.client.get(key, call);
-    const { before, policy } = orInvalid(() => make(kv?.value));
+    const { before, policy } = rethrowAsInvalid(() => make(kv?.value));
     const raises = raisesBetween(fleet, group, before, policy);
     const isNew = group !== undefined && before === undefined && !fleet.groups.has(group);
     fleet.apply(key, JSON.stringify(withField(policy, 'past', undefined)), Number.MAX_SAFE_INTEGER);
@@ -244,7 +244,7 @@ export class Policies {
     const { client, clock } = this.#store;
     for (;;) {
       const kv = await client.get(key, call);
-      const policy = orInvalid(() => make(kv?.value));
+      const policy = rethrowAsInvalid(() => make(kv?.value));
       const reason = JSON.stringify(shownPolicy(policy));
       const entry = { reason, ...about, at: clock.now(), by: this.#by };
       const reply = await client.txn(

@@ -9,7 +9,7 @@ import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import { budgetsOf } from '../policy/rules/limit-blocks.ts';
-import { turnedRed } from '../policy/rules/second-decision.ts';
+import { turnedRed } from '../policy/rules/recheck.ts';
 import { asked } from '../policy/steps/health.ts';
 import { withPlace } from '../policy/steps/requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';

@@ -5,7 +5,7 @@ import { type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.t
 import { decodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import type { Granting } from '../policy/rules/decision.ts';
-import { callOffOf, verdictOn } from '../policy/rules/second-decision.ts';
+import { callOffOf, verdictOn } from '../policy/rules/recheck.ts';
 import { calledOff, granted, judged, withVerdictNeeded } from '../policy/steps/slots.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';

@@ -1,12 +1,12 @@
 /** The parts that need Node: the agent's Linux host, the answers to balancers, and webhooks. */
 export { type Host, unknownVersion } from '../agent/host.ts';
 export { AgentCheck, type AgentCheckOptions } from './balancer/agent-check.ts';
+export * from './deprecated-exports.ts';
 export { type KeyCheck, storeKeyCheck } from './host/checks.ts';
 export { conditionCheck } from './host/conditions.ts';
 export { LinuxHost, type LinuxHostOptions } from './host/linux-host.ts';
 export { HostError } from './host/machine-id.ts';
 export { parseSource, type Source, type SourceContext } from './host/sources.ts';
-export * from './inner-names.ts';
 export { Messenger, type MessengerOptions } from './server/messenger.ts';
 export type { NotificationCounts } from './server/metrics.ts';
 export type { Notification } from './server/notification.ts';

@@ -3,8 +3,8 @@
  */
 
 export type { Opening } from './calendar/schedule.ts';
+export * from './deprecated-exports.ts';
 export { PolicyError } from './fault.ts';
-export * from './inner-names.ts';
 export type { Labels } from './records/labels.ts';
 export type {
   Failure,

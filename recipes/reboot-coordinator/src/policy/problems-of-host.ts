@@ -208,7 +208,7 @@ function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
   const health = decodeHealth(host);
   if (host.isUnproven) {
     const cure = 'it counts as up when its checks have stayed green';
-    return { kind: 'starting', why: startReasonOf(host, health), cure, needsPerson: false };
+    return { kind: 'starting', why: whyUnverified(host, health), cure, needsPerson: false };
   }
   if (health.kind !== 'red') return undefined;
   const { cause, since, why } = health;
@@ -218,7 +218,7 @@ function healthOf(host: HostView, phase: Phase): HostProblem | undefined {
 }
 
 /** A host has no proof at all when it is new, and after an operator has released its slot. */
-function startReasonOf({ isDrained }: HostView, health: Health): string {
+function whyUnverified({ isDrained }: HostView, health: Health): string {
   if (isDrained === true) return 'it is still drained';
   return health.kind === 'unproven'
     ? 'it has just gone into service'

@@ -75,7 +75,7 @@ export class FleetStore {
   /** Returns the policy of a group; undefined if the group is not declared. @throws as {@link read}. */
   async readPolicy(group: string, call: CallOptions = {}): Promise<GroupPolicy | undefined> {
     const kv = await this.client.get(this.keys.group(group), call);
-    return kv === undefined ? undefined : orInvalid(() => readGroup(recordText(kv)));
+    return kv === undefined ? undefined : rethrowAsInvalid(() => readGroup(recordText(kv)));
   }
 
   /** Returns the policies of the declared groups by name, without those that cannot be read. @throws any error of a call. */
@@ -167,7 +167,7 @@ export class FleetStore {
     for (;;) {
       options.signal?.throwIfAborted();
       const kept = await this.read(id, callOf(options));
-      const step = orInvalid(() => make(kept));
+      const step = rethrowAsInvalid(() => make(kept));
       if (step === undefined) return undefined;
       const outcome = await this.write(kept, step, options);
       if (outcome.isWritten) return outcome;
@@ -243,7 +243,7 @@ export class FleetStore {
 
 /** @throws InvalidError when the record is invalid. */
 export function hostIn(kv: KeyValue, id: string): RegisteredHost {
-  return decodeHost(orInvalid(() => readHostOf(id, recordText(kv))));
+  return decodeHost(rethrowAsInvalid(() => readHostOf(id, recordText(kv))));
 }
 
 /** Returns only the options that the client knows. */
@@ -252,7 +252,7 @@ export function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
 }
 
 /** Converts a PolicyError to an InvalidError, which clients of the store expect. */
-export function orInvalid<Result>(run: () => Result): Result {
+export function rethrowAsInvalid<Result>(run: () => Result): Result {
   try {
     return run();
   } catch (error) {

@@ -1,7 +1,7 @@
 import { IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-const isOffered = Symbol('isOffered');
+const upgradeRequested = Symbol('upgradeRequested');
 
 /**
  * A request of the HTTP/1.1 server. Node passes it to the `upgrade` event only if `upgrade` is true, and reads that
@@ -9,15 +9,15 @@ const isOffered = Symbol('isOffered');
  * as RFC 9110 (7.8) allows, and the request is served as usual.
  */
 export class HttpRequest extends IncomingMessage {
-  [isOffered] = false;
+  [upgradeRequested] = false;
 
   get upgrade(): boolean {
-    if (!this[isOffered]) return false;
+    if (!this[upgradeRequested]) return false;
     return this.method === 'CONNECT' || this.headers.upgrade?.toLowerCase() === 'websocket';
   }
 
   set upgrade(offered: boolean | null) {
-    this[isOffered] = offered === true;
+    this[upgradeRequested] = offered === true;
   }
 }
 

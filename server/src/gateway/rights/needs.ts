@@ -1,7 +1,7 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import { allOperations } from '../../core/schema-keys.ts';
+import { type Rule, rules } from '../../service/access-rules.ts';
 import type { Caller } from '../../service/caller.ts';
-import { type Rule, rules } from '../../service/who-may-call.ts';
 import {
   isReadOnly,
   type KeyRange,

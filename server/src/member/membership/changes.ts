@@ -7,7 +7,7 @@ import { type ChangeOutcome, type ChangeRequest, requestText } from './change-re
 import { type Addition, type ClusterView, decide, keepsQuorum } from './change-rules.ts';
 import { addedMemberIdOf } from './cluster-identity.ts';
 import { highestForAll } from './cluster-upgrade.ts';
-import type { ChangesHost } from './host.ts';
+import type { MembershipContext } from './context.ts';
 
 const waitingMax = 64;
 /** The first cluster version in which all members can decode forwarded requests. */
@@ -44,14 +44,14 @@ interface ChangeInProgress {
  * takes effect even if it is invalid.
  */
 export class MembershipChanges {
-  readonly #host: ChangesHost;
+  readonly #host: MembershipContext;
   readonly #view: () => ClusterView;
   #waiting: Waiting[] = [];
   #inProgress: ChangeInProgress | undefined;
   #tick = 0;
   #lastNumber = 0;
 
-  constructor(host: ChangesHost, view: () => ClusterView) {
+  constructor(host: MembershipContext, view: () => ClusterView) {
     this.#host = host;
     this.#view = view;
   }
@@ -263,7 +263,7 @@ export class MembershipChanges {
 
 /** Transfers leadership to the linked voter with the longest log. Returns false if no voter is linked. */
 export function transferLeadership(
-  { raft }: Pick<ChangesHost, 'raft'>,
+  { raft }: Pick<MembershipContext, 'raft'>,
   view: ClusterView,
 ): boolean {
   const [best] = view.membership.voters

@@ -14,16 +14,16 @@ import {
 } from './change-request.ts';
 import { type ClusterView, promotionOf, quorumOf } from './change-rules.ts';
 import { MembershipChanges, transferLeadership } from './changes.ts';
-import type { ChangesHost } from './host.ts';
+import type { MembershipContext } from './context.ts';
 
 export class MembershipKeeper {
-  readonly #host: ChangesHost;
+  readonly #host: MembershipContext;
   readonly #reports: EventReports;
   readonly #changes: MembershipChanges;
   readonly #promotion: LearnerPromotion;
   readonly #removal: OwnRemoval;
 
-  constructor(host: ChangesHost, reports: EventReports) {
+  constructor(host: MembershipContext, reports: EventReports) {
     this.#host = host;
     this.#reports = reports;
     const view = (): ClusterView => viewOf(host);
@@ -84,7 +84,7 @@ export class MembershipKeeper {
   }
 }
 
-function viewOf({ raft, machine, links, quota, disk, options }: ChangesHost): ClusterView {
+function viewOf({ raft, machine, links, quota, disk, options }: MembershipContext): ClusterView {
   const { memberId: self } = options;
   return {
     self,
@@ -107,13 +107,13 @@ const lingerTicks = 2;
  * message from the members that removed it, or by an inquiry that it sends after some time without a leader.
  */
 class OwnRemoval {
-  readonly #host: ChangesHost;
+  readonly #host: MembershipContext;
   #isReportedRemoved = false;
   /** The highest log index at which another member still listed this member. */
   #knownAsOf = 0;
   #goneTicks = 0;
 
-  constructor(host: ChangesHost) {
+  constructor(host: MembershipContext) {
     this.#host = host;
   }
 
@@ -184,13 +184,13 @@ class OwnRemoval {
  * entries that the leader had an election timeout ago. Only the leader promotes.
  */
 class LearnerPromotion {
-  readonly #host: ChangesHost;
+  readonly #host: MembershipContext;
   readonly #view: () => ClusterView;
   #ticks = 0;
   /** The last log index of the leader at the previous check. */
   #mark: number | undefined;
 
-  constructor(host: ChangesHost, view: () => ClusterView) {
+  constructor(host: MembershipContext, view: () => ClusterView) {
     this.#host = host;
     this.#view = view;
   }

@@ -11,7 +11,7 @@ import {
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
 import { readOutcome } from './outcome.ts';
-import { checkJob, type SchemaJob, type SchemaJudge } from './schema-job.ts';
+import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './schema-job.ts';
 
 /** Writes that wait for their check at one member. The first write of a folder has more room. */
 const waitingMax = 1_000;
@@ -39,18 +39,22 @@ export function needsCheck(error: unknown): boolean {
 export class CheckedWrites {
   readonly #store: Store;
   readonly #monotonicMs: () => number;
-  #judge: SchemaJudge | undefined;
+  #validator: AsyncSchemaValidator | undefined;
   /** The last write of each outermost folder. They run one after the other: each would make the check of the others old. */
   readonly #last = new Map<string, Promise<unknown>>();
   /** Writes find their folders one after the other, so that they stay in order. */
   #lastLookup: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
-  /** @param judge by default, checks block this thread, which suits a virtual clock. */
-  constructor(store: Store, monotonicMs: () => number, judge: SchemaJudge | undefined) {
+  /** @param validator by default, checks block this thread, which suits a virtual clock. */
+  constructor(
+    store: Store,
+    monotonicMs: () => number,
+    validator: AsyncSchemaValidator | undefined,
+  ) {
     this.#store = store;
     this.#monotonicMs = monotonicMs;
-    this.#judge = judge;
+    this.#validator = validator;
   }
 
   /**
@@ -100,10 +104,10 @@ export class CheckedWrites {
     caller: Caller,
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
-    this.#judge ??= new (await import('./judge.ts')).Judge();
+    this.#validator ??= new (await import('./schema-validator.ts')).SchemaValidator();
     for (let triesLeft = triesMax; ; triesLeft--) {
       const { revision, folders } = await readOutcome(this.#store, write);
-      for await (const job of folders) await checkJob(this.#judge, job, knownTo(caller, job));
+      for await (const job of folders) await checkJob(this.#validator, job, knownTo(caller, job));
       try {
         return await propose(revision);
       } catch (error) {

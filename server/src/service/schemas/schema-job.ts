@@ -23,7 +23,7 @@ export type Verdict =
   | { readonly refusal: string }
   | { readonly busy: string };
 
-export interface SchemaJudge {
+export interface AsyncSchemaValidator {
   verdict(job: SchemaJob): Verdict | Promise<Verdict>;
 }
 
@@ -50,7 +50,7 @@ export function tooLarge(prefix: string): TableError {
  * @throws TableError (rejects) `schema_violation`; `too_many_requests` on a busy machine.
  */
 export async function checkJob(
-  judge: SchemaJudge,
+  judge: AsyncSchemaValidator,
   job: SchemaJob,
   mayKnow: (subject: string) => boolean = () => true,
 ): Promise<readonly string[]> {

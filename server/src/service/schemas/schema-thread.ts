@@ -6,7 +6,7 @@ import { parentPort, Worker } from 'node:worker_threads';
 import { limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
 import { embeddedFile } from '../../io/embedded-files.ts';
-import type { SchemaJob, SchemaJudge, Verdict } from './schema-job.ts';
+import type { AsyncSchemaValidator, SchemaJob, Verdict } from './schema-job.ts';
 
 /** A folder is slow from when one of its checks has taken this long, until one is quicker. */
 const slowMs = 500;
@@ -20,9 +20,9 @@ interface WaitingJob {
  * Judges one job of a slow folder and one of another folder at a time, so that slow folders wait
  * only for each other. The second thread starts when both kinds first meet.
  */
-export class SchemaThread implements SchemaJudge {
-  readonly #threads = [new JudgeThread(), new JudgeThread()];
-  readonly #running = new Map<JudgeThread, SchemaJob>();
+export class SchemaThread implements AsyncSchemaValidator {
+  readonly #threads = [new ValidatorThread(), new ValidatorThread()];
+  readonly #running = new Map<ValidatorThread, SchemaJob>();
   readonly #waiting = new Set<WaitingJob>();
   readonly #slowPrefixes = new Set<string>();
 
@@ -48,7 +48,7 @@ export class SchemaThread implements SchemaJudge {
     }
   }
 
-  async #run(thread: JudgeThread, job: SchemaJob): Promise<Verdict> {
+  async #run(thread: ValidatorThread, job: SchemaJob): Promise<Verdict> {
     this.#running.set(thread, job);
     let isQuick = true;
     const timer = setTimeout(() => {
@@ -69,7 +69,7 @@ export class SchemaThread implements SchemaJudge {
 }
 
 /** A worker thread that starts with its first job, and does not keep the process alive. */
-class JudgeThread {
+class ValidatorThread {
   #worker: Worker | undefined;
   #isClosed = false;
 
@@ -136,6 +136,6 @@ function threadProgram(): { readonly code: string; readonly execArgv: string[] }
 
 /** Runs in the thread. */
 export async function answerSchemaJobs(): Promise<void> {
-  const judge = new (await import('./judge.ts')).Judge();
-  parentPort?.on('message', (job: SchemaJob) => parentPort?.postMessage(judge.verdict(job)));
+  const validator = new (await import('./schema-validator.ts')).SchemaValidator();
+  parentPort?.on('message', (job: SchemaJob) => parentPort?.postMessage(validator.verdict(job)));
 }

@@ -25,7 +25,7 @@ const addressesMax = 1_000;
 const socketsMax = 1_000;
 const closeMsMax = 5_000;
 
-interface Asker {
+interface ProbeSource {
   readonly askedAt: number;
   /** The address of this host at which it asks. */
   readonly at: string;
@@ -38,7 +38,7 @@ interface Asker {
 export class AgentCheck {
   readonly #options: AgentCheckOptions;
   readonly #now: () => number;
-  readonly #askers = new Map<string, Asker>();
+  readonly #probeSources = new Map<string, ProbeSource>();
   #isDrained: boolean;
 
   constructor(options: AgentCheckOptions) {
@@ -63,8 +63,8 @@ export class AgentCheck {
   setDrained(isDrained: boolean): void {
     if (isDrained === this.#isDrained) return;
     this.#isDrained = isDrained;
-    for (const [address, asker] of this.#askers)
-      this.#askers.set(address, { ...asker, isInformed: false });
+    for (const [address, source] of this.#probeSources)
+      this.#probeSources.set(address, { ...source, isInformed: false });
   }
 
   /** The addresses of the balancers that have asked lately. */
@@ -82,15 +82,15 @@ export class AgentCheck {
     return this.#lately().flatMap(([address, { isInformed }]) => (isInformed ? [address] : []));
   }
 
-  #lately(): [string, Asker][] {
+  #lately(): [string, ProbeSource][] {
     this.#forgetSilent();
-    return [...this.#askers].filter(([, { hasRepeated }]) => hasRepeated);
+    return [...this.#probeSources].filter(([, { hasRepeated }]) => hasRepeated);
   }
 
   #forgetSilent(): void {
     const before = this.#now() - askedWithinMs;
-    for (const [address, { askedAt }] of this.#askers)
-      if (askedAt < before) this.#askers.delete(address);
+    for (const [address, { askedAt }] of this.#probeSources)
+      if (askedAt < before) this.#probeSources.delete(address);
   }
 
   #answer(socket: Socket): void {
@@ -107,10 +107,10 @@ export class AgentCheck {
       .end(this.#isDrained ? '0%\n' : '100%\n');
     if (address === undefined || at === undefined) return;
     this.#forgetSilent();
-    const was = this.#askers.get(address);
-    if (was === undefined && this.#askers.size >= addressesMax) return;
+    const was = this.#probeSources.get(address);
+    if (was === undefined && this.#probeSources.size >= addressesMax) return;
     const hasRepeated = was !== undefined;
-    this.#askers.set(address, { askedAt: this.#now(), at, hasRepeated, isInformed: true });
+    this.#probeSources.set(address, { askedAt: this.#now(), at, hasRepeated, isInformed: true });
     if (was?.hasRepeated === false) this.#options.onBalancer?.(address);
   }
 }

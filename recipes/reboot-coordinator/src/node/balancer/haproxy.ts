@@ -18,16 +18,16 @@ import {
 import { portOfPage, type Reading, type ServerRow } from './statistics-page.ts';
 
 /** How the host makes HAProxy send no requests. A command or the health port may do so in any way. */
-export type Lever =
+export type DrainMethod =
   | { readonly by: 'agent-check'; readonly port: number }
   | { readonly by: 'other' | 'nothing' };
 
 export interface HaproxyOptions {
   readonly pages: readonly string[];
   readonly own: () => OwnNames;
-  readonly lever: Lever;
+  readonly drainMethod: DrainMethod;
   /** Returns the addresses that ask the agent. */
-  readonly askers: () => readonly string[];
+  readonly probeSources: () => readonly string[];
   /** Called when {@link Haproxy.whyUndrainable} has another answer. */
   readonly onChange: () => void;
   readonly time: Time;
@@ -90,18 +90,20 @@ export class Haproxy implements Balancer {
   }
 
   #whyUndrainable(view: View): string | undefined {
-    const { lever } = this.#options;
+    const { drainMethod } = this.#options;
     if (view.kind !== 'seen') return view.why;
-    if (lever.by === 'nothing') return 'nothing takes this host out of HAProxy: give it --serves';
-    if (lever.by !== 'agent-check') return undefined;
+    if (drainMethod.by === 'nothing')
+      return 'nothing takes this host out of HAProxy: give it --serves';
+    if (drainMethod.by !== 'agent-check') return undefined;
     const deaf = view.rows.find(({ agent }) => agent === '');
     if (deaf !== undefined) {
-      const line = `agent-check agent-port ${lever.port}`;
+      const line = `agent-check agent-port ${drainMethod.port}`;
       return `HAProxy at ${deaf.at} does not ask the agent about ${rowName(deaf)}: give that server "${line}"`;
     }
     const cut = view.rows.find(({ agent }) => agentFailures.includes(agent));
     return (
-      cut && `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}): open port ${lever.port}`
+      cut &&
+      `HAProxy at ${cut.at} cannot reach the agent (${cut.agent}): open port ${drainMethod.port}`
     );
   }
 
@@ -113,7 +115,7 @@ export class Haproxy implements Balancer {
   }
 
   async awaitDrain(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
-    const { time, lever } = this.#options;
+    const { time, drainMethod } = this.#options;
     this.#totals.clear();
     let view: View | undefined;
     const inUse = (): OwnRow[] =>
@@ -128,7 +130,8 @@ export class Haproxy implements Balancer {
     }
     if (view !== undefined && view.kind !== 'seen') return view.why;
     if (inUse().length === 0) return undefined;
-    const advice = lever.by === 'agent-check' ? '' : '; to drain by agent-check, add --agent-check';
+    const advice =
+      drainMethod.by === 'agent-check' ? '' : '; to drain by agent-check, add --agent-check';
     return `HAProxy still sends requests to ${namesText(inUse().map(rowName))}${advice}`;
   }
 
@@ -159,7 +162,7 @@ export class Haproxy implements Balancer {
       return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
     });
     // After a reload, the old process finishes its requests, which no page shows.
-    const asks = (address: string): boolean => this.#options.askers().includes(address);
+    const asks = (address: string): boolean => this.#options.probeSources().includes(address);
     const isKnownSource = view.from.every(asks);
     const ofHaproxy = sockets.filter(({ from }) => !isKnownSource || view.from.includes(from));
     const shown = view.rows.reduce((sum, { connections }) => sum + connections, 0);

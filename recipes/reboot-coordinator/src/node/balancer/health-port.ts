@@ -40,7 +40,7 @@ const requestMsMax = 5_000;
 
 export class HealthPort implements Balancer {
   /** The addresses that have asked most recently. */
-  readonly askers = new Set<string>();
+  readonly probeSources = new Set<string>();
   readonly #options: HealthPortOptions;
   readonly #silenceMs: number;
   readonly #startedAt: number;
@@ -65,9 +65,9 @@ export class HealthPort implements Balancer {
   }
 
   #noteAsker(address: string): void {
-    const [oldest = ''] = this.askers;
-    if (this.askers.size >= socketsMax) this.askers.delete(oldest);
-    this.askers.add(plainAddress(address));
+    const [oldest = ''] = this.probeSources;
+    if (this.probeSources.size >= socketsMax) this.probeSources.delete(oldest);
+    this.probeSources.add(plainAddress(address));
   }
 
   async #respond(response: ServerResponse): Promise<void> {

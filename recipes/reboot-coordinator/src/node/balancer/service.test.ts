@@ -42,7 +42,7 @@ function hostWith(options = {}) {
     ...{ hasDrainCommand: false, drainMs: 10 * minuteMs, isDrained: false },
     notes: { has: () => false, keep: async () => {} },
     ...{ log: () => {}, onChange: () => {} },
-    surroundings: {
+    dependencies: {
       time,
       addresses: () => ['127.0.0.1', '10.0.1.1'],
       resolve: async (name) =>
@@ -238,7 +238,7 @@ describe('a host behind a statistics page', () => {
     assert.deepEqual(await service.backends([], signal), []);
   });
 
-  for (const [start, asker, page, isRefused] of [
+  for (const [start, source, page, isRefused] of [
     [hostWith, '10.0.0.2', 'http://10.0.0.2:8404/', true],
     [hostWith, '10.0.0.1', 'http://10.0.0.2:8404/', false],
     [hostWith, '10.0.0.1', 'http://lb:8404/', true],
@@ -248,9 +248,9 @@ describe('a host behind a statistics page', () => {
     [hostWithPage, '10.0.0.1', 'http://lb:8404/', false],
   ]) {
     const own = start === hostWith ? 'no page' : 'a page';
-    test(`with ${own}, asked from ${asker}, ${isRefused ? 'needs' : 'does not need'} ${page} of another group`, async () => {
+    test(`with ${own}, asked from ${source}, ${isRefused ? 'needs' : 'does not need'} ${page} of another group`, async () => {
       const { world, service } = start({ agentCheck: undefined, healthPort: { port: 8081 } });
-      service.healthPort.askers.add(asker);
+      service.healthPort.probeSources.add(source);
       world.closedPages = [page];
       const expected = isRefused ? { fault: 'cannot read the page' } : [];
       assert.deepEqual(await service.backends([page], signal), expected);

@@ -22,7 +22,7 @@ import {
 } from './connections.ts';
 import { awaitWork, type WorkWatch, whyInUse } from './drain.ts';
 import { Guesses, type Notes } from './guesses.ts';
-import { Haproxy, type HaproxyOptions, type Lever } from './haproxy.ts';
+import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';
 import { HealthPort, type HealthPortOptions } from './health-port.ts';
 import { type Network, resolveName, whyOnlyBalancer } from './only-balancer.ts';
 import { hostOfPage, readPage } from './statistics-page.ts';
@@ -42,10 +42,10 @@ export interface ServiceOptions {
   /** Called when {@link Service.obstacle} may have another answer. */
   readonly onChange: () => void;
   /** Tests replace the clock, the kernel and the pages. */
-  readonly surroundings?: Surroundings | undefined;
+  readonly dependencies?: Dependencies | undefined;
 }
 
-export interface Surroundings extends Network, Pick<HaproxyOptions, 'time' | 'connections'> {
+export interface Dependencies extends Network, Pick<HaproxyOptions, 'time' | 'connections'> {
   readonly containerConnections: (from: readonly string[]) => Promise<readonly Connection[]>;
 }
 
@@ -54,7 +54,7 @@ type State =
   /** `endless`: the ids of the work that has outlasted the deadline. */
   | { readonly kind: 'drained'; readonly endless: ReadonlySet<string> };
 
-const real: Surroundings = {
+const real: Dependencies = {
   time: realTime,
   read: readPage,
   resolve: resolveName,
@@ -70,17 +70,17 @@ export class Service {
   readonly agentCheck: AgentCheck | undefined;
   readonly healthPort: HealthPort | undefined;
   readonly #options: ServiceOptions;
-  readonly #surroundings: Surroundings;
+  readonly #dependencies: Dependencies;
   readonly #guesses: Guesses | undefined;
   #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
   #name = '';
   #state: State;
 
   constructor(options: ServiceOptions) {
-    const { agentCheck, healthPort, isDrained, onChange, surroundings = real } = options;
-    const { time } = surroundings;
+    const { agentCheck, healthPort, isDrained, onChange, dependencies = real } = options;
+    const { time } = dependencies;
     this.#options = options;
-    this.#surroundings = surroundings;
+    this.#dependencies = dependencies;
     this.#state = { kind: isDrained ? 'draining' : 'serving' };
     const onBalancer = (address: string): void => this.#onBalancer(address);
     this.agentCheck =
@@ -132,16 +132,16 @@ export class Service {
   #newHaproxy(pages: readonly string[]): Haproxy {
     const { served, onChange } = this.#options;
     return new Haproxy({
-      ...this.#surroundings,
+      ...this.#dependencies,
       pages,
-      own: () => ({ name: this.#name, served, addresses: this.#surroundings.addresses() }),
-      lever: this.#lever(),
-      askers: () => this.agentCheck?.balancers ?? [],
+      own: () => ({ name: this.#name, served, addresses: this.#dependencies.addresses() }),
+      drainMethod: this.#drainMethod(),
+      probeSources: () => this.agentCheck?.balancers ?? [],
       onChange,
     });
   }
 
-  #lever(): Lever {
+  #drainMethod(): DrainMethod {
     const { agentCheck, healthPort, hasDrainCommand } = this.#options;
     if (agentCheck !== undefined) return { by: 'agent-check', port: agentCheck.port };
     return { by: healthPort !== undefined || hasDrainCommand ? 'other' : 'nothing' };
@@ -185,7 +185,7 @@ export class Service {
     groups: readonly (readonly string[])[],
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    return whyOnlyBalancer(groups, this.#surroundings, signal);
+    return whyOnlyBalancer(groups, this.#dependencies, signal);
   }
 
   /**
@@ -217,17 +217,17 @@ export class Service {
    */
   async #isAskedFrom(page: string): Promise<boolean> {
     const addressesOf = (url: string): Promise<readonly string[]> =>
-      this.#surroundings.resolve(hostOfPage(url)).catch(() => []);
+      this.#dependencies.resolve(hostOfPage(url)).catch(() => []);
     const [there = [], ...own] = await Promise.all(
       [page, ...(this.#pages?.urls ?? [])].map(addressesOf),
     );
-    const unknown = this.#askers.filter((asker) => !own.flat().includes(asker));
+    const unknown = this.#probeSources.filter((source) => !own.flat().includes(source));
     // A page whose name does not resolve may belong to any of them.
-    return unknown.some((asker) => there.length === 0 || there.includes(asker));
+    return unknown.some((source) => there.length === 0 || there.includes(source));
   }
 
-  get #askers(): string[] {
-    return [...(this.agentCheck?.balancers ?? []), ...(this.healthPort?.askers ?? [])];
+  get #probeSources(): string[] {
+    return [...(this.agentCheck?.balancers ?? []), ...(this.healthPort?.probeSources ?? [])];
   }
 
   /** Tells the balancers to send no requests, and waits for the open ones. */
@@ -291,14 +291,14 @@ export class Service {
         what: `connections to port ${port} from ${from}`,
       }));
     const list = (): Promise<Work[]> => this.#pages?.haproxy.openWork(signal) ?? ofSockets();
-    return { list, time: this.#surroundings.time, signal };
+    return { list, time: this.#dependencies.time, signal };
   }
 
   async #connections(): Promise<Connection[]> {
     const { served } = this.#options;
     if (served === undefined) return [];
-    const { connections, containerConnections } = this.#surroundings;
-    const inContainers = await containerConnections(this.#askers);
+    const { connections, containerConnections } = this.#dependencies;
+    const inContainers = await containerConnections(this.#probeSources);
     return [...(await connections([served.port])), ...inContainers];
   }
 }

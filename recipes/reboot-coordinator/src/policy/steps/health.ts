@@ -8,7 +8,7 @@ import {
   type Red,
   type RegisteredHost,
 } from '../records/phases.ts';
-import { withRedSince } from './canary-time.ts';
+import { withRedSince } from './canary-period.ts';
 import { greenSince, withTimeLost } from './green-time.ts';
 import type { Step } from './step.ts';
 

@@ -1,6 +1,6 @@
 /** A host that is given up before it has shown that its update works blames that update. */
 import { isHolding, type RegisteredHost } from '../records/phases.ts';
-import { redCanaryFailure } from './canary-time.ts';
+import { redCanaryFailure } from './canary-period.ts';
 import { countedFailure } from './slots.ts';
 import type { Step } from './step.ts';
 

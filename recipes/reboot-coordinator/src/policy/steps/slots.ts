@@ -22,7 +22,7 @@ import {
 } from '../records/phases.ts';
 import type { Grant, Verdict } from '../records/records.ts';
 import { policyDefaults } from '../records/settings.ts';
-import { type NewBoot, withCanaryTime } from './canary-time.ts';
+import { type NewBoot, withCanaryPeriod } from './canary-period.ts';
 import { greenSince, withTimeKept, withTimeLost, withVersion } from './green-time.ts';
 import { unasked, withProof } from './health.ts';
 import { repeatsAfter } from './requests.ts';
@@ -193,7 +193,7 @@ export function verifying(host: RegisteredHost, boot: NewBoot): Step {
   // A reboot that was called off has no target to compare with.
   const phase = isSameBoot ? { ...was, request: { ...was.request, target: undefined } } : was;
   const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
-  const back = withCanaryTime(booted, was, boot);
+  const back = withCanaryPeriod(booted, was, boot);
   if (phase.kind !== 'overdue') {
     return { host: { ...back, phase: moved(phase, { kind: 'verifying' }, at) }, kind: 'verifying' };
   }

@@ -22,7 +22,7 @@ import {
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { frameOf } from '../grpc/encoded.ts';
 import { headerOf } from '../messages/header.ts';
-import { leaseKeysInTurns, leasesInTurns } from '../messages/long-lists.ts';
+import { encodeLeasesInChunks, leaseKeysInTurns } from '../messages/long-lists.ts';
 import { encodeRange } from '../messages/replies.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
@@ -153,7 +153,7 @@ test('long lists of leases and of their keys are encoded in several turns to the
   const leases = { header: headerOf(header), leases: ids.map((ID) => ({ ID })) };
   const keys = { ID: '-7', TTL: 0n, grantedTTL: 60n, keys: lease.keys.map(arrayOf) };
   for (const [inTurns, schema, message] of [
-    [leasesInTurns(ids, header), LeaseLeasesResponseSchema, leases],
+    [encodeLeasesInChunks(ids, header), LeaseLeasesResponseSchema, leases],
     [
       leaseKeysInTurns('-7', lease, header),
       LeaseTimeToLiveResponseSchema,

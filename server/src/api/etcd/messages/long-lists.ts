@@ -44,7 +44,7 @@ export function rangeInTurns({ kvs, more, count }: RangeReply, header: Header): 
 }
 
 /** Encodes the response of Lease.LeaseLeases. */
-export function leasesInTurns(ids: readonly LeaseId[], header: Header): InTurns {
+export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): InTurns {
   return inTurns(header, {
     items: ids,
     size: () => 0,

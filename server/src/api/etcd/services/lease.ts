@@ -10,7 +10,7 @@ import type { Service } from '../../../service/service.ts';
 import { Encoded } from '../grpc/encoded.ts';
 import type { Answers, Handlers, Requests } from '../grpc/method.ts';
 import { headerOf } from '../messages/header.ts';
-import { leaseKeysInTurns, leasesInTurns } from '../messages/long-lists.ts';
+import { encodeLeasesInChunks, leaseKeysInTurns } from '../messages/long-lists.ts';
 
 /** Concurrent renewals per stream. At this limit, no further renewal is read until all are answered. */
 const renewalsMax = 1_000;
@@ -46,7 +46,7 @@ export function leaseHandlers(service: Service): Handlers<typeof Lease> {
     leaseLeases: async (_request, { caller }) => {
       const { ids, stamp } = await service.run('lease.list', caller, {});
       if (ids.length > shortListMax) {
-        return Encoded.large(leasesInTurns(ids, service.header(stamp)));
+        return Encoded.large(encodeLeasesInChunks(ids, service.header(stamp)));
       }
       return { header: headerOf(service.header(stamp)), leases: ids.map((ID) => ({ ID })) };
     },

@@ -8,7 +8,7 @@ import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import type { Outcome } from '../proposals.ts';
 
-export interface ChangesHost {
+export interface MembershipContext {
   readonly options: MemberOptions;
   readonly raft: Raft;
   readonly machine: Machine;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Judge } from './judge.ts';
 import { checkJob } from './schema-job.ts';
+import { SchemaValidator } from './schema-validator.ts';
 
 test('a folder whose stored schema describes divided names stays writable and checked', async () => {
   const db = { properties: { port: { type: 'integer' } } };
   const write = (port: string, isNewSchema: boolean) =>
-    checkJob(new Judge(), {
+    checkJob(new SchemaValidator(), {
       prefix: 'a/',
       schema: JSON.stringify({ properties: { db }, additionalProperties: false }),
       isNewSchema,

@@ -4,7 +4,7 @@ import type { QueueRules } from './queue-rules.ts';
 import type { StaleEntries } from './stale-entry.ts';
 
 /** The rules for acquiring one lock: its queue, and conditions besides the position in the queue. */
-export interface Claim extends QueueRules {
+export interface LockSpec extends QueueRules {
   readonly name: string;
   /** Unique across all kinds of locks. The read lock and the write lock of an `RwLock` have the same. */
   readonly lock: string;
@@ -28,4 +28,4 @@ export interface Claim extends QueueRules {
   guard?(entry: QueueEntry): Compare;
 }
 
-export const claimsOf: unique symbol = Symbol('claims');
+export const lockSpecsOf: unique symbol = Symbol('claims');

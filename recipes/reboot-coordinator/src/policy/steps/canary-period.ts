@@ -17,7 +17,7 @@ export interface NewBoot {
 }
 
 /** Begins the canary time of a host that has just rebooted or installed with this slot. */
-export function withCanaryTime(
+export function withCanaryPeriod(
   host: RegisteredHost,
   { slot, request }: Holding,
   { version: running, canaryForMs: forMs }: NewBoot,

@@ -1,4 +1,4 @@
-/** Starts the one thread in which the stand-ins of all sessions run, and ends it after the last. */
+/** Starts the one thread in which the lease renewers of all sessions run, and ends it after the last. */
 import { once } from 'node:events';
 import {
   MessageChannel,
@@ -12,7 +12,13 @@ import type { ClientAuth } from '../connection/login.ts';
 import { shared } from '../connection/shared-node.ts';
 import type { ClientTls } from '../connection/transport.ts';
 import type { Wire } from '../connection/wire.ts';
-import type { HeldLease, Order, Report, StandInEvents, StandInLine } from './stand-in.ts';
+import type {
+  HeldLease,
+  RenewerChannel,
+  RenewerEvents,
+  RenewerMessage,
+  Report,
+} from './lease-renewer.ts';
 
 /** How the client of a session connects. */
 export interface Access {
@@ -22,7 +28,7 @@ export interface Access {
   readonly auth: ClientAuth | undefined;
 }
 
-/** The message that creates a stand-in. It ends when its port is closed. */
+/** The message that creates a lease renewer. It ends when its port is closed. */
 export interface Assignment {
   readonly lease: HeldLease;
   readonly access: Access;
@@ -31,7 +37,7 @@ export interface Assignment {
   readonly clockOffsetMs: number;
 }
 
-export type ToThread = Order | { readonly kind: 'access'; readonly access: Access };
+export type ToThread = RenewerMessage | { readonly kind: 'access'; readonly access: Access };
 /** The answer to `failing` is the current {@link Access}. */
 export type FromThread = Report | { readonly kind: 'failing' };
 
@@ -55,11 +61,11 @@ export function hrtimeMs(): number {
 }
 
 /** @throws an error if the thread does not start, for example because a bundle lacks its file. */
-export async function startStandIn(
+export async function startRenewer(
   wire: Wire,
   lease: HeldLease,
-  events: StandInEvents,
-): Promise<StandInLine> {
+  events: RenewerEvents,
+): Promise<RenewerChannel> {
   const access = await accessOf(wire);
   ofProcess.thread ??= startThread();
   const { thread } = ofProcess;
@@ -84,8 +90,8 @@ export async function startStandIn(
     message.kind === 'failing' ? sendAccess() : events.report(message);
   port.on('message', receive).unref();
   return {
-    send(order) {
-      port.postMessage(order);
+    send(message) {
+      port.postMessage(message);
       if (systemClock.now() - accessAt >= accessMsMax) sendAccess();
     },
     poll() {

@@ -14,7 +14,7 @@ export interface HeldLease {
 }
 
 /** A reason to renew the lease. */
-export interface HoldOrder {
+export interface HoldMessage {
   readonly kind: 'hold';
   readonly id: number;
   /** The entry of the job whose task runs. Undefined if all keys of the lease must stay. */
@@ -27,9 +27,9 @@ export interface HoldOrder {
   readonly renewed: Moment;
 }
 
-/** What a session tells its stand-in. `alive`: its event loop runs, and it is not lost. */
-export type Order =
-  | HoldOrder
+/** What a session tells its lease renewer. `alive`: its event loop runs, and it is not lost. */
+export type RenewerMessage =
+  | HoldMessage
   | { readonly kind: 'release'; readonly id: number }
   | { readonly kind: 'follow' | 'unfollow'; readonly key: string }
   | { readonly kind: 'alive' };
@@ -43,17 +43,17 @@ export type Report =
   | { readonly kind: 'claimed'; readonly id: number; readonly leaseId: LeaseId }
   | { readonly kind: 'read'; readonly key: string; readonly kv: KeyRead };
 
-/** The end of a session's line to its stand-in. */
-export interface StandInLine {
-  send(order: Order): void;
+/** The end of a session's channel to its lease renewer. */
+export interface RenewerChannel {
+  send(message: RenewerMessage): void;
   /** Delivers the reports that have arrived, also while the event loop is blocked. */
   poll(): void;
   close(): void;
 }
 
-export interface StandInEvents {
+export interface RenewerEvents {
   report(report: Report): void;
-  /** The thread of the stand-in has ended. */
+  /** The thread of the lease renewer has ended. */
   broken(reason: unknown): void;
 }
 
@@ -70,9 +70,9 @@ interface Hold {
  * writes a claim for each task. Usually runs in a thread.
  *
  * Jobs share a lease, and those without a running task must not wait for a silent session. So when
- * the lease would have expired, the stand-in deletes their entries.
+ * the lease would have expired, the lease renewer deletes their entries.
  */
-export class StandIn {
+export class LeaseRenewer {
   readonly #client: Client;
   readonly #lease: HeldLease;
   readonly #report: (report: Report) => void;
@@ -97,19 +97,19 @@ export class StandIn {
     this.#heardAt = client.clock.now();
   }
 
-  obey(order: Order): void {
-    if (order.kind === 'alive') this.#heardAt = this.#client.clock.now();
-    else if (order.kind === 'hold') this.#hold(order);
-    else if (order.kind === 'release') this.#release(order.id);
-    else if (order.kind === 'follow') this.#followed.add(order.key);
-    else this.#followed.delete(order.key);
+  handle(message: RenewerMessage): void {
+    if (message.kind === 'alive') this.#heardAt = this.#client.clock.now();
+    else if (message.kind === 'hold') this.#hold(message);
+    else if (message.kind === 'release') this.#release(message.id);
+    else if (message.kind === 'follow') this.#followed.add(message.key);
+    else this.#followed.delete(message.key);
   }
 
   stop(): void {
     for (const id of [...this.#holds.keys()]) this.#release(id);
   }
 
-  #hold({ id, key, claims, until, renewed }: HoldOrder): void {
+  #hold({ id, key, claims, until, renewed }: HoldMessage): void {
     const { clock } = this.#client;
     const giveUp = (): void => {
       this.#release(id);
@@ -168,7 +168,7 @@ export class StandIn {
     return [...this.#holds.values()].map(({ key }) => key);
   }
 
-  /** Does what the watches and the expiry of the lease would do without a stand-in. */
+  /** Does what the watches and the expiry of the lease would do without a lease renewer. */
   async #lookAfterKeys(): Promise<void> {
     if (this.#isLooking || this.#silentMs < this.#lease.ttlMs / renewalsPerTtl) return;
     this.#isLooking = true;

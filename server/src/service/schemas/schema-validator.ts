@@ -19,7 +19,7 @@ const firstCheckMs = 250;
 
 class BusyError extends Error {}
 
-export class Judge {
+export class SchemaValidator {
   readonly #compiled = new Map<string, Schema>();
   #compiledBytes = 0;
   readonly #thread = new ThisThread();

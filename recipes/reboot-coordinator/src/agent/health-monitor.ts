@@ -1,7 +1,7 @@
 import { isAsked } from '../policy/fleet-host.ts';
 import { isHolding, type Red, type RegisteredHost } from '../policy/records/phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
-import { canaryChecked } from '../policy/steps/canary-time.ts';
+import { canaryChecked } from '../policy/steps/canary-period.ts';
 import { fit } from '../policy/steps/health.ts';
 import { type AgentContext, checksOf, examine, isUnderRepair, keepKernel } from './context.ts';
 
@@ -21,7 +21,7 @@ const stillDrained: Red = {
  * Runs the checks of a host that holds no slot. The host is up once they have been green for the soak time, and until they
  * are red twice in a row. Meanwhile the host uses up a slot of its group, so that no other host reboots in addition.
  */
-export class Fitness {
+export class HealthMonitor {
   #red = 0;
   #greenSince: number | undefined;
   /** When the checks of the proven host were last green, also in an earlier session. */

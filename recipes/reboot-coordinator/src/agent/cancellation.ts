@@ -10,7 +10,7 @@ import { whyNotOrdered } from './order.ts';
 export const notPermitted = 'the reboot was no longer permitted';
 
 /** Aborts when the agent's session ends, the slot is released, or the reboot is no longer permitted. */
-export class CallOff {
+export class Cancellation {
   readonly signal: AbortSignal;
   /** Why the reboot was called off during the drain. */
   why: string | undefined;

@@ -10,7 +10,7 @@ import type { Presence, Stage } from '../member/peers/frame.ts';
 import type { Disk } from '../ports.ts';
 import { readGaveWay, stayDownSentence, writeGaveWay } from '../storage/gave-way.ts';
 import { foundingIdOf } from './member-options.ts';
-import { keepsWorking, type Starter, type Verdict, verdictOf } from './right-of-way.ts';
+import { keepsWorking, type Starter, type Verdict, verdictOf } from './split-brain-guard.ts';
 
 /** Twice the time after which a member dials a missing member again. */
 const listenTicks = 20;
@@ -28,7 +28,7 @@ export interface AskingHost extends SurveyPorts {
  * @param recovered undefined if the data directory is empty.
  * @throws Error if the member must not serve.
  */
-export async function askFirst(
+export async function probePeers(
   config: MemberConfig,
   host: AskingHost,
   recovered: Recovered | undefined,
