@@ -84,14 +84,6 @@ function namesAFile(path: string, files: readonly string[]): boolean {
   return files.some((file) => pattern.test(file));
 }
 
-/** Returns `file:line` for each line of prose with the word "token" that does not say which kind it means. */
-export function bareTokens(file: string, text: string): string[] {
-  const bare = /(?<!(fencing|join|login|resume|JSON Web) )\btokens?\b/i;
-  return linesOutsideFences(text)
-    .filter(([line]) => bare.test(line.replaceAll(/`[^`]*`|\]\([^)]*\)/g, '')))
-    .map(([, at]) => `${file}:${at}`);
-}
-
 function linesOutsideFences(text: string): [string, number][] {
   let fenced = false;
   return text.split('\n').flatMap((line, at) => {

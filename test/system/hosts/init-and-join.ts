@@ -11,7 +11,7 @@ import type { Fleet } from './fleet.ts';
 import { endpoint, statisticsPage } from './manual.ts';
 import { outside } from './network.ts';
 
-const [initLine = ''] = codeOf('docs/reboots/overview.md: Set up a fleet');
+const [initLine = ''] = codeOf('docs/reboots/rolling-reboots.md: Set up a fleet');
 
 /** What the webhook has received. */
 export const messages: { kind: string; name?: string; id: string }[] = [];

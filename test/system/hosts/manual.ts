@@ -6,8 +6,8 @@ import { codeOf } from '../manual/blocks.ts';
 import type { Guest } from './guest.ts';
 import { outside } from './network.ts';
 
-const recipe = 'docs/reboots/recipes.md: Web servers behind HAProxy';
-const recipeForHttp = 'docs/reboots/recipes.md: Balancers that ask by HTTP';
+const recipe = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
+const recipeForHttp = 'docs/reboots/load-balancers.md: Balancers that ask by HTTP';
 const installation = 'docs/reference/reboots.md: Install the agent by hand';
 
 export const endpoint = `${outside}:2379`;

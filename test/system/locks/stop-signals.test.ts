@@ -190,7 +190,7 @@ test('closeOnSignals', async (t) => {
   }
 
   await t.test('closes the database of Fastify after the work, as the manual shows', async (t) => {
-    const [example] = codeOf('docs/guide/stop-a-service.md: A web service', 'ts');
+    const [example] = codeOf('docs/guide/graceful-shutdown.md: A web service', 'ts');
     const program = `
       ${/^function closeServer.*?^}/ms.exec(example)?.[0].replace(': Server', '')}
       const { default: fastify } = await import('fastify');
@@ -203,7 +203,7 @@ test('closeOnSignals', async (t) => {
         return new Mutex(client, 'request').run(({ signal }) => (signal.aborted ? 'cut' : 'answered'));
       });
       const url = await app.listen({ host: '127.0.0.1', port: 0 });
-      ${codeOf('docs/guide/stop-a-service.md: Fastify', 'js')[0]}
+      ${codeOf('docs/guide/graceful-shutdown.md: Fastify', 'js')[0]}
       await mutex.run(async ({ signal }) => {
         const { Agent, get } = await import('node:http');
         const agent = new Agent({ keepAlive: true });

@@ -3,7 +3,7 @@ import { type CodeBlock, codeBlocks } from '../../lint/documents.ts';
 import { read } from '../../lint/sources.ts';
 
 export interface SectionBlock extends CodeBlock {
-  /** The page and the nearest heading before the block, as `docs/start.md: Run a member`. */
+  /** The page and the nearest heading before the block, as `docs/getting-started.md: Run a member`. */
   readonly section: string;
 }
 

@@ -15,7 +15,7 @@ import { codeOf } from './blocks.ts';
 import { assertShown, isShown, linesOf } from './output.ts';
 import { Running } from './shell.ts';
 
-const page = 'docs/reboots/overview.md';
+const page = 'docs/reboots/rolling-reboots.md';
 const setUp = `${page}: Set up a fleet`;
 const tryIt = `${page}: Try it`;
 

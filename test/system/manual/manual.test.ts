@@ -37,7 +37,7 @@ const pages = files
 
 test('the search finds the blocks of known pages', () => {
   const found = pages.map(({ page }) => page);
-  assert.ok(found.includes('docs/start.md') && found.length >= 10, found.join(', '));
+  assert.ok(found.includes('docs/getting-started.md') && found.length >= 10, found.join(', '));
 });
 
 test('only pages with a test of their own show the output of a console block', () => {
@@ -47,7 +47,7 @@ test('only pages with a test of their own show the output of a console block', (
     );
   assert.deepEqual(files.filter((file) => file.endsWith('.md')).filter(showsOne), [
     'docs/operate/production.md',
-    'docs/reboots/overview.md',
+    'docs/reboots/rolling-reboots.md',
   ]);
 });
 

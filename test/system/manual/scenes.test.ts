@@ -127,7 +127,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'shows who holds a lock and who leads',
-    ['docs/guide/locks.md: Who holds a lock', 'docs/guide/elections.md: Find the leader'],
+    ['docs/guide/locks.md: Who holds a lock', 'docs/guide/leader-election.md: Find the leader'],
     async (shell, locks, elections) => {
       await shell.serve();
       for (const [command, inspect] of [
@@ -267,7 +267,7 @@ describe('the manual', { concurrency: 2 }, () => {
     assert.equal(await shell.run('lockstep put a 1 --user root:secret'), 'OK\n');
   });
 
-  const fromEtcd = 'docs/operate/from-etcd.md';
+  const fromEtcd = 'docs/operate/migrate-from-etcd.md';
   scene(
     'runs a gateway to an etcd, and restores a snapshot of that etcd',
     [

@@ -14,7 +14,7 @@ const noAnsible =
     : "there is no ansible-playbook; install Debian's package ansible-core";
 
 const roles = fileURLToPath(new URL('../../../packaging/ansible', import.meta.url));
-const manual = fileURLToPath(new URL('../../../docs/reboots/set-up.md', import.meta.url));
+const manual = fileURLToPath(new URL('../../../docs/reboots/managing-hosts.md', import.meta.url));
 
 describe('the Ansible role', { skip: noAnsible }, () => {
   const home = temporaryDirectory();

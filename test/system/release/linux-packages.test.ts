@@ -55,7 +55,7 @@ describe('packages for Linux', { skip: noDebian }, () => {
     assert.equal(settings, names.map((name) => `/etc/lockstep/${name}\n`).join(''));
     assert.equal(statSync(join(tree, 'etc/lockstep/reboot-agent.env')).mode & 0o777, 0o600);
     const documents = join(tree, 'usr/share/doc/lockstep');
-    for (const name of ['copyright', 'README.md', 'docs/start.md']) {
+    for (const name of ['copyright', 'README.md', 'docs/getting-started.md']) {
       assert.ok(existsSync(join(documents, name)), name);
     }
     assert.match(
@@ -231,7 +231,7 @@ exit 1
       });
       assert.match(stdout, /^installed .*\n\nStart a member: .*\/prefix\/bin\/lockstep serve\n$/s);
       assert.equal((await run(command, ['--version'])).stdout, `${version}\n`);
-      assert.ok(existsSync(join(work, 'prefix/share/doc/lockstep/docs/start.md')));
+      assert.ok(existsSync(join(work, 'prefix/share/doc/lockstep/docs/getting-started.md')));
     }
   });
 

@@ -161,7 +161,7 @@ test('the installed packages have no scripts, name their repository, and link on
     }
   }
   const pages = own.filter((file) => file.endsWith('.md'));
-  assert.ok(pages.includes('docs/start.md'));
+  assert.ok(pages.includes('docs/getting-started.md'));
   const broken = pages.flatMap((file) => brokenLinks(file, read(file), { files: own, read }));
   assert.deepEqual(broken, []);
 });

@@ -16,8 +16,8 @@ import { codeOf } from '../manual/blocks.ts';
 import { PretendedHost } from './pretended-host.ts';
 
 export const withinMs = 240_000;
-const forHaproxy = 'docs/reboots/recipes.md: Web servers behind HAProxy';
-const forHttp = 'docs/reboots/recipes.md: Balancers that ask by HTTP';
+const forHaproxy = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
+const forHttp = 'docs/reboots/load-balancers.md: Balancers that ask by HTTP';
 
 /** A server that responds with 503 for some seconds after its start, and keeps idle connections. */
 function webServer(port: number) {

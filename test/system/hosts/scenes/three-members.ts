@@ -54,7 +54,7 @@ export const threeMembers: Scene = {
     // The rule that at most one host is down still holds, so the rollout must wait for the new machine.
     const next = await fleet.replace(1);
     await next.run(`echo ${kept} | base64 -d | tar -xz -C /etc/lockstep`);
-    const steps = commandsOf('docs/reboots/set-up.md: Replace the first host');
+    const steps = commandsOf('docs/reboots/managing-hosts.md: Replace the first host');
     const said = await fleet.during(next.run(steps.map(repeated).join('\n')));
     fleet.print(said.replace(/lockstep-join-\S+/, 'TOKEN'));
     assert.match(said, survives);
