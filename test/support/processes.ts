@@ -74,8 +74,7 @@ export interface Exit {
 
 export class Program {
   readonly exited: Promise<Exit>;
-  /** For `serve`: resolves when clients can connect, and rejects if the process exits before. */
-  readonly serving: Promise<void>;
+  readonly #ready: Promise<void>;
   readonly #child: ChildProcess;
   readonly #line: string;
   #stdout = '';
@@ -123,11 +122,16 @@ export class Program {
         resolve(this.#exit);
       });
     });
-    this.serving = new Promise((resolve, reject) => {
+    this.#ready = new Promise((resolve, reject) => {
       child.once('message', () => resolve());
       this.exited.then(() => reject(new Error(this.describe())), reject);
     });
-    this.serving.catch(() => {}); // Optional to await.
+    this.#ready.catch(() => {}); // Optional to await.
+  }
+
+  /** For `serve`: resolves when clients can connect. @throws Error if the process exits first, or after a timeout. */
+  get serving(): Promise<void> {
+    return this.#within(defaultTimeoutMs, 'become ready', this.#ready);
   }
 
   get pid(): number {
@@ -171,13 +175,17 @@ export class Program {
   }
 
   /** Resolves when the process has exited. @throws Error after a timeout. */
-  async ended(withinMs = defaultTimeoutMs): Promise<Exit> {
+  ended(withinMs = defaultTimeoutMs): Promise<Exit> {
+    return this.#within(withinMs, 'exit', this.exited);
+  }
+
+  #within<Result>(withinMs: number, action: string, event: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const deadline = new Deadline(withinMs, () => {
         const limit = `${withinMs} ms (${describeLoad()})`;
-        reject(new Error(`the process did not exit within ${limit}: ${this.describe()}`));
+        reject(new Error(`the process did not ${action} within ${limit}: ${this.describe()}`));
       });
-      this.exited.then(resolve, reject).finally(() => deadline.cancel());
+      event.then(resolve, reject).finally(() => deadline.cancel());
     });
   }
 }

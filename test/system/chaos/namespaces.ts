@@ -7,9 +7,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskTmpdir } from '../../runner/environment.ts';
 
-const own = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child=KILL'];
+export const unshareOptions = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child=KILL'];
 /** The second form is for users other than root. */
-const attempts = [own, ['--user', '--map-root-user', ...own]];
+const attempts = [unshareOptions, ['--user', '--map-root-user', ...unshareOptions]];
 
 /**
  * Returns the first options of `unshare` that work on this machine. `ip` must start the loopback device of the new

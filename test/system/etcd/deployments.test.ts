@@ -240,8 +240,7 @@ describe('the settings of a common deployment of etcd start a member', { concurr
       const words = await localAddresses();
       const program = new Program(...given(words));
       t.after(() => program.kill('SIGKILL'));
-      // `ended` has a deadline, and reports the member's output if it never becomes ready.
-      await Promise.race([program.serving, program.ended()]);
+      await program.serving;
       const lines = program.stderr.split('\n').filter((line) => line !== '');
       assert.equal(lines.length, warnings.length, program.stderr);
       for (const warning of warnings) assert.match(program.stderr, warning);

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { unshareOptions } from '../../chaos/namespaces.ts';
 import { mountCgroups } from './container.ts';
 
 /** Programs, and the Debian packages that contain them. */
@@ -31,8 +32,7 @@ export function whyNoContainers(): string | undefined {
   if (missing.length > 0) {
     return `container hosts require programs that are not installed; run: apt-get install ${missing.join(' ')}`;
   }
-  const isolation = ['--net', '--mount', '--pid', '--fork', '--mount-proc'];
-  const { status, stderr, error } = spawnSync('unshare', [...isolation, 'sh', '-ec', probe]);
+  const { status, stderr, error } = spawnSync('unshare', [...unshareOptions, 'sh', '-ec', probe]);
   if (status === 0) return undefined;
   const cause = error?.message ?? String(stderr).trim();
   return `container hosts require namespaces, cgroup v2, overlayfs and bridges (${cause}); under Docker, use --privileged`;
