@@ -7,7 +7,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskTmpdir } from '../../runner/environment.ts';
 
-export const unshareOptions = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child=KILL'];
+export const unshareOptions = [
+  '--net',
+  '--mount',
+  '--pid',
+  '--fork',
+  '--mount-proc',
+  '--kill-child=KILL',
+];
 /** The second form is for users other than root. */
 const attempts = [unshareOptions, ['--user', '--map-root-user', ...unshareOptions]];
 

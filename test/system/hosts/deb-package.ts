@@ -1,4 +1,4 @@
-/** Small Debian packages that play the updates of a scene. */
+/** Small Debian packages that play the updates of a scenario. */
 import { write } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { quoted, shell } from './shell.ts';

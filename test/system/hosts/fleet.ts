@@ -1,4 +1,4 @@
-/** A store, a balancer and guests with agents, seen from outside. All of them end with the process of the scene. */
+/** A store, a balancer and guests with agents, seen from outside. All of them end with the process of the scenario. */
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -125,7 +125,7 @@ export class Fleet {
 
   guest(number: number): Guest {
     const guest = this.guests[number - 1];
-    assert.ok(guest !== undefined, `the scene has no guest ${number}`);
+    assert.ok(guest !== undefined, `the scenario has no guest ${number}`);
     return guest;
   }
 

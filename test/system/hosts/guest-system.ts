@@ -6,7 +6,7 @@ import type { Debian } from './debian.ts';
 import { quoted, shell, shellInRoot } from './shell.ts';
 
 export interface ImagePackages {
-  /** Undefined if the scene installs Lockstep itself. */
+  /** Undefined if the scenario installs Lockstep itself. */
   readonly installed: string | undefined;
   /** A guest finds this package at `packageUnderTest`. */
   readonly underTest: string;

@@ -45,7 +45,7 @@ export async function setUpWithOutsideStore(
   balancer = [statisticsPage()],
 ): Promise<void> {
   await startWebhook(fleet);
-  // The member ends with the process of the scene.
+  // The member ends with the process of the scenario.
   const host = new SetUpHost({ after: () => {} }, 'store');
   const { text = [] } = await host.init({ notify: webhook, address: endpoint, balancer });
   fleet.useStore({

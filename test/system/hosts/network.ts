@@ -1,4 +1,4 @@
-/** The network of a scene, with the addresses of the manual. Call these functions only in a network namespace of the scene. */
+/** The network of a scenario, with the addresses of the manual. Call these functions only in a network namespace of the scenario. */
 import { randomUUID } from 'node:crypto';
 import { run } from '../../support/installed-package.ts';
 

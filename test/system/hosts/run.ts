@@ -1,8 +1,8 @@
 /**
- * Runs fleet scenes on hosts with a real systemd:
+ * Runs fleet scenarios on hosts with a real systemd:
  *
- *   npm run containers -- [SCENE...] [--package FILE.deb] [--guests N] [--debian 12|13]
- *   npm run kernels -- [SCENE...] [--package FILE.deb] [--guests N]
+ *   npm run containers -- [SCENARIO...] [--package FILE.deb] [--guests N] [--debian 12|13]
+ *   npm run kernels -- [SCENARIO...] [--package FILE.deb] [--guests N]
  */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
@@ -16,12 +16,12 @@ import type { FleetPlan } from './fleet.ts';
 import { commandOf, packageOfRelease, packageOfWorkingTree } from './packages.ts';
 import { type PlatformName, platforms } from './platforms.ts';
 import { play } from './play.ts';
-import type { Scene } from './scene.ts';
-import { scenes } from './scenes/all.ts';
+import type { Scenario } from './scenario.ts';
+import { scenarios } from './scenarios/all.ts';
 import { debianWithKernels } from './vm/kernels.ts';
 
 interface Run {
-  readonly scene: Scene;
+  readonly scenario: Scenario;
   readonly plan: FleetPlan;
 }
 
@@ -31,9 +31,9 @@ const { values, positionals } = parseArgs({
     package: { type: 'string' },
     // The maximum number of concurrent guests.
     guests: { type: 'string' },
-    // By default, containers run each scene on every supported release.
+    // By default, containers run each scenario on every supported release.
     debian: { type: 'string' },
-    // This program passes the next two options to the process of a scene.
+    // This program passes the next two options to the process of a scenario.
     inside: { type: 'string' },
     plan: { type: 'string' },
   },
@@ -46,10 +46,12 @@ function reject(why: string): never {
   process.exit(2);
 }
 
-function sceneNamed(name: string): Scene {
-  const all = scenes[platform].map((scene) => scene.name).join(', ');
-  const scene = scenes[platform].find((candidate) => candidate.name === name);
-  return scene ?? reject(`"npm run ${platform}" has no scene "${name}"; its scenes are: ${all}`);
+function scenarioNamed(name: string): Scenario {
+  const all = scenarios[platform].map((scenario) => scenario.name).join(', ');
+  const scenario = scenarios[platform].find((candidate) => candidate.name === name);
+  return (
+    scenario ?? reject(`"npm run ${platform}" has no scenario "${name}"; its scenarios are: ${all}`)
+  );
 }
 
 function chosenCodenames(): string[] {
@@ -59,42 +61,42 @@ function chosenCodenames(): string[] {
   return [codenames[values.debian] ?? reject(`--debian must be ${known}`)];
 }
 
-/** Builds the images that the scenes need on one system. */
-async function prepare(chosen: readonly Scene[], debian: Debian, underTest: string) {
+/** Builds the images that the scenarios need on one system. */
+async function prepare(chosen: readonly Scenario[], debian: Debian, underTest: string) {
   const command = await commandOf(underTest);
   const images = new Map<string | undefined, string>();
   const runs: Run[] = [];
-  for (const scene of chosen) {
-    const installed = await initialPackage(scene, underTest);
+  for (const scenario of chosen) {
+    const installed = await initialPackage(scenario, underTest);
     const image =
       images.get(installed) ??
       (await platforms[platform].buildImage(debian, { installed, underTest }));
     images.set(installed, image);
-    runs.push({ scene, plan: { platform, debian, image, command } });
+    runs.push({ scenario, plan: { platform, debian, image, command } });
   }
   return runs;
 }
 
-async function initialPackage({ beginsWith }: Scene, underTest: string) {
+async function initialPackage({ beginsWith }: Scenario, underTest: string) {
   if (beginsWith === 'no package') return undefined;
   return beginsWith === 'a release' ? packageOfRelease() : underTest;
 }
 
-/** Runs as many scenes concurrently as the number of guests allows. Returns those that failed. */
+/** Runs as many scenarios concurrently as the number of guests allows. Returns those that failed. */
 async function playAll(runs: readonly Run[], guestsMax: number): Promise<Run[]> {
-  const rank = ({ scene }: Run) => scenes[platform].indexOf(scene);
+  const rank = ({ scenario }: Run) => scenarios[platform].indexOf(scenario);
   const waiting = runs.toSorted((a, b) => rank(a) - rank(b));
   const running = new Map<Run, Promise<void>>();
   const failed: Run[] = [];
   while (waiting.length > 0 || running.size > 0) {
-    const used = [...running.keys()].reduce((sum, { scene }) => sum + scene.guests, 0);
-    const next = waiting.find(({ scene }) => used === 0 || used + scene.guests <= guestsMax);
+    const used = [...running.keys()].reduce((sum, { scenario }) => sum + scenario.guests, 0);
+    const next = waiting.find(({ scenario }) => used === 0 || used + scenario.guests <= guestsMax);
     if (next === undefined) {
       await Promise.race(running.values());
       continue;
     }
     waiting.splice(waiting.indexOf(next), 1);
-    const args = [platform, next.scene.name, '--plan', JSON.stringify(next.plan)];
+    const args = [platform, next.scenario.name, '--plan', JSON.stringify(next.plan)];
     const ended = runInside(args).then((code) => {
       if (code !== 0) failed.push(next);
       running.delete(next);
@@ -106,15 +108,16 @@ async function playAll(runs: readonly Run[], guestsMax: number): Promise<Run[]> 
 
 async function main(): Promise<boolean> {
   const { guestsPerCore, whyUnavailable } = platforms[platform];
-  const chosen = names.length === 0 ? scenes[platform] : [...new Set(names)].map(sceneNamed);
+  const chosen = names.length === 0 ? scenarios[platform] : [...new Set(names)].map(scenarioNamed);
   const releases = chosenCodenames();
   const given = values.package && resolve(process.env.INIT_CWD ?? '', values.package);
   if (given !== undefined && !existsSync(given)) reject(`there is no package "${given}"`);
   const { guests = String(guestsPerCore * availableParallelism()) } = values;
   if (!/^[1-9]\d*$/.test(guests)) reject('--guests must be a positive integer');
-  const unavailable = whyUnavailable();
+  const unavailable =
+    whyUnavailable() ?? chosen.map((scenario) => scenario.whyUnavailable?.()).find(Boolean);
   if (unavailable !== undefined) reject(unavailable);
-  // `runInside` adds listeners for each scene.
+  // `runInside` adds listeners for each scenario.
   process.setMaxListeners(0);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130));
 
@@ -126,19 +129,23 @@ async function main(): Promise<boolean> {
   const runs = await Promise.all(systems.map((debian) => prepare(chosen, debian, underTest)));
   const failed = await playAll(runs.flat(), Number(guests));
   console.log();
-  for (const { scene, plan } of failed) {
-    console.log(`failed on ${plan.debian.codename}: npm run ${platform} -- ${scene.name}`);
+  for (const { scenario, plan } of failed) {
+    console.log(`failed on ${plan.debian.codename}: npm run ${platform} -- ${scenario.name}`);
   }
   console.log(`${runs.flat().length - failed.length} passed, ${failed.length} failed`);
   return failed.length === 0;
 }
 
-function mainOfScene(): Promise<boolean> {
-  assert.equal(values.inside, 'namespaces', 'a scene needs namespaces, but unshare does not work');
+function mainOfScenario(): Promise<boolean> {
+  assert.equal(
+    values.inside,
+    'namespaces',
+    'a scenario needs namespaces, but unshare does not work',
+  );
   endWithParent();
-  return play(sceneNamed(names[0] ?? ''), JSON.parse(values.plan ?? ''));
+  return play(scenarioNamed(names[0] ?? ''), JSON.parse(values.plan ?? ''));
 }
 
-const hasPassed = await (values.inside === undefined ? main() : mainOfScene());
+const hasPassed = await (values.inside === undefined ? main() : mainOfScenario());
 // The exit ends the guests and servers. It must wait until a pipe has taken all output.
 process.stdout.write('', () => process.exit(hasPassed ? 0 : 1));

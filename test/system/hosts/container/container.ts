@@ -1,4 +1,4 @@
-/** A guest under systemd-nspawn. Call these functions only inside the mount and network namespaces of a scene. */
+/** A guest under systemd-nspawn. Call these functions only inside the mount and network namespaces of a scenario. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,12 +14,12 @@ const rebootExitCode = 133;
 export const mountCgroups = `source=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET || true)
   if [ -n "$source" ]; then mount --bind "$source" /sys/fs/cgroup; else mount -t cgroup2 cgroup /sys/fs/cgroup; fi`;
 
-let sceneCgroup: string | undefined;
+let scenarioCgroup: string | undefined;
 
 /** Boots a container on an in-memory overlay of the image. */
 export async function startContainer(number: number, image: string): Promise<Guest> {
-  sceneCgroup ??= prepareScene();
-  const cgroup = mkdtempSync(join(sceneCgroup, 'guest-'));
+  scenarioCgroup ??= prepareScenario();
+  const cgroup = mkdtempSync(join(scenarioCgroup, 'guest-'));
   const network = await addNamespace(number);
   const supervisor = `work=${quoted(temporaryDirectory())}
     mount -t tmpfs disk "$work"
@@ -44,7 +44,7 @@ export async function startContainer(number: number, image: string): Promise<Gue
  * Makes every machine look alike to systemd-nspawn, with cgroup v2 and no service manager to talk to. Returns a new
  * cgroup below that of this process.
  */
-function prepareScene(): string {
+function prepareScenario(): string {
   execFileSync('mount', ['-t', 'tmpfs', 'run', '/run']);
   execFileSync('sh', ['-ec', mountCgroups]);
   const [, own = '/'] = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? [];

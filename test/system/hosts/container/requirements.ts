@@ -11,7 +11,7 @@ const programs = {
   haproxy: 'haproxy',
 };
 
-/** Tries each kernel feature that a scene needs, inside throwaway namespaces. */
+/** Tries each kernel feature that a scenario needs, inside throwaway namespaces. */
 const probe = `${mountCgroups}
   rmdir "$(mktemp -d "/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)/lockstep-test-XXXXXX")"
   unshare --cgroup true
@@ -22,12 +22,16 @@ const probe = `${mountCgroups}
   ip link add name probe type bridge
   ip link add name port master probe type veth`;
 
+export function isInstalled(program: string): boolean {
+  return spawnSync('/bin/sh', ['-c', `command -v ${program}`]).status === 0;
+}
+
 /** Returns the reason this machine cannot run containers, if any. */
 export function whyNoContainers(): string | undefined {
   if (process.platform !== 'linux') return 'container hosts require Linux';
   if (process.getuid?.() !== 0) return 'container hosts require root';
   const missing = Object.entries(programs)
-    .filter(([program]) => spawnSync('/bin/sh', ['-c', `command -v ${program}`]).status !== 0)
+    .filter(([program]) => !isInstalled(program))
     .map(([, debianPackage]) => debianPackage);
   if (missing.length > 0) {
     return `container hosts require programs that are not installed; run: apt-get install ${missing.join(' ')}`;

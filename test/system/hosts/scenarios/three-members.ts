@@ -4,7 +4,7 @@ import { commandsOf } from '../../manual/blocks.ts';
 import type { Fleet } from '../fleet.ts';
 import type { Guest } from '../guest.ts';
 import { setUpInGuests } from '../init-and-join.ts';
-import { installUpdate, longMs, type Scene } from '../scene.ts';
+import { installUpdate, longMs, type Scenario } from '../scenario.ts';
 
 const survives = /3 voters, and survives the loss of 1 host/;
 const keptFiles = 'ca.pem ca-key.pem admin.env join-token';
@@ -14,7 +14,7 @@ function repeated(command: string): string {
   return `${command} || ${command} || ${command}`;
 }
 
-/** The guests have no keys for SSH, so the scene carries the invitation. */
+/** The guests have no keys for SSH, so the scenario carries the invitation. */
 async function addMember(fleet: Fleet, guest: Guest): Promise<string> {
   const invitation = await fleet.during(
     fleet.guest(1).run(repeated(`lockstep member invite ${guest.address} 2>/dev/null`)),
@@ -26,7 +26,7 @@ async function addMember(fleet: Fleet, guest: Guest): Promise<string> {
   return said;
 }
 
-export const threeMembers: Scene = {
+export const threeMembers: Scenario = {
   name: 'three-members',
   title: 'three commands make a store that outlives a host, and the first host during a rollout',
   guests: 3,

@@ -8,16 +8,16 @@ import {
   assertNoFailedRequest,
   installUpdate,
   longMs,
-  type Scene,
+  type Scenario,
   timesShown,
   untilFallenBack,
   untilPatched,
-} from '../scene.ts';
+} from '../scenario.ts';
 
 const repository = new Repository();
 const shorter = '-- --verify-within 1m --poll 10s';
 /** How the manual lets the agents install updates. */
-function installing(moreOptions = ''): Pick<Scene, 'prepare' | 'setUp'> {
+function installing(moreOptions = ''): Pick<Scenario, 'prepare' | 'setUp'> {
   return {
     async prepare(fleet) {
       await repository.start(fleet);
@@ -42,7 +42,7 @@ function untilLeftOut(fleet: Fleet, guest: Guest, update: string): Promise<void>
   return fleet.until(`${guest.name} leaves out ${update}`, isLeftOut, longMs);
 }
 
-export const correctedKernel: Scene = {
+export const correctedKernel: Scenario = {
   name: 'corrected-kernel',
   title: 'a kernel that panics reaches one host, and all end on the next one without a command',
   guests: 2,
@@ -70,7 +70,7 @@ export const correctedKernel: Scene = {
   },
 };
 
-export const brokenSshd: Scene = {
+export const brokenSshd: Scenario = {
   name: 'broken-sshd',
   title: 'an update that breaks only sshd stops at the first host, also after its repair',
   guests: 2,
@@ -105,7 +105,7 @@ export const brokenSshd: Scene = {
   },
 };
 
-export const missingModule: Scene = {
+export const missingModule: Scenario = {
   name: 'missing-module',
   title: 'a host leaves a kernel on which its firewall fails, follows orders, and never returns',
   guests: 1,
@@ -139,7 +139,7 @@ export const missingModule: Scene = {
   },
 };
 
-export const replacedLibrary: Scene = {
+export const replacedLibrary: Scenario = {
   name: 'replaced-library',
   title: 'an installation restarts the service whose library it has replaced, without a reboot',
   guests: 1,

@@ -1,5 +1,5 @@
 import type { PlatformName } from '../platforms.ts';
-import type { Scene } from '../scene.ts';
+import type { Scenario } from '../scenario.ts';
 import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
@@ -10,8 +10,8 @@ import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
 import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
 
-/** Scenes start in this order: the longest first, so that no core is idle at the end. */
-export const scenes: Readonly<Record<PlatformName, readonly Scene[]>> = {
+/** Scenarios start in this order: the longest first, so that no core is idle at the end. */
+export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
   containers: [
     threeMembers,
     threeSteps,
@@ -26,7 +26,7 @@ export const scenes: Readonly<Record<PlatformName, readonly Scene[]>> = {
     endlessBootJob,
     rollout,
   ],
-  // Only scenes that depend on GRUB or on the running kernel are worth the cost of emulation.
+  // Only scenarios that depend on GRUB or on the running kernel are worth the cost of emulation.
   kernels: [
     badKernels,
     correctedKernel,

@@ -10,11 +10,11 @@ import {
   installUpdate,
   keepInService,
   reactionMs,
-  type Scene,
+  type Scenario,
   untilNamed,
-} from '../scene.ts';
+} from '../scenario.ts';
 
-export const slowDpkg: Scene = {
+export const slowDpkg: Scenario = {
   name: 'slow-dpkg',
   title: 'a host is not drained until dpkg has ended',
   guests: 1,
@@ -43,7 +43,7 @@ export const slowDpkg: Scene = {
   },
 };
 
-export const pausedVersion: Scene = {
+export const pausedVersion: Scenario = {
   name: 'paused-version',
   title: 'a host does not boot a paused kernel until that version is resumed',
   guests: 1,
@@ -61,7 +61,7 @@ export const pausedVersion: Scene = {
   },
 };
 
-export const upgradedAgent: Scene = {
+export const upgradedAgent: Scenario = {
   name: 'upgraded-agent',
   title: 'a released agent is upgraded in place, keeps its identity and settings, and reboots',
   guests: 1,

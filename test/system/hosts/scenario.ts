@@ -1,17 +1,19 @@
-/** What a scene is, and the steps that several scenes share. */
+/** What a scenario is, and the steps that several scenarios share. */
 import assert from 'node:assert/strict';
 import { updatePackage } from './debian.ts';
 import type { Fleet, FleetSetUp } from './fleet.ts';
 import type { Guest } from './guest.ts';
 import { packageUnderTest } from './guest-system.ts';
 
-export interface Scene extends FleetSetUp {
-  /** Selects the scene on the command line. */
+export interface Scenario extends FleetSetUp {
+  /** Selects the scenario on the command line. */
   readonly name: string;
-  /** The behaviour that the scene expects. */
+  /** The behaviour that the scenario expects. */
   readonly title: string;
   /** By default, the guests begin with the package under test installed. */
   readonly beginsWith?: 'a release' | 'no package';
+  /** Returns the reason this machine cannot run the scenario, if it needs more than its platform. */
+  whyUnavailable?(): string | undefined;
   /** Begins when all hosts are up, under requests, and with the rule that at most one host is down. */
   play(fleet: Fleet): Promise<void>;
 }

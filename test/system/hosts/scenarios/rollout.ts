@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { packageUnderTest } from '../guest-system.ts';
 import { setUpInGuests } from '../init-and-join.ts';
 import { outside } from '../network.ts';
-import { assertUpdated, type Scene } from '../scene.ts';
+import { assertUpdated, type Scenario } from '../scenario.ts';
 
 /** Together with the fleet's own client, these send about 25 requests per second. */
 const moreClients = 4;
 /** HAProxy retries a refused connection, so only a request in flight exposes a reboot without a drain. */
 const downloads = 9;
 
-export const rollout: Scene = {
+export const rollout: Scenario = {
   name: 'rollout',
   title: 'three hosts install the package, join, and reboot into an update behind HAProxy',
   guests: 3,

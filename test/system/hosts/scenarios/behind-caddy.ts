@@ -1,12 +1,13 @@
 /** The manual's recipe for a balancer that asks by HTTP. */
 import assert from 'node:assert/strict';
 import { Requests } from '../balancer.ts';
+import { isInstalled } from '../container/requirements.ts';
 import { setUpWithOutsideStore } from '../init-and-join.ts';
 import { healthPortOptions } from '../manual.ts';
 import { outside } from '../network.ts';
-import { assertUpdated, installUpdate, type Scene, upgradeAgents } from '../scene.ts';
+import { assertUpdated, installUpdate, type Scenario, upgradeAgents } from '../scenario.ts';
 
-export const behindCaddy: Scene = {
+export const behindCaddy: Scenario = {
   name: 'behind-caddy',
   title: 'two hosts behind Caddy get a new agent and an update',
   guests: 2,

@@ -7,13 +7,13 @@ import {
   installUpdate,
   keepInService,
   reactionMs,
-  type Scene,
+  type Scenario,
   untilDone,
   untilNamed,
   untilRebooted,
-} from '../scene.ts';
+} from '../scenario.ts';
 
-export const pinnedKernel: Scene = {
+export const pinnedKernel: Scenario = {
   name: 'pinned-kernel',
   title: 'a host that GRUB boots into its old kernel serves, but does not count as patched',
   guests: 2,
@@ -48,7 +48,7 @@ export const pinnedKernel: Scene = {
   },
 };
 
-export const deadService: Scene = {
+export const deadService: Scenario = {
   name: 'dead-service',
   title: 'an update that kills the web service stops at the first host, without any check',
   guests: 2,
@@ -76,7 +76,7 @@ export const deadService: Scene = {
   },
 };
 
-export const endlessBootJob: Scene = {
+export const endlessBootJob: Scenario = {
   name: 'endless-boot-job',
   title: 'a boot job that never ends is a red check, until it is stopped',
   guests: 1,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Guest } from '../guest.ts';
 import { Repository } from '../repository.ts';
-import { assertNoFailedRequest, type Scene, untilNamed, untilPatched } from '../scene.ts';
+import { assertNoFailedRequest, type Scenario, untilNamed, untilPatched } from '../scenario.ts';
 
 const repository = new Repository();
 const agentOptions = '--group web --serves http://127.0.0.1:8080/health --install apt --poll 10s';
@@ -12,7 +12,7 @@ function siteVersion(guest: Guest): Promise<string> {
   return guest.run("dpkg-query --list site | awk 'END { print $3, $1 }'");
 }
 
-export const updateInSlot: Scene = {
+export const updateInSlot: Scenario = {
   name: 'update-in-slot',
   title: 'an update that restarts the web service fails no request, but does so without a slot',
   guests: 2,
@@ -44,7 +44,7 @@ export const updateInSlot: Scene = {
   },
 };
 
-export const failedUpdates: Scene = {
+export const failedUpdates: Scenario = {
   name: 'failed-updates',
   title:
     'a host goes on serving with a repository that is away, a full /boot, or a script that fails',

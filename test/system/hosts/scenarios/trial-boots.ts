@@ -7,18 +7,18 @@ import {
   installUpdate,
   longMs,
   reactionMs,
-  type Scene,
+  type Scenario,
   timesShown,
   untilFallenBack,
   untilNamed,
-} from '../scene.ts';
+} from '../scenario.ts';
 import { pressReset } from '../vm/virtual-machine.ts';
 
 const repository = new Repository();
 const serves = '--group web --serves http://127.0.0.1:8080/health --poll 10s';
 const hanging = 'this kernel hangs';
 
-export const badKernels: Scene = {
+export const badKernels: Scenario = {
   name: 'bad-kernels',
   title: 'a kernel that panics and one that hangs stop at the first host, and a good one follows',
   guests: 2,
@@ -66,7 +66,7 @@ export const badKernels: Scene = {
   },
 };
 
-export const failingService: Scene = {
+export const failingService: Scenario = {
   name: 'failing-service',
   title: 'a host leaves a kernel under which its service fails, and the other never boots it',
   guests: 2,
@@ -109,7 +109,7 @@ async function setOptions(guest: Guest, options: string): Promise<void> {
     /bin/sync; systemctl restart --no-block lockstep-reboot-agent`);
 }
 
-export const powerCuts: Scene = {
+export const powerCuts: Scenario = {
   name: 'power-cuts',
   title: 'a host boots after a power cut at each step, and GRUB gets its settings back',
   guests: 1,

@@ -5,11 +5,11 @@ import { Requests, startBalancer } from '../balancer.ts';
 import { messages, setUpInGuests } from '../init-and-join.ts';
 import { statisticsPage } from '../manual.ts';
 import { outside, secondBalancer } from '../network.ts';
-import { assertUpdated, type Scene, upgradeAgents } from '../scene.ts';
+import { assertUpdated, type Scenario, upgradeAgents } from '../scenario.ts';
 
 const reloadEveryMs = 45_000;
 
-export const threeSteps: Scene = {
+export const threeSteps: Scenario = {
   name: 'three-steps',
   title: 'after init and join, three hosts reboot into the update that unattended-upgrade installs',
   guests: 3,
