@@ -6,7 +6,7 @@
 declare const byteStringBrand: unique symbol;
 export type ByteString = string & { readonly [byteStringBrand]: true };
 
-/** Protocol [W-20]: text if the bytes are valid UTF-8, else base64. */
+/** A string if the bytes are valid UTF-8, otherwise base64. See protocol rule [W-20]. */
 export type WireBytes = string | { readonly base64: string };
 
 const encoder = new TextEncoder();

@@ -32,7 +32,7 @@ function kind(
 
 /** Protocol [W-40]: all errors that a member returns. */
 export const errorTable = {
-  parse_error: kind(-32700, 400, 3, 'the frame is not JSON'),
+  parse_error: kind(-32700, 400, 3, 'the frame is not valid JSON'),
   invalid_request: kind(-32600, 400, 3, 'the frame is not a JSON-RPC 2.0 request'),
   unknown_method: kind(-32601, 404, 12, 'unknown method'),
   invalid_params: kind(-32602, 400, 3, 'invalid params'),
@@ -53,11 +53,11 @@ export const errorTable = {
     11,
     'etcdserver: mvcc: required revision is a future revision',
   ),
-  watch_id_taken: kind(-32012, 409, 9, 'the watch id is in use on this connection'),
+  watch_id_taken: kind(-32012, 409, 9, 'the watch ID is already in use on this connection'),
   lease_not_found: kind(-32013, 404, 5, 'etcdserver: requested lease not found'),
   lease_exists: kind(-32014, 409, 9, 'etcdserver: lease already exists'),
   lease_ttl_too_large: kind(-32015, 400, 11, 'etcdserver: too large lease TTL'),
-  client_expired: kind(-32016, 410, 9, 'the client id is unknown or has expired'),
+  client_expired: kind(-32016, 410, 9, 'the client ID is unknown or has expired'),
   reply_evicted: kind(
     -32017,
     410,
@@ -88,13 +88,18 @@ export const errorTable = {
     9,
     'the cluster version does not support this request; upgrade all members',
   ),
-  unsupported: kind(-32028, 501, 12, 'the upstream cluster of this gateway does not support this'),
-  schema_violation: kind(-32090, 422, 3, 'the keys would not match the schema of their prefix'),
+  unsupported: kind(
+    -32028,
+    501,
+    12,
+    'the cluster behind this gateway does not support this request',
+  ),
+  schema_violation: kind(-32090, 422, 3, 'the write would violate the schema for this key prefix'),
   schema_check_old: kind(
     -32091,
     409,
     10,
-    'other writes changed the keys during each check of their schema',
+    'concurrent writes kept changing the keys during schema validation',
     { retryable: true },
   ),
   member_not_found: kind(-32060, 404, 5, 'etcdserver: member not found'),
@@ -142,9 +147,9 @@ export const errorTable = {
     retryable: true,
   }),
   not_found: kind(-32040, 404, 5, 'there is no resource at this path'),
-  precondition_failed: kind(-32043, 412, 9, 'the key does not match the condition'),
+  precondition_failed: kind(-32043, 412, 9, 'the key does not satisfy the precondition'),
   method_not_allowed: kind(-32041, 405, 12, 'the path does not support this HTTP method'),
-  unsupported_media_type: kind(-32042, 415, 3, 'the format of the body is not supported'),
+  unsupported_media_type: kind(-32042, 415, 3, 'the request body has an unsupported content type'),
 } as const satisfies Record<string, ErrorKind>;
 
 export type ErrorCode = keyof typeof errorTable;

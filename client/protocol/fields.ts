@@ -11,7 +11,7 @@ export const kinds = {
   text: 'a string',
   permission: 'read, write or readwrite',
   id: 'a decimal number in a string, as in "42"',
-  address: 'host:port of the peer API, as in "10.0.0.4:2380"',
+  address: 'a host:port address, as in "10.0.0.4:2380"',
   leaseId: 'a 64-bit number in a string, as in "42"',
   sortOrder: 'none, ascend or descend',
   sortTarget: 'key, version, create, mod or value',

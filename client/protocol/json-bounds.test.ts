@@ -24,5 +24,5 @@ test('many fields with few names are accepted, and many names refused', () => {
     Array.from({ length: count }, (_, at) => `{"n${at % names}":1}`).join();
   assert.equal(jsonRefusal(`[${fields(10 * namesMax, namesMax)}]`), undefined);
   const refusal = jsonRefusal(`[${fields(3 * namesMax, 3 * namesMax)}]`);
-  assert.match(refusal ?? '', /more than 1000 different field names/);
+  assert.match(refusal ?? '', /more than 1000 distinct field names/);
 });

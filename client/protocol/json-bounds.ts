@@ -20,7 +20,7 @@ export function jsonRefusal(text: string): string | undefined {
         // Most texts have fewer fields, so that their names need not be compared.
         if (++fields <= namesMax) break;
         names.add(text.slice(name, at));
-        if (names.size > namesMax) return `it has more than ${namesMax} different field names`;
+        if (names.size > namesMax) return `it has more than ${namesMax} distinct field names`;
         break;
       case 0x5b: // [
       case 0x7b: // {

@@ -1,6 +1,8 @@
 import type { WireBytes } from './bytes.ts';
 
-/** A signed 64-bit integer as a decimal string, because JSON numbers are exact only up to 2^53 - 1. */
+/**
+ * A signed 64-bit integer as a decimal string, because JSON numbers are exact only up to 2^53 - 1.
+ */
 export type LeaseId = string;
 
 export type MemberId = string;
@@ -30,8 +32,8 @@ export interface WireKeyValue {
   /** The lease that the key is attached to; absent for none. */
   readonly lease?: LeaseId | undefined;
   /**
-   * When this version was written, in seconds since 1970, by the clock of the member that received the write. Absent if the
-   * store is an etcd, or had older members at that time.
+   * When this version was written, in Unix seconds, according to the member that received the
+   * write. Absent if the store is etcd, or if some members ran an older version at the time.
    */
   readonly writtenAt?: number | undefined;
   /** The user who wrote this version; absent while auth was disabled. */
@@ -119,7 +121,7 @@ export interface PutParams {
   readonly key: WireBytes;
   /** Required unless `ignoreValue` is set. */
   readonly value?: WireBytes | undefined;
-  /** The lease to attach the key to; "0" or absent: detach the key from its lease. */
+  /** The lease to attach the key to. If "0" or absent, the key is detached from its lease. */
   readonly lease?: LeaseId | undefined;
   /** Return the previous key-value pair. */
   readonly prevKv?: boolean | undefined;
@@ -173,8 +175,8 @@ export interface TxnOperation {
 }
 
 /**
- * Runs the operations of `success` if all conditions are true, else those of `failure`, atomically and at one
- * revision.
+ * Runs the operations of `success` if all conditions are true, else those of `failure`, atomically
+ * and at one revision.
  */
 export interface TxnParams {
   readonly compare?: readonly Compare[] | undefined;
@@ -207,7 +209,7 @@ export interface CompactParams {
   readonly revision: number;
   /** Wait until the member has freed the memory of the compacted revisions. */
   readonly physical?: boolean | undefined;
-  /** Allow a future revision, at which the store then continues. */
+  /** Allow a future revision. The store then continues from that revision. */
   readonly advance?: boolean | undefined;
   readonly once?: Once | undefined;
 }
@@ -283,7 +285,10 @@ export type AlarmKind = 'nospace' | 'corrupt';
 export interface Alarm {
   readonly memberId: MemberId;
   readonly alarm: AlarmKind;
-  /** Raised manually, so the cluster does not clear it; absent for alarms that the cluster raised. */
+  /**
+   * True if the alarm was raised manually, in which case the cluster never clears it. Absent for
+   * alarms that the cluster raised.
+   */
   readonly byHand?: true | undefined;
 }
 
@@ -316,8 +321,8 @@ export interface HashKvParams {
 export interface HashKvResult {
   readonly header: Header;
   /**
-   * Checksum of all key versions from `compactRevision` to `hashRevision`. Equal revisions have the same hash on all
-   * members.
+   * Checksum of all key versions from `compactRevision` to `hashRevision`. For the same revisions,
+   * every member returns the same hash.
    */
   readonly hash: number;
   readonly hashRevision: number;
@@ -331,8 +336,8 @@ export interface DefragmentResult {
 export interface HashResult {
   readonly header: Header;
   /**
-   * Checksum of keys, history, leases, replies and members. Members with the same `revision` and `appliedIndex` have
-   * the same hash.
+   * Checksum of keys, history, leases, replies and members. Members with the same `revision` and
+   * `appliedIndex` have the same hash.
    */
   readonly hash: number;
   readonly revision: number;
@@ -342,7 +347,7 @@ export interface HashResult {
 
 /** What a gateway knows about a member that its clients cannot reach. */
 export interface MemberHealth {
-  /** Why the member cannot be counted on; absent for a healthy member. */
+  /** Why the member is unhealthy. Absent for a healthy member. */
   readonly fault?: string | undefined;
   /** The index of the last log entry that the member has applied. */
   readonly appliedIndex?: number | undefined;
@@ -359,7 +364,7 @@ export interface MemberInfo {
   readonly promotes?: boolean | undefined;
   /** The member that will be removed when this learner is promoted. */
   readonly replaces?: MemberId | undefined;
-  /** Only from a gateway, for which `clientAddress` is empty. */
+  /** Reported only by a gateway, which leaves `clientAddress` empty. */
   readonly health?: MemberHealth | undefined;
 }
 
@@ -424,7 +429,7 @@ export interface StatusResult {
   readonly compactRevision: number;
   readonly watchers: number;
   readonly leases: number;
-  /** Estimated memory of keys and their history, in bytes. */
+  /** Estimated memory used by keys and their history, in bytes. */
   readonly stateBytes: number;
   /** The part of `stateBytes` used by current key versions; the rest is history. */
   readonly liveBytes: number;
@@ -432,32 +437,44 @@ export interface StatusResult {
   readonly quotaBytes: number;
   readonly alarms: readonly Alarm[];
   readonly errors: readonly string[];
-  /** The peer addresses at which a second store has a leader; absent if the member knows none. */
+  /**
+   * Peer addresses where a different store has its own leader (split brain). Absent if none has
+   * been detected.
+   */
   readonly otherStores?: readonly string[] | undefined;
-  /** True while files of the member may hold erased values; absent otherwise. */
+  /** True while the member's files may still contain erased values. Absent otherwise. */
   readonly isErasing?: boolean | undefined;
-  /** The members to which this member has no link. Absent if there are none, and behind a gateway to an etcd. */
+  /**
+   * The members that this member cannot reach. Absent if there are none, or if this is a gateway to
+   * etcd.
+   */
   readonly unreachable?: readonly UnreachableMember[] | undefined;
-  /** Determines the format of log entries and the supported requests. Never decreases. Protocol [W-85]. */
+  /**
+   * Determines the format of log entries and the supported requests. Never decreases. Protocol
+   * [W-85].
+   */
   readonly clusterVersion: number;
   /** The range of cluster versions that this member supports, inclusive. */
   readonly clusterVersions: { readonly lowest: number; readonly highest: number };
   /**
-   * The member's wall clock in milliseconds since the Unix epoch. Clients on different machines can use it as a
-   * common time.
+   * The member's wall clock in milliseconds since the Unix epoch. Clients on different machines can
+   * use it as a common time.
    */
   readonly timeMs: number;
 }
 
 export interface EraseResult {
   readonly header: Header;
-  /** The files of a member are clean when its status has this `appliedIndex` or a later one, without `isErasing`. */
+  /**
+   * A member has purged the values from disk once its status reports an `appliedIndex` of at least
+   * this index and no `isErasing`.
+   */
   readonly index: number;
 }
 
 export interface UnreachableMember {
   readonly memberId: MemberId;
-  /** For how long the link has been down; at most since the start of the member that reports it. */
+  /** How long the connection has been down, capped at the reporting member's uptime. */
   readonly forMs: number;
 }
 

@@ -44,7 +44,7 @@ test('[W-6] the error for an invalid nested operation contains its path', () => 
     ],
     [
       { success: [{ put: { value: '1' } }] },
-      /params\.success\[0\]\.put\.key is missing: put needs a string/,
+      /params\.success\[0\]\.put\.key is missing: put requires a string/,
     ],
     [{ sucess: [] }, /params\.sucess is not a parameter of kv\.txn; did you mean success\?/],
   ]);
@@ -160,7 +160,7 @@ test('[W-75] an incomplete `once`, or one with wrong types, is rejected', () => 
   assert.deepEqual(parseParams('lease.revoke', { id: '7', once }), { id: '7', once });
   const { ackedBelow: _, ...two } = once;
   assertRejected('kv.put', [
-    [{ key: 'a', once: two }, /params\.once\.ackedBelow is missing: once needs a whole number/],
+    [{ key: 'a', once: two }, /params\.once\.ackedBelow is missing: once requires a whole number/],
     [
       { key: 'a', once: { ...once, clientId: 12 } },
       /params\.once\.clientId must be a decimal number in a string/,

@@ -37,7 +37,9 @@ export function parseParams<Name extends MethodName>(method: Name, raw: unknown)
   const table = methodTables.get(method);
   const params = raw === undefined ? {} : raw;
   if (!isRecord(params)) {
-    throw invalid(`params of ${method} must be an object with names, got ${describe(params)}`);
+    throw invalid(
+      `params of ${method} must be an object with named parameters; got ${describe(params)}`,
+    );
   }
   if (table !== undefined) checkFields(params, table, 'params', 0);
   // The fields match their table, and the compiler has checked the table against the type.
@@ -62,7 +64,7 @@ function checkFields(
   for (const name of table.required) {
     if (params[name] !== undefined) continue;
     const kind = table.fields.get(name)?.kind ?? 'bytes';
-    throw invalid(`${path}.${name} is missing: ${table.owner} needs ${kinds[kind]}`);
+    throw invalid(`${path}.${name} is missing: ${table.owner} requires ${kinds[kind]}`);
   }
 }
 
@@ -126,7 +128,7 @@ function checkNested(value: unknown, kind: Kind, path: string, depth: number): b
       if (depth >= limits.txnOperationsMax) {
         throw new TableError(
           'too_many_operations',
-          `etcdserver: too many operations in txn request; transactions may be nested ${limits.txnOperationsMax} deep`,
+          `etcdserver: too many operations in txn request; transactions can be nested at most ${limits.txnOperationsMax} levels deep`,
         );
       }
       return checkObject(value, nestedTables.txn, path, depth + 1);

@@ -56,7 +56,7 @@ test('[W-6] a param of the wrong type is rejected with its value and the expecte
     [() => parseParams('kv.put', { key: 1, value: '' }), /key must be a string, or .*; got 1$/],
     [
       () => parseParams('kv.put', { key: 'a', value: ['b'] }),
-      /value must be .*; got an array of 1/,
+      /value must be .*; got an array of length 1/,
     ],
     [() => parseParams('kv.put', { key: 'a', value: { base64: 1 } }), /got an object with base64/],
     [
@@ -67,8 +67,14 @@ test('[W-6] a param of the wrong type is rejected with its value and the expecte
       () => parseParams('maintenance.moveLeader', { targetId: 7 }),
       /decimal number in a string.*got 7/,
     ],
-    [() => parseParams('kv.put', ['a', 'b']), /must be an object with names, got an array of 2/],
-    [() => parseParams('kv.put', { value: 'a' }), /params\.key is missing: kv\.put needs a string/],
+    [
+      () => parseParams('kv.put', ['a', 'b']),
+      /must be an object with named parameters; got an array of length 2/,
+    ],
+    [
+      () => parseParams('kv.put', { value: 'a' }),
+      /params\.key is missing: kv\.put requires a string/,
+    ],
   ];
   for (const [run, pattern] of cases) {
     const { code, message } = errorOf(run);
@@ -149,7 +155,7 @@ test('[W-3] the error for an invalid request has the id of the request, or null'
     [
       '{"jsonrpc":"2.0","id":1,"method":"kv.put","parms":{}}',
       1,
-      /"parms" is not a field.*mean params/,
+      /"parms" is not a valid request field.*mean params/,
     ],
   ];
   for (const [text, id, pattern] of cases) {
@@ -172,6 +178,9 @@ test('[W-4] a batch must have 1 to 64 requests', () => {
   const whole = batch(limits.batchRequestsMax);
   assert.ok(Array.isArray(whole));
   assert.equal(whole.length, limits.batchRequestsMax);
-  assert.match(errorOf(() => batch(limits.batchRequestsMax + 1)).message, /has 65.*at most 64/);
+  assert.match(
+    errorOf(() => batch(limits.batchRequestsMax + 1)).message,
+    /has 65.*the limit is 64/,
+  );
   assert.match(errorOf(() => batch(0)).message, /empty/);
 });

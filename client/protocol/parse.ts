@@ -28,13 +28,13 @@ export function parseClientFrame(text: string): ClientCall | ClientCall[] {
   if (raw.length === 0) {
     throw new TableError(
       'invalid_request',
-      `the batch is empty; it must have 1 to ${most} requests`,
+      `the batch is empty; it must contain 1 to ${most} requests`,
     );
   }
   if (raw.length > most) {
     throw new TableError(
       'invalid_request',
-      `the batch has ${raw.length} requests, and none was run; send at most ${most}`,
+      `the batch has ${raw.length} requests, but the limit is ${most}; none of them were executed`,
     );
   }
   return raw.map(parseCall);
@@ -43,16 +43,17 @@ export function parseClientFrame(text: string): ClientCall | ClientCall[] {
 /** @throws TableError `parse_error`, with the position of the error, also for a text beyond the {@link jsonBounds}. */
 export function parseJson(text: string): unknown {
   const refusal = jsonRefusal(text);
-  if (refusal !== undefined) throw new TableError('parse_error', `the text is refused: ${refusal}`);
+  if (refusal !== undefined)
+    throw new TableError('parse_error', `the JSON is too complex: ${refusal}`);
   try {
     return JSON.parse(text);
   } catch {
     const at = jsonErrorOffset(text) ?? text.length;
     const where =
       at >= text.length
-        ? `unexpected end at position ${text.length}`
+        ? `unexpected end of input at position ${text.length}`
         : `unexpected ${JSON.stringify(text[at])} at position ${at}, near ${quote(text.slice(Math.max(0, at - 10), at + 10))}`;
-    throw new TableError('parse_error', `the text is not JSON: ${where}`);
+    throw new TableError('parse_error', `invalid JSON: ${where}`);
   }
 }
 
@@ -77,7 +78,7 @@ function parseCall(raw: unknown): ClientCall {
     if (!requestNames.includes(name)) {
       return fault(
         responseId,
-        `${quote(name)} is not a field of a request${didYouMean(name, requestNames)}`,
+        `${quote(name)} is not a valid request field${didYouMean(name, requestNames)}`,
       );
     }
   }

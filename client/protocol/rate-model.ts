@@ -1,24 +1,24 @@
 import type { Header, MemberId } from './model.ts';
 
-/** The requests for keys, leases and watches in an interval. */
+/** Rate and latency of key, lease and watch requests during one interval. */
 export interface RequestRate {
   readonly perSecond: number;
-  /** Half of the requests took less; absent if there were none. */
+  /** Median latency. Absent if there were no requests. */
   readonly medianMs?: number | undefined;
-  /** 99 % of the requests took less; absent if there were none. */
+  /** 99th percentile latency. Absent if there were no requests. */
   readonly p99Ms?: number | undefined;
 }
 
 export interface RequestSample {
-  /** The end of the interval by the member's wall clock, in milliseconds since the Unix epoch. */
+  /** End of the interval on the member's wall clock, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
   readonly cluster: RequestRate;
-  /** Members whose requests are unknown are missing. */
+  /** Members with no data for this interval are omitted. */
   readonly members: readonly (RequestRate & { readonly memberId: MemberId })[];
 }
 
 export interface RequestRatesResult {
   readonly header: Header;
-  /** Of the last ten minutes, oldest first. */
+  /** Samples from the last ten minutes, oldest first. */
   readonly samples: readonly RequestSample[];
 }

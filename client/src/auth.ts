@@ -10,17 +10,19 @@ export interface AuthStatus {
   readonly authRevision: number;
 }
 
-/** Keys that are not valid UTF-8 are in base64 form. */
+/** Keys that are not valid UTF-8 are base64-encoded. */
 export interface Permission {
   readonly permission: PermissionKind;
   readonly key: WireBytes;
-  /** The end of the range, exclusive; undefined for a single key, "\0" for all keys from `key` on. */
+  /**
+   * Exclusive end of the range. Undefined for a single key, or "\0" for all keys from `key` onward.
+   */
   readonly rangeEnd: WireBytes | undefined;
 }
 
 /**
- * Manages the users, roles and permissions of a cluster: `new Auth(client)`. If authentication is enabled, changes
- * require the role `root`.
+ * Manages a cluster's users, roles and permissions: `new Auth(client)`. When authentication is
+ * enabled, changes require the `root` role.
  */
 export class Auth {
   readonly #call: ReturnType<typeof operatorCalls>;
@@ -35,7 +37,7 @@ export class Auth {
   }
 
   /**
-   * Requires authentication for all requests.
+   * Enables authentication, so that every request needs credentials.
    * @throws LockstepError `root_user_missing`, `root_role_missing`.
    */
   async enable(options: CallOptions = {}): Promise<void> {
@@ -46,7 +48,10 @@ export class Auth {
     await this.#call('auth.disable', {}, options);
   }
 
-  /** Adds a user. Without a password, the user can log in only with a client certificate or a signed token. */
+  /**
+   * Adds a user. Without a password, the user can log in only with a client certificate or a signed
+   * token.
+   */
   async addUser(
     name: string,
     password: string | undefined,

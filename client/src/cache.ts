@@ -37,7 +37,7 @@ const optionRules: OptionRules<CacheOptions & DecodeOptions> = {
 };
 
 export interface CacheChange<Entry> {
-  /** For a delete: only the key and the revision. */
+  /** For a delete, only the key and revision are set. */
   readonly kv: KeyValue;
   readonly entry: Entry | undefined;
 }
@@ -66,11 +66,11 @@ export interface CacheSource<Entry> {
   readonly timeoutMs: number;
   /** Returns undefined to keep the previous entry. */
   shape(kv: KeyValue): Entry | undefined;
-  /** Returns whether to leave out an event. */
+  /** Returns true if the event should be skipped. */
   ignores?(event: WatchEvent): boolean;
   readonly withDefaults?: DefaultValues | undefined;
   readonly copy?: CopyCheck | undefined;
-  /** Called while the cache still has the entries from before these changes. */
+  /** Called before these changes are applied to the cache. */
   readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
   describe(): string;
 }
@@ -82,12 +82,14 @@ type State =
   | { readonly kind: 'closed'; readonly since: number; readonly reason: unknown };
 
 /**
- * An in-memory copy of a range, kept up to date by a watch, also after lost connections and compactions. All entries
- * are from one revision, {@link revision}, which decreases only if the store was replaced by a backup or has lost its data.
- * The key in which an import keeps types is left out.
+ * An in-memory copy of a key range, kept up to date by a watch, even across reconnects and
+ * compactions. All entries reflect a single {@link revision}, which decreases only if the store is
+ * restored from a backup or loses its data. The metadata key where imports record value types is
+ * excluded.
  *
- * Only its program ends a cache: with `close`, by closing the client, by aborting the `signal` of
- * `open`, or by an error in `onDecodeError`. After the last two, reads throw that reason.
+ * A cache runs until your code stops it by calling `close`, closing the client, aborting the
+ * `signal` passed to `open`, or throwing from `onDecodeError`. In the last two cases, later reads
+ * throw the abort reason or the error.
  */
 export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #source: CacheSource<Entry>;
@@ -100,9 +102,9 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   #checking: AbortController | undefined;
 
   /**
-   * Resolves when the whole range has been read. For a space, the entries are decoded, but `get` and `has` still take
-   * the full key: `space.key(name)`.
-   * @throws UnavailableError at the deadline; DeniedError; the signal's reason.
+   * Resolves once the whole range has been loaded. When opened on a space, entries are decoded, but
+   * `get` and `has` still take the full key: `space.key(name)`.
+   * @throws UnavailableError on timeout; DeniedError; the signal's abort reason.
    */
   static open(client: Client, range: Selector, options?: CacheOptions): Promise<LiveCache>;
   static open<Shaped>(
@@ -140,9 +142,10 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * True while no member serves the watch: after a lost connection, or while the store refuses the
-   * password or the right to read. The cache keeps its entries, and catches up by itself. A silent
-   * connection is treated as lost after five seconds. A refusal causes one warning.
+   * True while the watch is interrupted, either because the connection was lost or because the
+   * store rejects the credentials or denies read access. The cache keeps its entries and catches up
+   * automatically. A connection counts as lost after five seconds of silence. If access is denied,
+   * the cache emits one warning.
    */
   get isStale(): boolean {
     return this.#state.kind !== 'current';
@@ -153,7 +156,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     return this.#state.kind === 'current' ? 0 : this.#source.clock.now() - this.#state.since;
   }
 
-  /** Returns the entry of a key. */
+  /** Returns the entry for a key. */
   get(key: Bytes): Entry | undefined {
     this.#throwIfAborted();
     return this.#slots.get(keyId(toWireBytes(key)))?.entry;
@@ -171,8 +174,9 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the cache has reached `revision`, for example to read your own write.
-   * @throws at the deadline, the store's refusal or else a DeadlineError; ClosedError; the signal's reason.
+   * Resolves once the cache has reached `revision`. Use it to read your own writes.
+   * @throws on timeout, the store's error if it is rejecting the watch, otherwise DeadlineError;
+   * ClosedError; the signal's abort reason.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     const { signal, timeoutMs = this.#source.timeoutMs } = checkedValues(
@@ -195,9 +199,9 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * Yields all entries, then each changed key with its latest entry, until the cache is closed. Several changes of a
-   * key between two steps are merged into one.
-   * @throws the signal's reason.
+   * Yields every entry, then each changed key with its latest entry, until the cache is closed.
+   * Multiple changes to a key between iterations are coalesced into one.
+   * @throws the signal's abort reason.
    */
   async *changes(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -233,9 +237,9 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * Calls `changed` after each revision that has changed an entry, and when `isStale` may have changed. Returns a function that
-   * ends this. An entry stays the same object until it changes, as React expects:
-   * `useSyncExternalStore(cache.subscribe, () => cache.get('color'))`.
+   * Calls `changed` after each revision that modifies an entry, and whenever `isStale` may have
+   * changed. Returns an unsubscribe function. An entry keeps its object identity until it changes,
+   * as React expects: `useSyncExternalStore(cache.subscribe, () => cache.get('color'))`.
    */
   readonly subscribe = (changed: () => void): (() => void) => {
     // Another function each time, so that one listener can subscribe twice.
@@ -268,7 +272,8 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   /**
-   * Applies the events of the watch until it ends. Calls `synced` once the whole range has been read. Never rejects.
+   * Applies watch events until the watch stops. Calls `synced` once the whole range has been
+   * loaded. Never rejects.
    */
   async follow(synced: () => void): Promise<void> {
     try {
@@ -303,7 +308,10 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
       });
   }
 
-  /** Called when the store refuses the watch. Returns true for the first refusal since the cache was current. */
+  /**
+   * Called when the store rejects the watch. Returns true for the first rejection since the cache
+   * was last up to date.
+   */
   refused(refusal: LockstepError): boolean {
     if (this.#state.kind !== 'stale') return false;
     const isFirst = this.#state.refusal === undefined;
@@ -425,7 +433,7 @@ export function startCache<Shaped>(
   });
   const opened = new Promise<LiveCache<Shaped>>((resolve, reject) => {
     const cancel = wire.clock.after(timeoutMs, () =>
-      giveUp(unavailable(`the range was not read within ${timeoutMs} ms`, wire.failures())),
+      giveUp(unavailable(`could not load the range within ${timeoutMs} ms`, wire.failures())),
     );
     giveUp = (reason) => {
       cancel();
@@ -450,7 +458,9 @@ export function startCache<Shaped>(
 }
 
 function warnOfRefusal({ message }: LockstepError): void {
-  warn(`a LiveCache is stale, and keeps its values until the store serves it again: ${message}`);
+  warn(
+    `a LiveCache is stale and will keep its last values until the store accepts its watch again: ${message}`,
+  );
 }
 
 function warnOfLoss({ isFirst, events }: KeyChanges): void {
@@ -459,6 +469,6 @@ function warnOfLoss({ isFirst, events }: KeyChanges): void {
     : [];
   if (lost.length === 0) return;
   warn(
-    `the store was restored or has lost its data, so a LiveCache drops ${lost.length} of its keys, such as ${lost[0]?.key}`,
+    `the store was restored or lost its data, so a LiveCache dropped ${lost.length} of its keys, including ${lost[0]?.key}`,
   );
 }

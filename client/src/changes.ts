@@ -8,7 +8,7 @@ import { refuseCondition } from './params.ts';
 import { compare, type Operation, op } from './txn.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
-/** Return value for the callback of {@link modify} that deletes the key. */
+/** Return this from the {@link modify} callback to delete the key. */
 export const deleteKey: unique symbol = Symbol('delete the key');
 
 export interface UpdateOptions extends PutOptions {
@@ -17,7 +17,7 @@ export interface UpdateOptions extends PutOptions {
 }
 
 export interface WrittenReply {
-  /** The new modRevision of the key. */
+  /** The key's new modRevision. */
   readonly revision: number;
 }
 
@@ -34,7 +34,10 @@ export function create(
 ): Promise<WrittenReply> {
   if (ifRevision !== 0) refuseCondition({ ifRevision });
   const exists: Conflict = (name, modRevision) =>
-    new KeyExistsError(`${name} exists, since revision ${modRevision}`, modRevision);
+    new KeyExistsError(
+      `${name} already exists (last written at revision ${modRevision})`,
+      modRevision,
+    );
   return putIf(client, key, value, { ...options, ifRevision }, exists).then(written);
 }
 
@@ -75,8 +78,8 @@ function written({ header }: HeaderReply): WrittenReply {
 type Conflict = (name: string, modRevision: number, ifRevision: number) => ConflictError;
 
 const changed: Conflict = (name, modRevision, ifRevision) => {
-  const now = modRevision === 0 ? 'is gone' : `was written at revision ${modRevision}`;
-  return new ConflictError(`${name} ${now}, not ${ifRevision}`, modRevision);
+  const now = modRevision === 0 ? 'does not exist' : `is at revision ${modRevision}`;
+  return new ConflictError(`${name} ${now}, but ifRevision is ${ifRevision}`, modRevision);
 };
 
 /** Runs `write` if the key's modRevision is `ifRevision`, 0 for a missing key; otherwise throws the result of `conflict`. */
@@ -87,7 +90,7 @@ async function writeIf<Outcome extends { readonly revision: number }>(
   { ifRevision, timeoutMs, signal }: DeleteOptions,
   conflict = changed,
 ): Promise<Omit<Outcome, 'revision'> & HeaderReply> {
-  if (ifRevision === undefined) throw invalid('update() needs the option ifRevision');
+  if (ifRevision === undefined) throw invalid('update() requires the ifRevision option');
   const reply = await client
     .txn()
     .if(compare.modRevision(key, '=', ifRevision))
@@ -104,7 +107,7 @@ async function writeIf<Outcome extends { readonly revision: number }>(
 function singleKey(selector: Selector): Bytes {
   if (typeof selector === 'string' || selector instanceof Uint8Array) return selector;
   if ('key' in selector && selector.rangeEnd === undefined) return selector.key;
-  throw invalid('ifRevision needs a single key; for a range, use txn().if(...)');
+  throw invalid('ifRevision requires a single key; for a range, use txn().if(...)');
 }
 
 /** @returns the key-value pair after the change; undefined if the key does not exist. */

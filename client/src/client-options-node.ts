@@ -90,7 +90,7 @@ function orOmitted({ must, accepts }: OptionRule): OptionRule {
 
 const [count, flag] = [orOmitted(rule.wholeFrom(0)), orOmitted(rule.flag)];
 const leaseId: OptionRule = {
-  must: 'the id of a lease, as a string',
+  must: 'a lease ID string',
   // The member checks the rest.
   accepts: (value) => value === null || ['string', 'number'].includes(typeof value),
 };

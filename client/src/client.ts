@@ -46,26 +46,27 @@ import { TxnBuilder } from './txn-builder.ts';
 import { type skipped, Watch, type WatchEvent, type WatchRequest } from './watch/watch.ts';
 
 /**
- * A client of a cluster. The first call opens a connection. After a lost connection, the client reconnects to the
- * next endpoint until {@link close}.
+ * A client for a Lockstep cluster. It connects on the first call. Whenever the connection is lost,
+ * it reconnects to the next endpoint, until you call {@link close}.
  *
- * Every call has a deadline. Calls are retried after a lost connection; writes carry a request number, so the cluster
- * applies each write at most once. If a retry is not safe, the call rejects with an AmbiguousError.
+ * Every call has a deadline and is retried after a lost connection. Writes carry a request number,
+ * so the cluster applies each one at most once. If a retry would be unsafe, the call rejects with
+ * an AmbiguousError.
  *
- * {@link Session}, {@link LiveCache}, {@link Space}, {@link Members}, {@link Maintenance} and {@link Auth} are
- * separate classes, so that web pages load only what they use.
+ * {@link Session}, {@link LiveCache}, {@link Space}, {@link Members}, {@link Maintenance} and
+ * {@link Auth} are separate classes so that browser bundles include only what they use.
  */
 export class Client implements AsyncDisposable {
   readonly leases: Leases;
   readonly #wire: Wire;
 
   /**
-   * Returns a client of the cluster that the `lockstep` command reaches. It reads the same variables:
+   * Creates a client from the same environment variables as the `lockstep` CLI:
    * `LOCKSTEP_ENDPOINTS`, `LOCKSTEP_CACERT`, `LOCKSTEP_CERT`, `LOCKSTEP_KEY`, `LOCKSTEP_USER`,
-   * `LOCKSTEP_PASSWORD` and the others of `lockstep help environment`. Without them, it connects to
-   * 127.0.0.1:2379. Each connection reads the TLS files again. Node only.
-   * @param options take precedence over the variables.
-   * @throws InvalidError if a variable is incomplete, or its file cannot be read.
+   * `LOCKSTEP_PASSWORD` and the others listed by `lockstep help environment`. If none are set, it
+   * connects to 127.0.0.1:2379. TLS files are reread for every connection. Node only.
+   * @param options take precedence over the environment variables.
+   * @throws InvalidError if the variables are incomplete or refer to a file that cannot be read.
    */
   static fromEnv(options: ClientOptions = {}): Client {
     return new Client(withVariables(options));
@@ -73,7 +74,8 @@ export class Client implements AsyncDisposable {
 
   /** @throws InvalidError if an option or an endpoint is invalid. */
   constructor(options: ClientOptions = {}) {
-    if (!isObject(options)) throw invalid('write new Client({ endpoints: "host:port" })');
+    if (!isObject(options))
+      throw invalid('expected an options object, as in new Client({ endpoints: "host:port" })');
     this.#wire = new Wire(checkedClientOptions(options));
     bindWire(this, this.#wire);
     this.leases = new Leases(this.#wire.requests);
@@ -89,8 +91,9 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Aborts when {@link close} is called. A task under a lock or a term of office then has up to `drainMs` to finish; until
-   * then, the client accepts calls, also for locks, and renews its sessions.
+   * Aborts when {@link close} is called. Tasks that hold a lock or leadership then have up to
+   * `drainMs` to finish. During that time the client still accepts calls, including lock requests,
+   * and keeps renewing its sessions.
    */
   get closing(): AbortSignal {
     return this.#wire.life.closing.signal;
@@ -104,7 +107,9 @@ export class Client implements AsyncDisposable {
     return this.#wire.statuses.now;
   }
 
-  /** The highest revision in any response or event that this client has received; 0 before the first. */
+  /**
+   * The highest revision this client has seen in any response or event, or 0 if it has seen none.
+   */
   get seenRevision(): number {
     return this.#wire.store.seenRevision;
   }
@@ -117,7 +122,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the client is connected. @throws UnavailableError at the deadline, with the error of each endpoint.
+   * Resolves once the client is connected.
+   * @throws UnavailableError on timeout, listing the error for each endpoint.
    */
   ready(options: CallOptions = {}): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -135,7 +141,7 @@ export class Client implements AsyncDisposable {
       });
       const cancel = this.#wire.clock.after(timeoutMs, () => {
         settle();
-        reject(unavailable(`no member answers within ${timeoutMs} ms`, this.#wire.failures()));
+        reject(unavailable(`no member responded within ${timeoutMs} ms`, this.#wire.failures()));
       });
       let forget = (): void => {};
       forget = this.#wire.whenUp((closed) => {
@@ -148,9 +154,9 @@ export class Client implements AsyncDisposable {
 
   /**
    * Writes a key. With `ignoreValue` and no value, the key keeps its current value.
-   * @throws ConflictError if `ifRevision` is given and is not the key's modRevision.
+   * @throws ConflictError if `ifRevision` is set and does not match the key's modRevision.
    * @throws LeaseNotFoundError, KeyNotFoundError, NoSpaceError.
-   * @throws AmbiguousError if the request was sent and its outcome is unknown.
+   * @throws AmbiguousError if the request was sent but its outcome is unknown.
    */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutReply>;
   put(key: Bytes, value: undefined, options: KeepValueOptions): Promise<PutReply>;
@@ -163,15 +169,19 @@ export class Client implements AsyncDisposable {
     return putReply(result);
   }
 
-  /** Creates a key. @throws KeyExistsError if the key exists; otherwise as {@link put}. */
+  /**
+   * Creates a key.
+   * @throws KeyExistsError if the key already exists; otherwise the same errors as {@link put}.
+   */
   async create(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<changes.WrittenReply> {
     checkKeyOptions('create()', options);
     return changes.create(this, key, value, options);
   }
 
   /**
-   * Writes a key if its modRevision still is `ifRevision`.
-   * @throws ConflictError, with the current modRevision, if the key was modified; otherwise as {@link put}.
+   * Writes a key only if its modRevision still equals `ifRevision` (compare-and-swap).
+   * @throws ConflictError, with the current modRevision, if the key was modified; otherwise the
+   * same errors as {@link put}.
    */
   async update(
     key: Bytes,
@@ -183,10 +193,13 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Reads a key, calls `change`, and writes the result if the key has not been modified in the meantime; otherwise
-   * calls `change` again with the new key-value pair. `change` returns the new value, `deleteKey`, or undefined to
-   * leave the key unchanged. The key keeps its lease unless `lease` is set. The timeout applies to each request. An
-   * error thrown by `change` rejects the call.
+   * Performs an atomic read-modify-write. Reads the key, calls `change`, and writes the result
+   * unless the key was modified in the meantime, in which case `change` is called again with the
+   * new key-value pair.
+   *
+   * `change` returns the new value, `deleteKey`, or undefined to leave the key unchanged. If it
+   * throws, the call rejects with that error. The key keeps its lease unless `lease` is set. The
+   * timeout applies to each request.
    */
   modify(
     key: Bytes,
@@ -196,16 +209,20 @@ export class Client implements AsyncDisposable {
     return changes.modify(this, key, change, options);
   }
 
-  /** Returns a key-value pair, or undefined if the key does not exist. Linearizable unless `serializable`. */
+  /**
+   * Returns a key-value pair, or undefined if the key does not exist. The read is linearizable
+   * unless `serializable` is set.
+   */
   async get(key: Bytes, options: ReadOptions = {}): Promise<KeyValue | undefined> {
     checkKeyOptions('get()', options);
     return (await this.#range(key, options)).kvs[0];
   }
 
   /**
-   * Returns the key-value pairs of a range, sorted by key by default. Linearizable unless `serializable`.
-   * @throws TooLargeError if the response exceeds 4 MiB: select fewer keys, or use {@link scan}.
-   * @throws CompactedError if `revision` is compacted.
+   * Returns the key-value pairs in a range, sorted by key by default. The read is linearizable
+   * unless `serializable` is set.
+   * @throws TooLargeError if the response exceeds 4 MiB. Select fewer keys, or use {@link scan}.
+   * @throws CompactedError if `revision` has been compacted.
    */
   async range(selector: Selector, options: RangeOptions = {}): Promise<RangeReply> {
     checkKeyOptions('range()', options, selector);
@@ -234,7 +251,10 @@ export class Client implements AsyncDisposable {
     );
   }
 
-  /** Deletes keys and returns their number. @throws ConflictError and AmbiguousError as {@link put}. */
+  /**
+   * Deletes keys and reports how many were deleted.
+   * @throws ConflictError and AmbiguousError, like {@link put}.
+   */
   async delete(selector: Selector, options: DeleteOptions = {}): Promise<DeleteReply> {
     checkKeyOptions('delete()', options, selector);
     if (options.ifRevision !== undefined) return changes.deleteIf(this, selector, options);
@@ -244,9 +264,10 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Runs the operations of `success` if all conditions are true, else those of `failure`, atomically and at one
-   * revision. Without a request, returns a builder: `client.txn().if(...).do(...).else(...).commit()`.
-   * @throws AmbiguousError as {@link put}, unless the transaction is read-only.
+   * Runs the `success` operations if all conditions hold, and the `failure` operations otherwise,
+   * atomically and at a single revision. When called without arguments, returns a builder:
+   * `client.txn().if(...).do(...).else(...).commit()`.
+   * @throws AmbiguousError, like {@link put}, unless the transaction is read-only.
    */
   txn(): TxnBuilder<readonly [], readonly []>;
   txn<
@@ -289,7 +310,7 @@ export class Client implements AsyncDisposable {
     return new Watch(this.#wire.watch(rangesOf(request), request), shape);
   }
 
-  /** Discards the key versions before a revision. @throws CompactedError, InvalidError. */
+  /** Discards key history older than a revision. @throws CompactedError, InvalidError. */
   async compact(revision: number, options: CompactOptions = {}): Promise<HeaderReply> {
     checkKeyOptions('compact()', options);
     const params = { revision, ...given(options, ['physical', 'advance']) };
@@ -298,10 +319,11 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes the client. First waits for tasks under locks, and accepts calls meanwhile. Then revokes
-   * the leases of its sessions, ends watches and caches, and waits for pending calls. After
-   * `drainMs`, these reject with a ClosedError, or an AmbiguousError if they may have taken effect.
-   * Rejects only for an invalid option.
+   * Shuts the client down gracefully. It first waits for tasks that hold locks, and keeps accepting
+   * calls while they run. It then revokes its sessions' leases, closes watches and caches, and
+   * waits for pending calls. Calls still pending after `drainMs` reject with a ClosedError, or with
+   * an AmbiguousError if they may have taken effect. `close` itself rejects only if an option is
+   * invalid.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     await this.#wire.life.close(this.#wire, checkedCloseOptions(options).drainMs);

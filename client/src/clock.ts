@@ -1,6 +1,9 @@
 /** The client's source of time and randomness, replaceable in tests. */
 export interface Clock {
-  /** Monotonic time in milliseconds from an arbitrary start. May not advance while the system is suspended. */
+  /**
+   * Monotonic time in milliseconds from an arbitrary start. May not advance while the system is
+   * suspended.
+   */
   now(): number;
   /** Milliseconds since the Unix epoch. Jumps when the system clock is set. */
   wall(): number;
@@ -45,7 +48,10 @@ export function onAbort(signal: AbortSignal | undefined, run: () => void): () =>
   return () => signal?.removeEventListener('abort', run);
 }
 
-/** Resolves after `ms` milliseconds or when the signal aborts; the caller checks the signal. */
+/**
+ * Resolves after `ms` milliseconds, or as soon as the signal aborts. It never rejects, so check the
+ * signal afterward.
+ */
 export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();

@@ -1,13 +1,13 @@
 import { keepNumbers, stringify } from './exact-numbers.ts';
 import type { Bytes } from './key-value.ts';
 
-/** Converts the values of a space to and from bytes. Errors are wrapped in a DecodeError. */
+/** Converts a space's values to and from bytes. Errors are wrapped in a DecodeError. */
 export interface Codec<Value> {
   encode(value: Value): Bytes;
   decode(bytes: Uint8Array): Value;
 }
 
-/** The interface of Standard Schema version 1, which zod, valibot, arktype and others implement. */
+/** The Standard Schema v1 interface, implemented by zod, valibot, arktype and others. */
 export interface StandardSchema<Value> {
   readonly '~standard': {
     readonly version: 1;
@@ -43,17 +43,17 @@ export const text: Codec<string> = {
 const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * JSON without validation; see {@link schema}. Numbers that JavaScript rounds, such as 64-bit ids, are written back
- * exactly if the program has not changed them. A copy made with `structuredClone` has only the
- * rounded numbers.
+ * JSON without validation; see {@link schema}. Numbers that JavaScript would round, such as 64-bit
+ * IDs, are written back exactly as long as your code does not change them. A copy made with
+ * `structuredClone` keeps only the rounded values.
  */
 export function json<Value>(): Codec<Value> {
   return jsonWith((value) => value as Value);
 }
 
 /**
- * JSON, validated against a schema on every write and read. Transformations such as defaults and coercion are applied
- * on reads, so the schema must accept its own output.
+ * JSON, validated against a schema on every write and read. Transformations such as defaults and
+ * coercion are applied on reads, so the schema must accept its own output.
  */
 export function schema<Value>(of: StandardSchema<Value>): Codec<Value> {
   const checked = (value: unknown): Value => {

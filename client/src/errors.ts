@@ -1,7 +1,7 @@
 import type { ErrorCode, KeySelector } from '@lockstep/client/protocol';
 import { isObject } from './base/is-object.ts';
 
-/** Codes of errors that originate in the client, in addition to the protocol's error codes. */
+/** Codes for errors that originate in the client, in addition to the protocol's error codes. */
 export type ClientErrorCode =
   /** The request was sent, but its outcome is unknown. */
   | 'ambiguous'
@@ -9,11 +9,11 @@ export type ClientErrorCode =
   | 'closed'
   /** Another request changed the key first. */
   | 'conflict'
-  /** A time limit is over; the field `waitedFor` says which. */
+  /** A timeout expired. The `waitedFor` field tells you what the call was waiting for. */
   | 'deadline_exceeded'
   /** A session's lease has expired, or may have expired. */
   | 'lease_lost'
-  /** A key or value was read as text and is not valid UTF-8. */
+  /** A key or value was read as a string but is not valid UTF-8. */
   | 'not_text'
   /** A watch with `overflow: 'error'` exceeded its buffer. */
   | 'overflow'
@@ -33,15 +33,15 @@ export interface ErrorDetails {
 }
 
 /**
- * Base class of all errors of this package. Aborted calls reject with the signal's reason instead. Handle errors by
- * class, `code` or flags, not by `message`.
+ * Base class for all errors in this package. Aborted calls reject with the signal's abort reason
+ * instead. Handle errors by class, `code` or flags rather than by `message`.
  */
 export class LockstepError extends Error {
   override readonly name: string = 'LockstepError';
   readonly code: ErrorCode | ClientErrorCode;
   /** True if the same request may succeed later or on another member. */
   readonly retryable: boolean;
-  /** True if the request may have taken effect although it failed. */
+  /** True if the request may have taken effect despite the error. */
   readonly ambiguous: boolean;
 
   constructor(code: ErrorCode | ClientErrorCode, message: string, details: ErrorDetails = {}) {
@@ -53,8 +53,9 @@ export class LockstepError extends Error {
 }
 
 /**
- * The outcome of a write is unknown: the deadline passed without a response, the member reported an unknown outcome,
- * or the connection was lost without `exactlyOnce`. Read the keys before trying again.
+ * The outcome of a write is unknown: the deadline passed without a response, the member reported an
+ * unknown outcome, or the connection was lost with `exactlyOnce` disabled. Read the keys before you
+ * retry.
  */
 export class AmbiguousError extends LockstepError {
   override readonly name = 'AmbiguousError';
@@ -63,14 +64,14 @@ export class AmbiguousError extends LockstepError {
   }
 }
 
-/** A time limit is over. Unless {@link waitedFor} is `task`, the call changed nothing. */
+/** A timeout expired. Unless {@link waitedFor} is `task`, the call changed nothing. */
 export class DeadlineError extends LockstepError {
   override readonly name = 'DeadlineError';
   /**
-   * - `store`: the store did not answer.
-   * - `lock`: the lock or the leadership is taken.
-   * - `task`: the task ran for longer than `maxMs`, and may have done a part of its work.
-   * - `others`: other processes did not act, for example at a barrier.
+   * - `store`: the store did not respond.
+   * - `lock`: someone else holds the lock or the leadership.
+   * - `task`: the task ran longer than `maxMs` and may have done part of its work.
+   * - `others`: other processes did not act in time, for example at a barrier.
    */
   readonly waitedFor: 'store' | 'lock' | 'task' | 'others';
   constructor(message: string, cause?: unknown, waitedFor: DeadlineError['waitedFor'] = 'store') {
@@ -96,7 +97,10 @@ export class ClosedError extends LockstepError {
   }
 }
 
-/** The request is invalid, so a retry cannot succeed: invalid parameters, a duplicate key, too many operations. */
+/**
+ * The request is invalid, so retrying will not help. Typical causes are invalid parameters, a
+ * duplicate key, or too many operations.
+ */
 export class InvalidError extends LockstepError {
   override readonly name = 'InvalidError';
 }
@@ -106,7 +110,7 @@ export class TooLargeError extends LockstepError {
   override readonly name = 'TooLargeError';
 }
 
-/** The key of a put that keeps the present value or lease does not exist. */
+/** A put with `ignoreValue` or `ignoreLease` targeted a key that does not exist. */
 export class KeyNotFoundError extends LockstepError {
   override readonly name = 'KeyNotFoundError';
 }
@@ -115,12 +119,15 @@ export class LeaseNotFoundError extends LockstepError {
   override readonly name = 'LeaseNotFoundError';
 }
 
-/** The lease id of the request is already in use. */
+/** The requested lease ID is already in use. */
 export class LeaseExistsError extends LockstepError {
   override readonly name = 'LeaseExistsError';
 }
 
-/** The store has exceeded its quota. Until space is freed, it accepts only reads, deletes and compactions. */
+/**
+ * The store has exceeded its quota. Until space is freed, it accepts only reads, deletes and
+ * compactions.
+ */
 export class NoSpaceError extends LockstepError {
   override readonly name = 'NoSpaceError';
 }
@@ -140,10 +147,10 @@ export class UnauthenticatedError extends LockstepError {
   override readonly name = 'UnauthenticatedError';
 }
 
-/** The key was modified since `ifRevision`, or the key to create exists. */
+/** The key was modified after `ifRevision`, or the key being created already exists. */
 export class ConflictError extends LockstepError {
   override readonly name: string = 'ConflictError';
-  /** The current modRevision of the key; 0 if it does not exist. */
+  /** The key's current modRevision, or 0 if it does not exist. */
   readonly modRevision: number;
   constructor(message: string, modRevision: number) {
     super('conflict', message);
@@ -155,7 +162,10 @@ export class KeyExistsError extends ConflictError {
   override readonly name = 'KeyExistsError';
 }
 
-/** A session's lease has expired, or may have expired: another client may already hold the session's locks. */
+/**
+ * A session's lease has expired, or may have expired: another client may already hold the session's
+ * locks.
+ */
 export class LeaseLostError extends LockstepError {
   override readonly name = 'LeaseLostError';
   constructor(message: string, cause?: unknown) {
@@ -189,7 +199,9 @@ export class CompactedError extends LockstepError {
   }
 }
 
-/** Events that the watch has not received were compacted. Read the keys again, then start a new watch. */
+/**
+ * The watch missed events because they were compacted. Read the keys again, then start a new watch.
+ */
 export class WatchCompactedError extends CompactedError {
   override readonly name = 'WatchCompactedError';
   /** The oldest revision at which a new watch can start. */
@@ -197,7 +209,7 @@ export class WatchCompactedError extends CompactedError {
   constructor(
     compactRevision: number,
     resumeRevision: number,
-    why = `history up to revision ${compactRevision} is compacted`,
+    why = `history up to revision ${compactRevision} has been compacted`,
   ) {
     super(
       `the watch missed events: ${why}; ` +
@@ -209,8 +221,8 @@ export class WatchCompactedError extends CompactedError {
 }
 
 /**
- * The write was applied once, but its response is no longer stored or was too large to store. Do not retry; read the
- * keys to see the result.
+ * The write was applied once, but its response is no longer stored or was too large to store. Do
+ * not retry; read the keys to see the result.
  */
 export class EvictedReplyError extends LockstepError {
   override readonly name = 'EvictedReplyError';
@@ -264,7 +276,7 @@ export function errorFromCode(
 }
 
 export const bundleAdvice =
-  "leave Lockstep out of a bundle, in esbuild with --external:lockstep '--external:@lockstep/*'";
+  "exclude Lockstep from your bundle (in esbuild: --external:lockstep '--external:@lockstep/*')";
 
 export function invalid(message: string): InvalidError {
   return new InvalidError('invalid_params', message);

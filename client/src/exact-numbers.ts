@@ -111,7 +111,7 @@ export function stringify(value: unknown): {
     if (original !== undefined) return mark + original;
     if (!all.has(item)) return item;
     throw new TypeError(
-      `${JSON.stringify(key)} is ${item}, to which JavaScript has rounded several numbers; store them as strings`,
+      `${JSON.stringify(key)} is ambiguous: JavaScript rounded several different numbers to ${item}; store them as strings`,
     );
   });
   const isMarked = documents.size > 0;

@@ -13,35 +13,42 @@ import { KeyValue, type Selector, wireSelector } from './key-value.ts';
 import { WatchEvent } from './watch/watch.ts';
 
 export interface ChangesOptions extends CallOptions {
-  /** The maximum number of changes; 100 by default. */
+  /** Maximum number of changes to return. Default 100. */
   readonly limit?: number | undefined;
-  /** The last change of an earlier reply: returns the changes before it. */
+  /** For pagination: pass the last change from the previous reply to get the changes before it. */
   readonly before?: WatchEvent | undefined;
   readonly keysOnly?: boolean | undefined;
 }
 
 export interface ChangesReply {
-  /** The latest first. `prevKv` is missing for a new key, and where the known history of a key starts. */
+  /**
+   * Newest first. `prevKv` is absent for a newly created key and for the oldest retained version of
+   * a key.
+   */
   readonly events: readonly WatchEvent[];
-  /** True if the store knows earlier changes. */
+  /** True if the store has older changes. */
   readonly more: boolean;
-  /** Keys that were deleted up to this revision may be missing; 0 if none are. */
+  /** Keys deleted at or before this revision may be missing. 0 if the history is complete. */
   readonly completeRevision: number;
 }
 
-/** A part of the keys of a past moment. */
+/** One chunk of the keys as they were at a point in the past. */
 export interface PastChunk {
   /** In key order. */
   readonly kvs: readonly KeyValue[];
-  /** For each key whose history does not go back that far, its oldest version without the value. */
+  /**
+   * The oldest known version, without its value, of each key whose history does not go back that
+   * far.
+   */
   readonly unknown: readonly KeyValue[];
-  /** False if keys may be missing that were deleted since. */
+  /** False if keys that have since been deleted may be missing. */
   readonly complete: boolean;
 }
 
 /**
- * Earlier values of keys, also from before the compaction: `new KeyHistory(client)`. With an etcd or with older members,
- * it knows only the revisions since the compaction. `timeoutMs` applies to each request.
+ * Reads previous values of keys, including values older than the last compaction:
+ * `new KeyHistory(client)`. With etcd or older members, only revisions since the last compaction
+ * are available. `timeoutMs` applies to each request.
  */
 export class KeyHistory {
   readonly #client: Client;
@@ -52,7 +59,7 @@ export class KeyHistory {
     this.#call = operatorCalls(client);
   }
 
-  /** Returns the latest changes of keys, deleted keys included. */
+  /** Returns the most recent changes to the selected keys, including deleted keys. */
   async changes(selector: Selector, options: ChangesOptions = {}): Promise<ChangesReply> {
     const { limit = 100, keysOnly } = options;
     if (!Number.isInteger(limit) || limit < 1) throw invalid('limit must be 1 or greater');
@@ -80,10 +87,11 @@ export class KeyHistory {
   }
 
   /**
-   * Removes the earlier values of keys for good, also those of deleted keys; current values stay. The store is compacted for it.
-   * Each member then clears its disk: see {@link EraseResult.index}.
-   * @throws LockstepError `cluster_too_old` or `unknown_method` with members of version 1.0, `unsupported` at an etcd; DeniedError
-   * unless the user is an administrator.
+   * Permanently erases the previous values of the selected keys, including deleted keys. Current
+   * values are kept. This compacts the store, and each member then purges the values from disk; see
+   * {@link EraseResult.index}.
+   * @throws LockstepError `cluster_too_old` or `unknown_method` if any member runs version 1.0, or
+   * `unsupported` on etcd; DeniedError unless the user is an administrator.
    */
   erase(selector: Selector, options: CallOptions = {}): Promise<EraseResult> {
     return this.#call('maintenance.erase', wireSelector(selector), options);
@@ -121,9 +129,10 @@ export class KeyHistory {
   }
 
   /**
-   * Yields keys as they were at a revision, or at a time by the clocks of the members. Yields at least one chunk.
-   * @throws LockstepError `unsupported` for a time, and CompactedError for a compacted revision, if the store is an etcd or
-   * has older members.
+   * Yields the keys as they were at a revision, or at a time as measured by the members' clocks.
+   * Always yields at least one chunk.
+   * @throws on etcd or with older members: LockstepError `unsupported` if `moment` is a time, or
+   * CompactedError if it is a compacted revision.
    */
   async *at(
     selector: Selector,
@@ -155,11 +164,8 @@ export class KeyHistory {
     options: CallOptions,
   ): AsyncGenerator<PastChunk, void, undefined> {
     if (moment instanceof Date) {
-      const cause = 'it is an etcd, or has members of an older version';
-      throw new LockstepError(
-        'unsupported',
-        `the store does not know the times of writes: ${cause}`,
-      );
+      const cause = 'it is an etcd cluster, or some members run an older version';
+      throw new LockstepError('unsupported', `the store does not record write times: ${cause}`);
     }
     const scan = this.#client.scan(selector, { ...options, revision: moment });
     for await (const kvs of scan.chunks()) yield { kvs, unknown: [], complete: true };

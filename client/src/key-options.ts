@@ -66,8 +66,8 @@ const known = {
 };
 
 const hints = {
-  ttl: 'a key expires with its lease: pass { lease: (await client.leases.grant({ ttl })).id }',
-  prefix: "to select a prefix, pass { prefix: 'a/' } in place of the key, to range() or delete()",
+  ttl: 'to make a key expire, attach a lease: pass { lease: (await client.leases.grant({ ttl })).id }',
+  prefix: "to select a prefix, call range() or delete() with { prefix: 'a/' } instead of a key",
 };
 
 /**
@@ -78,5 +78,5 @@ export function checkKeyOptions(what: keyof typeof known, options: object, keys?
   checkOptionNames(what, options, known[what], hints);
   if (typeof keys !== 'object' || keys instanceof Uint8Array) return;
   refuseCondition(keys);
-  checkOptionNames(`the selector of ${what}`, keys, selector);
+  checkOptionNames(`the selector passed to ${what}`, keys, selector);
 }

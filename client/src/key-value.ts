@@ -13,7 +13,10 @@ import { invalid, LockstepError } from './errors.ts';
 
 export type Bytes = string | Uint8Array;
 
-/** Selects a single key, the range [key, rangeEnd), all keys with a prefix, or all keys from `fromKey` on. */
+/**
+ * Selects a single key, the range [key, rangeEnd), all keys with a prefix, or all keys from
+ * `fromKey` onward.
+ */
 export type Selector =
   | Bytes
   | { readonly key: Bytes; readonly rangeEnd?: Bytes | undefined }
@@ -29,11 +32,11 @@ export class KeyValue {
   readonly modRevision: number;
   /** 1 after creation, incremented by each write; 0 in a delete event. */
   readonly version: number;
-  /** The id of the lease that the key is attached to; "0" for none. */
+  /** The ID of the lease the key is attached to, or "0" if there is none. */
   readonly lease: LeaseId;
 
   readonly #writtenAt: number | undefined;
-  /** The user who wrote this version; undefined while auth was disabled. */
+  /** The user who wrote this version. Undefined if authentication was disabled at the time. */
   readonly author: string | undefined;
 
   constructor(wire: WireKeyValue) {
@@ -47,7 +50,7 @@ export class KeyValue {
     this.author = wire.author;
   }
 
-  /** The key as text. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
   get key(): string {
     return text(this.wireKey, 'key', 'keyBytes');
   }
@@ -56,7 +59,7 @@ export class KeyValue {
     return bytesOf(this.wireKey);
   }
 
-  /** The value as text. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  /** The value as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
   get value(): string {
     return text(this.wireValue, 'value', 'valueBytes');
   }
@@ -66,8 +69,8 @@ export class KeyValue {
   }
 
   /**
-   * When this version was written, by the clock of a member. Undefined if the store is an etcd, or had older members at that
-   * time.
+   * When this version was written, according to a member's clock. Undefined if the store is etcd,
+   * or if some members ran an older version at the time.
    */
   get writtenAt(): Date | undefined {
     const seconds = this.#writtenAt;

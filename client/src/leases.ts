@@ -12,9 +12,9 @@ import { errorFromCode } from './errors.ts';
 import { given } from './params.ts';
 
 export interface LeaseRequest {
-  /** Time to live in seconds. The cluster may grant more: its minimum TTL applies. */
+  /** Time to live in seconds. The cluster raises it to its minimum TTL if necessary. */
   readonly ttl: number;
-  /** The lease id; by default the cluster chooses one. */
+  /** The lease ID. By default, the cluster chooses one. */
   readonly id?: LeaseId | undefined;
 }
 
@@ -29,13 +29,13 @@ export interface LeaseInfo {
   /** Remaining time to live in whole seconds. */
   readonly ttl: number;
   readonly grantedTtl: number;
-  /** Sorted; empty unless `keys` was set. Keys that are not valid UTF-8 are in base64 form. */
+  /** Sorted, and empty unless `keys` was set. Keys that are not valid UTF-8 are base64-encoded. */
   readonly keys: readonly WireBytes[];
 }
 
 /**
- * Grants, renews and revokes leases. When a lease expires or is revoked, its keys are deleted. Leases are not renewed
- * automatically; use a Session for that.
+ * Grants, renews and revokes leases. When a lease expires or is revoked, its keys are deleted.
+ * Leases are not renewed automatically; use a Session for that.
  */
 export class Leases {
   readonly #requests: Requests;
@@ -52,7 +52,10 @@ export class Leases {
     return this.#requests.call('lease.grant', { ttl, id }, options);
   }
 
-  /** Revokes a lease and deletes its keys, at one revision. @throws LockstepError `lease_not_found`; AmbiguousError. */
+  /**
+   * Revokes a lease and deletes its keys in a single revision.
+   * @throws LockstepError `lease_not_found`; AmbiguousError.
+   */
   revoke(id: LeaseId, options: CallOptions = {}): Promise<LeaseRevokeResult> {
     return this.#requests.call('lease.revoke', { id }, options);
   }
@@ -67,7 +70,7 @@ export class Leases {
     throw errorFromCode('lease_not_found', `lease ${id} does not exist or has expired`);
   }
 
-  /** Returns the remaining TTL and the keys of a lease; undefined if the lease does not exist. */
+  /** Returns a lease's remaining TTL and keys, or undefined if the lease does not exist. */
   async timeToLive(id: LeaseId, options: TimeToLiveOptions = {}): Promise<LeaseInfo | undefined> {
     const params = { id, ...given(options, ['keys']) };
     const result = await this.#requests.call('lease.timeToLive', params, options);

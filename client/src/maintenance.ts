@@ -15,9 +15,9 @@ import type { AlarmsReply, DisarmOptions } from './options.ts';
 import { fetchSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.ts';
 
 /**
- * Status, alarms, checksums, snapshots and leadership of members: `new Maintenance(client)`. Methods with an
- * `endpoint` open a separate connection to that member, with the client's TLS options unless the endpoint has a
- * scheme. By default they use the client's connection.
+ * Member status, alarms, checksums, snapshots and leadership transfer: `new Maintenance(client)`.
+ * Methods use the client's connection by default. If you pass an `endpoint`, they open a separate
+ * connection to that member, using the client's TLS options unless the endpoint includes a scheme.
  */
 export class Maintenance {
   readonly #client: Client;
@@ -35,7 +35,7 @@ export class Maintenance {
     return this.#at(endpoint, (member) => member.status(undefined, options));
   }
 
-  /** Returns the rates and durations of requests to all members during the last ten minutes. */
+  /** Returns request rates and latencies for all members over the last ten minutes. */
   async requestRates(options: CallOptions = {}): Promise<RequestRatesResult> {
     return this.#call('maintenance.requestRates', {}, options);
   }
@@ -44,7 +44,7 @@ export class Maintenance {
     return this.#call('maintenance.alarms', {}, options);
   }
 
-  /** Raises an alarm, which stays active until {@link disarm}. */
+  /** Raises an alarm, which stays active until you call {@link disarm}. */
   async arm(memberId: MemberId, alarm: AlarmKind, options: CallOptions = {}): Promise<AlarmsReply> {
     return this.#call('maintenance.arm', { memberId, alarm }, options);
   }
@@ -70,17 +70,18 @@ export class Maintenance {
   }
 
   /**
-   * Downloads a snapshot of a member's state over a separate HTTP request. `timeoutMs` applies to the start of the
-   * response. Leaving the loop over the snapshot cancels the download.
-   * @throws DeadlineError; UnavailableError; the member's error. Without a quorum, only a `serializable` snapshot is
-   * possible.
+   * Downloads a snapshot of a member's state over a separate HTTP request. `timeoutMs` limits only
+   * the wait for the response to start. Breaking out of the loop over the snapshot cancels the
+   * download.
+   * @throws DeadlineError; UnavailableError; any error returned by the member. Without a quorum,
+   * only a `serializable` snapshot is possible.
    */
   async snapshot(endpoint?: string, options: SnapshotOptions = {}): Promise<Snapshot> {
     if (endpoint === undefined) await this.#client.ready(options);
     return fetchSnapshot(this.#wire, endpoint ?? this.#client.endpoint ?? '', options);
   }
 
-  /** Reports that the file of a snapshot with `confirms` is safe. */
+  /** Confirms that a snapshot requested with `confirms` has been stored safely. */
   async confirmSnapshot(options: CallOptions = {}): Promise<void> {
     await this.#call('maintenance.confirmSnapshot', {}, options);
   }

@@ -9,20 +9,27 @@ import { operatorCalls } from './calls/operator-calls.ts';
 import type { Client } from './client.ts';
 
 export interface MembersOptions extends CallOptions {
-  /** Read the member list from the connected member's local state, without a quorum; it may be stale. */
+  /**
+   * Read the member list from the connected member's local state, without a quorum; it may be
+   * stale.
+   */
   readonly serializable?: boolean | undefined;
 }
 
 export interface MemberAddRequest {
   /** The `host:port` that other members connect to. */
   readonly peerAddress: string;
-  /** Keep the member a learner until {@link Members.promote}. By default it is promoted once it has caught up. */
+  /**
+   * Keep the member a learner until {@link Members.promote}. By default it is promoted once it has
+   * caught up.
+   */
   readonly learner?: boolean | undefined;
 }
 
 /**
- * Lists and changes the members of a cluster: `new Members(client)`. Any member accepts these calls. Changes resolve
- * once they are applied; a change that would cost the cluster its quorum is rejected.
+ * Lists and changes cluster membership: `new Members(client)`. Any member accepts these calls. A
+ * change resolves once it has been applied, and is rejected if it would cost the cluster its
+ * quorum.
  */
 export class Members {
   readonly #call: ReturnType<typeof operatorCalls>;
@@ -38,7 +45,7 @@ export class Members {
   }
 
   /**
-   * Adds a member as a learner. Afterwards, start the new member with an empty data directory and
+   * Adds a member as a learner. Then start the new member with an empty data directory and
    * `initialClusterState: 'existing'`, or with `join`.
    * @throws LockstepError `peer_address_exists`, `not_enough_started_members`, `unhealthy_cluster`,
    * `too_many_learners`, `invalid_peer_address`; AmbiguousError.
@@ -49,7 +56,7 @@ export class Members {
   }
 
   /**
-   * Removes a member. Member ids are never reused.
+   * Removes a member. Member IDs are never reused.
    * @throws LockstepError `member_not_found`, `not_enough_started_members`, `unhealthy_cluster`; AmbiguousError.
    */
   remove(memberId: MemberId, options: CallOptions = {}): Promise<MemberChangeResult> {
@@ -57,7 +64,7 @@ export class Members {
   }
 
   /**
-   * Changes the peer address of a member.
+   * Changes a member's peer address.
    * @throws LockstepError `member_not_found`, `peer_address_exists`; AmbiguousError.
    */
   update(
@@ -77,10 +84,10 @@ export class Members {
   }
 
   /**
-   * Adds a member as in {@link add}. Once the new member has caught up, it replaces `memberId` in one joint
-   * configuration change, which keeps the number of voters constant.
-   * @throws LockstepError `member_not_found`, `peer_address_exists`, `unhealthy_cluster`; `too_many_learners` if the
-   * member is already being replaced; AmbiguousError.
+   * Adds a member as in {@link add}. Once the new member has caught up, it replaces `memberId` in
+   * one joint configuration change, which keeps the number of voters constant.
+   * @throws LockstepError `member_not_found`, `peer_address_exists`, `unhealthy_cluster`;
+   * `too_many_learners` if the member is already being replaced; AmbiguousError.
    */
   replace(
     memberId: MemberId,

@@ -36,11 +36,11 @@ const text: OptionRule = { must: 'a string', accepts: (value) => typeof value ==
 export const rule = {
   text,
   filledText: {
-    must: 'a string that is not empty',
+    must: 'a non-empty string',
     accepts: (value: unknown): boolean => text.accepts(value) && value !== '',
   },
   texts: {
-    must: 'an object of strings',
+    must: 'an object with string values',
     accepts: (value: unknown): boolean =>
       isObject(value) && Object.values(value).every(text.accepts),
   },
@@ -59,8 +59,8 @@ export const rule = {
     accepts: (value: unknown): boolean => isObject(value) && 'aborted' in value,
   },
   /** Infinity stands for no limit. */
-  ms: number('a number of milliseconds above 0', (ms) => ms > 0),
-  finiteMs: number('a finite number of milliseconds above 0', (ms) => ms > 0 && ms < Infinity),
+  ms: number('a positive number of milliseconds', (ms) => ms > 0),
+  finiteMs: number('a positive, finite number of milliseconds', (ms) => ms > 0 && ms < Infinity),
   delayMs: number('a finite number of milliseconds, 0 or more', (ms) => ms >= 0 && ms < Infinity),
   ttl: wholeFrom(1, ' of seconds'),
   number,

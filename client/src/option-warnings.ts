@@ -27,7 +27,7 @@ export function checkOptionNames(
 ): void {
   if (typeof options !== 'object') {
     const names = Object.keys(known).join(', ');
-    const text = `${what} ignores a ${typeof options} in the place of its options; pass an object with ${names}`;
+    const text = `${what} expected an options object and ignored the ${typeof options} it received; valid options are ${names}`;
     warnOnce(what, text);
     return;
   }
@@ -35,7 +35,8 @@ export function checkOptionNames(
     if (Object.hasOwn(known, name) || options[name as keyof object] === undefined) continue;
     const names = Object.keys(known);
     const match = nearest(name, names);
-    const guess = match === undefined ? `it has ${names.join(', ')}` : `did you mean ${match}?`;
+    const guess =
+      match === undefined ? `valid options are ${names.join(', ')}` : `did you mean ${match}?`;
     const hint = Object.hasOwn(hints, name) ? hints[name] : guess;
     warnOnce(`${what} ${name}`, `${what} has no option ${JSON.stringify(name)}; ${hint}`);
   }
@@ -45,6 +46,6 @@ export function checkOptionNames(
 export function checkTtl(ttl = 0): void {
   if (ttl < 3_600 || ttl % 1_000 !== 0) return;
   const hours = (ttl / 3_600).toFixed(1);
-  const text = `ttl is ${ttl} seconds (${hours} hours); for ${ttl} milliseconds, write ${ttl / 1_000}`;
+  const text = `ttl is ${ttl} seconds (${hours} hours); if you meant ${ttl} milliseconds, use ${ttl / 1_000}`;
   warnOnce('ttl', text);
 }

@@ -21,45 +21,54 @@ import type { KeyValue } from './key-value.ts';
 
 export interface ClientOptions {
   /**
-   * `host:port` or ws, wss, http or https URLs of one or more members. Default 127.0.0.1:2379. On Node also
-   * `srv://example.com`, a domain whose SRV records contain the members.
+   * One or more members, as `host:port` or as ws, wss, http or https URLs. Default 127.0.0.1:2379.
    *
-   * For a cluster with the name `blue`, write `srv://example.com/blue`. The client asks the DNS
-   * again when no known member answers.
+   * In Node, you can also use `srv://example.com` to discover members through DNS SRV records, or
+   * `srv://example.com/blue` for a cluster named `blue`. The client repeats the lookup whenever
+   * none of the known members responds.
    *
-   * The client uses one member at a time. It moves on if the connection is lost, the member is
-   * silent for 5 seconds, or the member has no leader. While a call waits, a client in Node leaves
-   * a frozen member after 1.25 seconds.
+   * The client talks to one member at a time. It fails over if the connection is lost, the member
+   * is silent for 5 seconds, or the member has no leader. In Node, a client with a pending call
+   * fails over from an unresponsive member after 1.25 seconds.
    */
   readonly endpoints?: string | readonly string[] | undefined;
   /**
-   * Certificate authority and client certificate, as PEM; enables TLS for all connections. Node only: browsers manage
-   * certificates themselves, so use https endpoints there. A function is called for each connection, so that it can return
-   * renewed certificates.
+   * The CA certificate and client certificate, in PEM format. Enables TLS for all connections. If
+   * you pass a function, it is called for every connection, so it can return renewed certificates.
+   * Without `ca`, the client trusts Node's built-in CAs.
    *
-   * Without `ca`, the client trusts Node's built-in authorities.
+   * Node only. Browsers manage certificates themselves, so use https endpoints there.
    */
   readonly tls?: OptionValue<ClientTls> | undefined;
-  /** Default timeout of a call in milliseconds, including retries and waiting for a connection. Default 5,000. */
+  /**
+   * Default call timeout in milliseconds, including retries and time spent waiting for a
+   * connection. Default 5,000.
+   */
   readonly callTimeoutMs?: number | undefined;
-  /** Timeout of one connection attempt in milliseconds. Default 2,000. */
+  /** Timeout for each connection attempt in milliseconds. Default 2,000. */
   readonly connectTimeoutMs?: number | undefined;
   /** Also connect to members from the cluster's member list. Default true. */
   readonly learnEndpoints?: boolean | undefined;
-  /** Maximum number of calls that wait for a connection; further calls are rejected. Default 10,000. */
+  /**
+   * Maximum number of calls that can be waiting for a connection. Further calls are rejected.
+   * Default 10,000.
+   */
   readonly waitingCallsMax?: number | undefined;
   /**
-   * Number the writes, so that a write can be retried after a lost connection and is still applied at most once.
-   * Costs one extra request before the first write. If false, such a write rejects with an AmbiguousError instead.
-   * Default true.
+   * Gives each write a request number, so that it can be retried after a lost connection and still
+   * be applied at most once. This costs one extra request before the first write. If false, an
+   * interrupted write rejects with an AmbiguousError instead. Default true.
    */
   readonly exactlyOnce?: boolean | undefined;
   /**
-   * Credentials, sent on each connection and again when the token expires. A function is called each time, so that it can
-   * return a new password or token.
+   * Credentials, sent on every connection and again when the auth token expires. If you pass a
+   * function, it is called each time, so it can return a new password or token.
    */
   readonly auth?: OptionValue<ClientAuth> | undefined;
-  /** On Node, called when a member ignores `auth` because authentication is not enabled: all clients have all permissions. */
+  /**
+   * Called when a member ignores `auth` because authentication is disabled, which means that every
+   * client has full access. Node only.
+   */
   readonly onLoginIgnored?: (() => void) | undefined;
   /** Backoff between connection attempts, and the timeout for silent connections. */
   readonly connection?: ConnectionOptions | undefined;
@@ -71,15 +80,17 @@ export interface ClientOptions {
 
 export interface CloseOptions {
   /**
-   * Time for tasks under locks and for pending calls to finish, in milliseconds. 0 aborts them at once. Default 5,000. If
-   * it is given, `close` also waits for the release of locks from `acquire`, `tryAcquire` and `campaign`.
-   * Of several calls, and of `closeOnSignals`, the longest time applies.
+   * How long to wait for tasks that hold locks and for pending calls, in milliseconds. 0 aborts
+   * them immediately. Default 5,000. If you set it explicitly, `close` also waits for locks from
+   * `acquire`, `tryAcquire` and `campaign` to be released. If `close` is called more than once, or
+   * together with `closeOnSignals`, the longest value applies.
    *
-   * Locks can still be acquired meanwhile, and `close` waits for their tasks too. Their `signal` is
-   * aborted from the start. If a task fails for that reason, `run` throws a ClosedError.
+   * Locks can still be acquired while the client drains, and `close` waits for those tasks too.
+   * Their `signal` is already aborted when they start. If a task fails for that reason, `run`
+   * throws a ClosedError.
    *
-   * If a task itself awaits `close`, its lock is freed at once. Runtimes other than Node and Deno
-   * cannot detect that, and wait for `drainMs`.
+   * If a task itself awaits `close`, its lock is released immediately. Runtimes other than Node and
+   * Deno cannot detect this and wait for the full `drainMs`.
    */
   readonly drainMs?: number | undefined;
 }
@@ -87,7 +98,10 @@ export interface CloseOptions {
 export interface PutOptions
   extends CallOptions,
     Omit<PutParams, 'key' | 'value' | 'ignoreValue' | 'once'> {
-  /** Write only if this is the key's current modRevision; 0 for a key that does not exist. */
+  /**
+   * Write only if this is the key's current modRevision. Use 0 to require that the key does not
+   * exist.
+   */
   readonly ifRevision?: number | undefined;
 }
 
@@ -100,8 +114,8 @@ export interface ReadOptions extends CallOptions {
   /** Read the keys as of this revision. Default: the current revision. */
   readonly revision?: number | undefined;
   /**
-   * Read the member's local state, without a quorum. The result may be stale, but never older than what this client
-   * has already read.
+   * Read the member's local state, without a quorum. The result may be stale, but never older than
+   * what this client has already read.
    */
   readonly serializable?: boolean | undefined;
 }
@@ -113,7 +127,10 @@ export interface RangeOptions
 export interface ScanOptions extends ReadOptions {
   readonly limit?: number | undefined;
   readonly keysOnly?: boolean | undefined;
-  /** Read only the entries of the lock or election with this prefix. Members of version 1.0 refuse it. */
+  /**
+   * Read only the queue entries of the lock or election with this prefix. Members running version
+   * 1.0 reject this option.
+   */
   readonly queueOnly?: boolean | undefined;
 }
 
@@ -142,8 +159,8 @@ export interface CompactOptions extends CallOptions {
   /** Wait until the member has freed the memory of the compacted revisions. */
   readonly physical?: boolean | undefined;
   /**
-   * Allow a future revision, at which the store then continues. Used when this cluster replaces a store whose
-   * revisions clients have saved.
+   * Allow a future revision. The store then continues from that revision. Use this when the cluster
+   * replaces a store whose revisions clients have saved.
    */
   readonly advance?: boolean | undefined;
 }

@@ -74,7 +74,7 @@ export function deleteParams(selector: Selector, options: DeleteOptions): Delete
 /** @throws InvalidError if the options of a write have a condition that its request cannot hold. */
 export function refuseCondition(options: object): void {
   if ((options as { readonly ifRevision?: unknown }).ifRevision !== undefined)
-    throw invalid('only put, update and delete take ifRevision; in a transaction, use compare');
+    throw invalid('only put, update and delete accept ifRevision; in a transaction, use compare');
 }
 
 /** Picks the options that are set. False and 0 are the defaults on the wire, so they are omitted too. */

@@ -7,8 +7,9 @@ import { given } from './params.ts';
 type Fetch = (params: ScanParams, signal: AbortSignal) => Promise<ScanResult>;
 
 /**
- * Reads a range of any size in chunks, all at one revision. The first request is sent when the iteration starts; then
- * one chunk is prefetched. Iterating again reads the same revision from the first key.
+ * Reads a range of any size in chunks, all at the same revision. The first request is sent when
+ * iteration starts, and from then on one chunk is prefetched. Iterating again rereads the same
+ * revision from the first key.
  */
 export class Scan implements AsyncIterable<KeyValue> {
   readonly #selector: KeySelector;
@@ -31,7 +32,10 @@ export class Scan implements AsyncIterable<KeyValue> {
     this.#revision = options.revision === 0 ? undefined : options.revision;
   }
 
-  /** The revision that the scan reads; undefined until the first chunk arrives, unless set in the options. */
+  /**
+   * The revision that the scan reads; undefined until the first chunk arrives, unless set in the
+   * options.
+   */
   get revision(): number | undefined {
     return this.#revision;
   }

@@ -13,13 +13,16 @@ import { DeadlineError, errorFromWire, LockstepError, UnavailableError } from '.
 export interface SnapshotOptions extends CallOptions {
   /** Read the member's local state, which may be stale; works without a quorum. */
   readonly serializable?: boolean | undefined;
-  /** The metrics count the backup only after `confirmSnapshot()`, and not when it was sent. */
+  /**
+   * Count the backup in the metrics only after `confirmSnapshot()`, rather than when it is sent.
+   */
   readonly confirms?: boolean | undefined;
 }
 
 /**
- * A snapshot of one member's state, streamed with backpressure. Iterating throws an UnavailableError if the transfer
- * fails, or the signal's reason. The data ends with a checksum.
+ * A snapshot of one member's state, streamed with backpressure. Iteration throws an
+ * UnavailableError if the transfer fails, or the abort reason if the signal aborts. The data ends
+ * with a checksum.
  */
 export interface Snapshot extends AsyncIterable<Uint8Array> {
   readonly revision: number;
@@ -64,7 +67,7 @@ export async function fetchSnapshot(
     if (giveUp.signal.aborted) {
       throw new DeadlineError(`${endpoint} did not start a snapshot within ${timeoutMs} ms`);
     }
-    throw new UnavailableError(`no snapshot from ${endpoint} (${messageOf(error)})`);
+    throw new UnavailableError(`cannot download a snapshot from ${endpoint} (${messageOf(error)})`);
   } finally {
     cancel();
   }
@@ -94,7 +97,9 @@ async function* pieces(
   } catch (error) {
     signal?.throwIfAborted();
     const why = giveUp.signal.aborted ? `no data for ${silenceMsMax} ms` : messageOf(error);
-    throw new UnavailableError(`the snapshot broke off after ${bytes} bytes (${why})`);
+    throw new UnavailableError(
+      `the snapshot download was interrupted after ${bytes} bytes (${why})`,
+    );
   } finally {
     cancel();
     forget();

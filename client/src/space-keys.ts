@@ -5,7 +5,7 @@ import { DecodeError } from './errors.ts';
 import type { Bytes, KeyValue, Selector } from './key-value.ts';
 import { skipped, type WatchEvent } from './watch/watch.ts';
 
-/** A key-value pair of a space, with the decoded value and without the prefix in the key. */
+/** A key-value pair in a space, with the value decoded and the prefix stripped from the key. */
 export class Entry<Value> {
   readonly kv: KeyValue;
   readonly #space: SpaceKeys<Value>;
@@ -45,9 +45,9 @@ export class Entry<Value> {
 
 export interface DecodeOptions {
   /**
-   * Called when a value arrives that the codec cannot decode. The value is then ignored, so that the last valid one
-   * remains in use. Without this function, reading the `value` throws the DecodeError. An error that the function
-   * throws ends the cache or the loop.
+   * Called when the codec cannot decode an incoming value. That value is then ignored, so the last
+   * valid one stays in use. Without this callback, reading `value` throws the DecodeError. If the
+   * callback throws, the cache or the watch loop stops with that error.
    */
   readonly onDecodeError?: ((error: DecodeError) => void) | undefined;
 }
@@ -57,12 +57,17 @@ export interface SpaceEvent<Value> {
   readonly key: string;
   readonly revision: number;
   readonly entry: Entry<Value> | undefined;
-  /** The previous entry; undefined without `prevKv` or if that revision is compacted. */
+  /**
+   * The previous entry. Undefined unless `prevKv` is set and that revision has not been compacted.
+   */
   readonly before: Entry<Value> | undefined;
   readonly isInitial: boolean;
 }
 
-/** All keys with a prefix, or the range [from, to); without `to`, up to the end of the space. */
+/**
+ * All keys with a prefix, or the range [from, to). Without `to`, the range extends to the end of
+ * the space.
+ */
 export type SpaceRange =
   | { readonly prefix: string }
   | { readonly from: string; readonly to?: string | undefined };
@@ -100,7 +105,7 @@ export class SpaceKeys<Value> {
     } catch (cause) {
       const key = this.key(name);
       throw new DecodeError(
-        `the value for ${JSON.stringify(key)} cannot be written: ${messageOf(cause)}`,
+        `cannot encode the value for ${JSON.stringify(key)}: ${messageOf(cause)}`,
         {
           key,
           cause,
@@ -115,7 +120,7 @@ export class SpaceKeys<Value> {
     } catch (cause) {
       // `kv.key` throws if the key is not valid UTF-8.
       const key = new TextDecoder().decode(kv.keyBytes);
-      const message = `the value of ${JSON.stringify(key)} cannot be read: ${messageOf(cause)}`;
+      const message = `cannot decode the value of ${JSON.stringify(key)}: ${messageOf(cause)}`;
       throw new DecodeError(message, { key, bytes: kv.valueBytes, cause });
     }
   }

@@ -25,8 +25,9 @@ import { type LockFilterOption, lockFilter } from './watch/lock-filter.ts';
 import { skipped, type Watch, type WatchOptions } from './watch/watch.ts';
 
 /**
- * Typed access to the keys under one prefix. A codec converts the values; keys are relative to the prefix. Methods
- * behave like those of {@link Client} with the same name, but do not read the key in which an import keeps types.
+ * Typed access to the keys under one prefix. A codec converts the values, and keys are relative to
+ * the prefix. Methods behave like their {@link Client} counterparts, except that reads skip the
+ * metadata key where imports record value types.
  */
 export class Space<Value> implements CacheOrigin<Entry<Value>> {
   readonly client: Client;
@@ -41,7 +42,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return this.#keys.prefix;
   }
 
-  /** Returns a space for a prefix below this space. */
+  /** Returns a nested space for a prefix within this one. */
   space<Inner>(prefix: string, codec: Codec<Inner>): Space<Inner> {
     return new Space(this.client, this.key(prefix), codec);
   }
@@ -51,7 +52,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     return kv === undefined || isKeyOfTypes(kv) ? undefined : this.#keys.entry(kv);
   }
 
-  /** Reads the space, or a range of it, at one revision. The number of keys is not limited. */
+  /** Reads all or part of the space at a single revision, with no limit on the number of keys. */
   async *scan(
     range: SpaceRange = { prefix: '' },
     options: ScanOptions = {},
@@ -73,14 +74,17 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     }
   }
 
-  /** Returns the entries of {@link scan} as an array. */
+  /** Like {@link scan}, but collects the entries into an array. */
   async list(range?: SpaceRange, options?: ScanOptions): Promise<readonly Entry<Value>[]> {
     const entries: Entry<Value>[] = [];
     for await (const entry of this.scan(range, options)) entries.push(entry);
     return entries;
   }
 
-  /** @throws DecodeError if the codec cannot encode the value; otherwise as `client.put`. */
+  /**
+   * @throws DecodeError if the codec cannot encode the value; otherwise the same errors as
+   * `client.put`.
+   */
   async put(key: string, value: Value, options?: PutOptions): Promise<WrittenReply> {
     const encoded = this.#keys.encode(key, value);
     const { header } = await this.client.put(this.#keys.key(key), encoded, options);
@@ -142,14 +146,14 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     );
   }
 
-  /** Returns the selector of a range, for use with {@link Client} or {@link LiveCache}. */
+  /** Returns the selector for a range, for use with {@link Client} or {@link LiveCache}. */
   selector(range: SpaceRange = { prefix: '' }): Selector {
     return this.#keys.selector(range);
   }
 
   readonly shape = (kv: KeyValue): Entry<Value> => this.#keys.entry(kv);
 
-  /** Returns the key including the prefix. */
+  /** Returns the full key, including the prefix. */
   key(name: string): string {
     return this.#keys.key(name);
   }

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { whyMisleading } from './time-zones.ts';
 
 test('a misleading abbreviation is named with the zone in use', () => {
-  assert.match(whyMisleading('BST'), /BST is taken for Asia\/Dhaka; .* Europe\/London$/);
-  assert.match(whyMisleading('ect'), /ect is taken for Europe\/Paris/);
+  assert.match(whyMisleading('BST'), /BST is interpreted as Asia\/Dhaka; .* Europe\/London$/);
+  assert.match(whyMisleading('ect'), /ect is interpreted as Europe\/Paris/);
   assert.match(whyMisleading('EST'), /America\/New_York$/);
   for (const name of ['UTC', 'CET', 'Europe/London', 'Iran', 'XYZ'])
     assert.equal(whyMisleading(name), undefined, name);

@@ -17,8 +17,8 @@ export function whyMisleading(timeZone: string): string | undefined {
   const place = likelyPlaces[timeZone.toUpperCase()] ?? 'Europe/Berlin';
   try {
     const used = new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone;
-    const what = used.includes('/') ? used : 'a zone without summer time';
-    return `the time zone ${timeZone} is taken for ${what}; write the name of a place, such as ${place}`;
+    const what = used.includes('/') ? used : 'a zone without daylight saving time';
+    return `the time zone ${timeZone} is interpreted as ${what}; use an IANA name such as ${place}`;
   } catch {
     return undefined;
   }

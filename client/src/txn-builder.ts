@@ -8,7 +8,7 @@ type Run = <const Success extends Operations, const Failure extends Operations>(
 
 /**
  * Builds a transaction. Builders are immutable, so partial transactions can be reused. {@link commit} sends the
- * request. There is no method `then`, because `await` would treat the builder as a promise.
+ * request. There is no `then` method, because `await` would treat the builder as a promise.
  */
 export class TxnBuilder<Success extends Operations, Failure extends Operations> {
   readonly #run: Run;

@@ -38,7 +38,7 @@ import {
   refuseCondition,
 } from './params.ts';
 
-/** A condition of a transaction, created by {@link compare}. */
+/** A transaction condition, created by {@link compare}. */
 export class Compare {
   readonly wire: WireCompare;
   constructor(wire: WireCompare) {
@@ -47,7 +47,7 @@ export class Compare {
 }
 
 /**
- * Conditions on one key, or on every key of a range. For a missing key, the version, revisions and lease are 0, and
+ * Conditions on one key, or on every key in a range. For a missing key, the version, revisions and lease are 0, and
  * value conditions are false.
  */
 export const compare = {
@@ -76,7 +76,7 @@ function condition(
   return new Compare({ target, operator, operand, ...wireSelector(key) });
 }
 
-/** An operation of a transaction, created by {@link op}. */
+/** A transaction operation, created by {@link op}. */
 export class Operation<Result> {
   readonly wire: TxnOperation;
   /** False for read-only operations. */
@@ -101,7 +101,7 @@ export class Operation<Result> {
     });
   }
 
-  /** @throws LockstepError `protocol_violation` if the result belongs to another kind of operation. */
+  /** @throws LockstepError `protocol_violation` if the result belongs to a different kind of operation. */
   read(result: TxnOperationResult | undefined): Result {
     const read = result && this.#read(result);
     if (read !== undefined) return read;
@@ -193,16 +193,16 @@ export const op = { put, get, range, delete: remove, txn };
 export type Operations = readonly Operation<unknown>[];
 
 /**
- * Runs the operations of `success` if all conditions are true, else those of `failure`, atomically and at one
- * revision.
+ * Runs the `success` operations if all conditions hold, and the `failure` operations otherwise,
+ * atomically and at a single revision.
  */
 export interface TxnRequest<Success extends Operations, Failure extends Operations> {
   readonly compare?: readonly Compare[] | undefined;
   readonly success?: Success | undefined;
   readonly failure?: Failure | undefined;
   /**
-   * Permits 10,240 puts and deletes of single keys in `success`, in a request of 4 MiB, and no other operations. Gateways and
-   * members of version 1.0 refuse it.
+   * Allows up to 10,240 single-key puts and deletes in `success`, in a request of up to 4 MiB. No
+   * other operations are allowed. Gateways and members running version 1.0 reject this option.
    */
   readonly large?: boolean | undefined;
 }
@@ -245,7 +245,7 @@ const requestFields = { compare: 1, success: 1, failure: 1, large: 1 };
 function checkField(request: object, name: string): void {
   refuseCondition(request);
   if ([request[name as keyof object]].flat().some((one: unknown) => one instanceof Compare))
-    throw invalid(`a transaction takes its conditions in "compare", not in "${name}"`);
+    throw invalid(`transaction conditions belong in "compare", not in "${name}"`);
   checkOptionNames('txn()', request, requestFields);
 }
 

@@ -9,7 +9,7 @@ import type { ClientOptions } from './options.ts';
 
 /** Fills in the options that are not given from the variables of the process. @throws InvalidError */
 export function withVariables(options: ClientOptions): ClientOptions {
-  if (!isObject(options)) throw invalid('write Client.fromEnv(), or pass an object with options');
+  if (!isObject(options)) throw invalid('Client.fromEnv() takes an options object or no arguments');
   const { env } = process;
   const given: ClientOptions = options;
   return {
@@ -24,9 +24,9 @@ function authIn(env: Variables): ClientAuth | undefined {
   const login = loginIn(env);
   if (login === undefined) return undefined;
   const { name, password } = login;
-  if (name === '') throw invalid('LOCKSTEP_USER has no name; set it to NAME or NAME:PASSWORD');
-  if (password === undefined)
-    throw invalid(`the password of ${name} is missing: set LOCKSTEP_PASSWORD`);
+  if (name === '')
+    throw invalid('LOCKSTEP_USER has an empty user name; set it to NAME or NAME:PASSWORD');
+  if (password === undefined) throw invalid(`no password for user ${name}: set LOCKSTEP_PASSWORD`);
   return { name, password };
 }
 
@@ -34,9 +34,8 @@ function authIn(env: Variables): ClientAuth | undefined {
 function tlsIn(env: Variables): (() => ClientTls) | undefined {
   const [ca, cert, key] = [tlsFileIn(env, 'cacert'), tlsFileIn(env, 'cert'), tlsFileIn(env, 'key')];
   if (cert && !key)
-    throw invalid(`${cert.from} requires LOCKSTEP_KEY, the private key of the certificate`);
-  if (key && !cert)
-    throw invalid(`${key.from} requires LOCKSTEP_CERT, the certificate of this key`);
+    throw invalid(`${cert.from} requires LOCKSTEP_KEY, the certificate's private key`);
+  if (key && !cert) throw invalid(`${key.from} requires LOCKSTEP_CERT, the matching certificate`);
   if (!ca && !cert) return undefined;
   const readAll = (): ClientTls => ({
     ca: ca && read(ca),
@@ -52,7 +51,7 @@ function read({ value: file, from }: Given): string {
   try {
     const text = readFileSync(file, 'utf8');
     // Node would take it for no file, and trust its default authorities.
-    if (text === '') throw new Error('it is empty');
+    if (text === '') throw new Error('the file is empty');
     return text;
   } catch (error) {
     throw invalid(`cannot read ${file} (${from}): ${messageOf(error)}`);

@@ -275,7 +275,7 @@ test('invalid endpoints and timeouts are rejected', async (t) => {
     assert.throws(() => new Client({ endpoints }), { code: 'invalid_params' }, endpoints);
   }
   const client = connect(t, await startMember(t));
-  await assert.rejects(client.get('a', { timeoutMs: 0 }), /above 0/);
+  await assert.rejects(client.get('a', { timeoutMs: 0 }), /positive number/);
 });
 
 test('a client switches to the next endpoint when a member stops', async (t) => {

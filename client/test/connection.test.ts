@@ -56,7 +56,7 @@ test('an endpoint of another cluster is not used, and the error contains both cl
   const lost = client.get('a', { timeoutMs: 1_000 });
   await assert.rejects(lost, (error: Error) => {
     assert.ok(error instanceof UnavailableError);
-    assert.match(error.message, /belongs to cluster 78, but this client to cluster 77/);
+    assert.match(error.message, /belongs to cluster 78, but this client expects cluster 77/);
     return true;
   });
   assert.equal(foreign.seen.length, 0);

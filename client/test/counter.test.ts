@@ -88,14 +88,14 @@ test('a counter rejects sums above 2^53 - 1 and values that are not whole number
   await new Counter(client, 'c').add(-10);
   assert.equal(await counter.add(5), Number.MAX_SAFE_INTEGER - 5);
   for (const amount of [0.5, Number.NaN, 2 ** 53]) {
-    await assert.rejects(counter.add(amount), /must be a whole number/);
+    await assert.rejects(counter.add(amount), /must be a safe integer/);
   }
   for (const text of ['', 'many', '1e3', '9007199254740992', ' 1']) {
     await client.put('c', text);
     await assert.rejects(counter.add(), DecodeError);
-    await assert.rejects(counter.value(), /is not a whole number/);
+    await assert.rejects(counter.value(), /is not a safe integer/);
   }
-  assert.throws(() => new Counter(client, ''), /is empty/);
+  assert.throws(() => new Counter(client, ''), /must be a non-empty string/);
   assert.throws(() => new Counter(client, 'a\udc00'), /an unpaired surrogate/);
   await client.close();
   await assert.rejects(counter.add(), /the client is closed/);

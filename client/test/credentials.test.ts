@@ -78,8 +78,11 @@ test('a function for auth replaces a token that is no longer valid', async (t) =
 test('the error of a call names a function that fails, returns nothing or does not end', async (t) => {
   const member = await startMember(t);
   const cases: [ClientOptions, RegExp][] = [
-    [{ auth: () => Promise.reject(new Error('no such file')) }, /auth failed: no such file/],
-    [{ tls: () => undefined as never }, /tls must return an object/],
+    [
+      { auth: () => Promise.reject(new Error('no such file')) },
+      /auth callback failed: no such file/,
+    ],
+    [{ tls: () => undefined as never }, /tls callback must return an object/],
     [{ auth: () => ({ name: 'ada' }) as never }, /auth must be \{ name, password \}/],
     [{ auth: () => new Promise(() => {}), connectTimeoutMs: 20 }, /took longer than 20 ms/],
   ];
@@ -140,7 +143,7 @@ test('Client.fromEnv() prefers its options, and refuses incomplete variables at 
   const { address } = await startMember(t);
   await fromEnv(t, { LOCKSTEP_ENDPOINTS: 'no:such:address' }, { endpoints: address }).put('a', '1');
   for (const [env, message] of [
-    [{ LOCKSTEP_USER: 'ada' }, /password of ada is missing: set LOCKSTEP_PASSWORD/],
+    [{ LOCKSTEP_USER: 'ada' }, /no password for user ada: set LOCKSTEP_PASSWORD/],
     [{ LOCKSTEP_CERT: 'a.pem' }, /LOCKSTEP_CERT requires LOCKSTEP_KEY/],
     [{ LOCKSTEP_CACERT: '/missing/ca.pem' }, /cannot read \/missing\/ca.pem \(LOCKSTEP_CACERT\)/],
   ] as const)

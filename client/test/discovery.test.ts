@@ -50,22 +50,25 @@ test('the error of a client names the record that it needs', async (t) => {
   };
   assert.match(
     await failure(),
-    /no SRV record _etcd-client\._tcp\.example\.com or _etcd-client-ssl\./,
+    /no SRV record found for _etcd-client\._tcp\.example\.com or _etcd-client-ssl\./,
   );
   assert.match(
     await failure({ tls: {} }),
-    /no SRV record _etcd-client-ssl\._tcp\.example\.com: create/,
+    /no SRV record found for _etcd-client-ssl\._tcp\.example\.com; create/,
   );
   dns.records = { [record]: ['.:0'] };
-  assert.match(await failure(), /SRV record _etcd-client\._tcp\.example\.com has no host name/);
+  assert.match(
+    await failure(),
+    /SRV record for _etcd-client\._tcp\.example\.com is missing its hostname/,
+  );
   dns.records = { [record]: 'fails' };
-  assert.match(await failure(), /the DNS failed when asked for _etcd-client\._tcp\.example\.com/);
+  assert.match(await failure(), /the DNS lookup for _etcd-client\._tcp\.example\.com failed/);
 });
 
 test('a domain is checked when the client is created, and refused in browsers', async (t) => {
   const dns = await useDnsServer(t, {});
   for (const wrong of ['srv:example.com', 'srv://', 'srv://example.com:2379', 'srv://a/b/c']) {
-    assert.throws(() => new Client({ endpoints: wrong }), /write for example srv:\/\/example\.com/);
+    assert.throws(() => new Client({ endpoints: wrong }), /use the form srv:\/\/example\.com/);
   }
   assert.throws(() => checkDomain(endpoints), /works only in Node/);
   await using client = new Client({ endpoints });

@@ -101,7 +101,7 @@ test('a snapshot fails when the member does not start in time or stops sending',
       // The timeout for the next chunk starts after this callback.
       setImmediate(() => clock.advance(30_000));
     }
-  }, /the snapshot broke off after 3 bytes \(no data for 30000 ms\)/);
+  }, /the snapshot download was interrupted after 3 bytes \(no data for 30000 ms\)/);
   assert.equal(taken.length, 1);
 });
 

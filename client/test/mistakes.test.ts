@@ -22,9 +22,12 @@ test('an unknown option causes one warning, with the nearest name, and is ignore
   }
   assert.equal(warnings.length, 4);
   assert.equal(warnings[0], 'new Client() has no option "endpoint"; did you mean endpoints?');
-  assert.match(warnings[1] ?? '', /^new Client\(\) has no option "hosts"; it has endpoints, tls, /);
+  assert.match(
+    warnings[1] ?? '',
+    /^new Client\(\) has no option "hosts"; valid options are endpoints, tls, /,
+  );
   assert.equal(warnings[2], 'Session.open() has no option "tll"; did you mean ttl?');
-  assert.equal(warnings[3], 'leases.grant() has no option "keys"; it has ttl, id');
+  assert.equal(warnings[3], 'leases.grant() has no option "keys"; valid options are ttl, id');
 });
 
 test('a ttl that looks like milliseconds causes one warning', async (t) => {
@@ -34,7 +37,7 @@ test('a ttl that looks like milliseconds causes one warning', async (t) => {
     await (await Session.open(client, { ttl })).close();
   }
   assert.deepEqual(warnings, [
-    'ttl is 10000 seconds (2.8 hours); for 10000 milliseconds, write 10',
+    'ttl is 10000 seconds (2.8 hours); if you meant 10000 milliseconds, use 10',
   ]);
 });
 

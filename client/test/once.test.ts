@@ -231,7 +231,7 @@ test('a client sends no calls to another cluster at the same address', async (t)
   assert.equal((await states.next()).value?.state, 'connecting');
   await assert.rejects(client.put('a', '2', { timeoutMs: 1_000 }), {
     code: 'unavailable',
-    message: /it belongs to cluster 78, but this client to cluster 77/,
+    message: /the member belongs to cluster 78, but this client expects cluster 77/,
   });
   assert.equal(member.seenOf('kv.put').length, 1);
   member.clusterId = '77';

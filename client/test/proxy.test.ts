@@ -125,10 +125,10 @@ test('an error of the proxy names the proxy or the variable', async (t) => {
   assert.match(await errorWith(refusing.url), /^the proxy 127\.0\.0\.1:\d+ returned HTTP 403$/);
   assert.match(
     await errorWith('http://127.0.0.1:1'),
-    /127\.0\.0\.1:1 does not answer: ECONNREFUSED/,
+    /cannot reach the proxy 127\.0\.0\.1:1: ECONNREFUSED/,
   );
   assert.equal(
     await errorWith('socks5://127.0.0.1:1'),
-    'HTTP_PROXY is not the http:// or https:// URL of a proxy',
+    'HTTP_PROXY must be an http:// or https:// proxy URL',
   );
 });

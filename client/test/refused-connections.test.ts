@@ -32,37 +32,48 @@ test('a client repeats the sentence of a member that refuses the connection', as
   const { url } = await openApis(t);
   assert.match(
     await reasonAt(`${url}/v1/other`),
-    /^it refused the connection: unknown WebSocket path; connect to \/v1\/ws$/,
+    /^the member rejected the connection: unknown WebSocket path; connect to \/v1\/ws$/,
   );
   // A proxy that does not forward the upgrade.
   const proxy = await serve(t, async (request, response) => {
     const answer = await fetch(url + request.url);
     response.writeHead(answer.status).end(await answer.text());
   });
-  assert.match(await reasonAt(proxy), /^it refused the connection: this path requires WebSocket/);
+  assert.match(
+    await reasonAt(proxy),
+    /^the member rejected the connection: this path requires WebSocket/,
+  );
 });
 
 test('a client names the HTTP status of another server, and advises TLS only if the server does', async (t) => {
   const answers: readonly [number, Record<string, string>, string, RegExp][] = [
-    [400, {}, 'Bad Request', /^it returned HTTP 400$/],
-    [400, {}, 'The plain HTTP request was sent to HTTPS port', /HTTP 400: if it uses TLS, write h/],
-    [502, {}, '<html>', /^it returned HTTP 502$/],
+    [400, {}, 'Bad Request', /^the server returned HTTP 400$/],
+    [
+      400,
+      {},
+      'The plain HTTP request was sent to HTTPS port',
+      /HTTP 400: if it requires TLS, use h/,
+    ],
+    [502, {}, '<html>', /^the server returned HTTP 502$/],
     [
       301,
       { location: 'https://a.example/' },
       '',
       /HTTP 301, a redirect to https:\/\/a\.example\/$/,
     ],
-    [403, {}, '{"error":"no"}', /^it returned HTTP 403$/],
-    [500, {}, `{"error":{"message":"${'x'.repeat(1e6)}"}}`, /^it returned HTTP 500$/],
+    [403, {}, '{"error":"no"}', /^the server returned HTTP 403$/],
+    [500, {}, `{"error":{"message":"${'x'.repeat(1e6)}"}}`, /^the server returned HTTP 500$/],
   ];
   for (const [status, headers, body, expected] of answers) {
     const url = await serve(t, (_, response) => response.writeHead(status, headers).end(body));
     assert.match(await reasonAt(url), expected);
   }
   const missing = await serve(t, (_, response) => response.writeHead(404).end());
-  assert.match(await reasonAt(`${missing}/lockstep`), /404: .*write a slash at its end$/);
-  assert.match(await reasonAt(missing), /404: if it is an etcd, connect through a gateway/);
+  assert.match(await reasonAt(`${missing}/lockstep`), /404: .*add a trailing slash$/);
+  assert.match(
+    await reasonAt(missing),
+    /404: if this is an etcd server, connect through a gateway/,
+  );
 });
 
 test('an endpoint may be the path of a member behind a proxy', async (t) => {

@@ -74,7 +74,7 @@ for (const { why, before, now } of replacements) {
     assert.equal(cache.get('config/gone'), undefined);
     assert.equal(cache.revision, 3);
     assert.equal(cache.isStale, false);
-    assert.match(String(warnings), /a LiveCache drops 1 of its keys, such as config\/gone/);
+    assert.match(String(warnings), /a LiveCache dropped 1 of its keys, including config\/gone/);
   });
 }
 

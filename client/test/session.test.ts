@@ -106,7 +106,7 @@ test('Session.open() rejects invalid options and leaves no lease', async (t) => 
   const client = connect(t, member);
   for (const [marginMs, fault] of [
     [-1, /marginMs is -1; .* 0 or more/],
-    [10_000, /marginMs is .*less than the 10000 ms/],
+    [10_000, /marginMs is .*less than the lease TTL of 10000 ms/],
     [Number.NaN, /marginMs is NaN/],
   ] as const) {
     await assert.rejects(Session.open(client, { marginMs }), (error: Error) => {
@@ -171,7 +171,7 @@ test('a session whose lease was revoked is lost at the next keep-alive', async (
   const session = await Session.open(cluster.client());
   await cluster.client().leases.revoke(session.leaseId);
   await cluster.advance(3_400);
-  assert.match(String(session.lost.reason), /its lease has expired or was revoked/);
+  assert.match(String(session.lost.reason), /its lease expired or was revoked/);
   assert.throws(() => session.assertValid(), LeaseLostError);
 });
 
@@ -300,7 +300,7 @@ test('a session that is lost because its login is refused says so', async (t) =>
   await refused;
   await client.get('a');
   clock.advance(10_000);
-  assert.match(session.lost.reason.message, /the store refuses the user: wrong password/);
+  assert.match(session.lost.reason.message, /the store denied access: wrong password/);
 });
 
 test('a keep-alive is sent before all waiting calls', async (t) => {

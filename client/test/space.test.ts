@@ -154,7 +154,7 @@ test('an encoding error rejects the call before anything is written', async (t) 
   for (const call of failing) {
     await assert.rejects(call, (error: Error) => {
       assert.ok(error instanceof DecodeError);
-      assert.match(error.message, /the value for "app\/a" cannot be written: cannot/);
+      assert.match(error.message, /cannot encode the value for "app\/a": cannot/);
       return true;
     });
   }
@@ -174,9 +174,12 @@ test('a schema validates values on every write and read', async (t) => {
   await client.put('app/b', '{"port":"x"}');
   assert.deepEqual((await space.get('a'))?.value, { port: 1 });
   const bad = await space.get('b');
-  assert.throws(() => bad?.value, /"app\/b" cannot be read: port\.0: must be a number/);
+  assert.throws(() => bad?.value, /cannot decode the value of "app\/b": port\.0: must be a number/);
   const wrong = { port: 'x' } as unknown as Port;
-  await assert.rejects(space.put('c', wrong), /cannot be written: port\.0: must be a number/);
+  await assert.rejects(
+    space.put('c', wrong),
+    /cannot encode the value for "app\/c": port\.0: must be a number/,
+  );
 });
 
 test('an asynchronous schema is rejected without an unhandled rejection', async (t) => {
@@ -207,7 +210,7 @@ test('create() and update() reject with the current modRevision if their conditi
   );
   await space.delete('a');
   const gone = space.update('a', Uint8Array.of(4), { ifRevision: revision });
-  await assert.rejects(gone, /"app\/a" is gone, not/);
+  await assert.rejects(gone, /"app\/a" does not exist, but ifRevision is/);
 });
 
 test('concurrent modify() calls lose no change, even when responses are lost', async (t) => {

@@ -260,7 +260,7 @@ test('stm() rejects with a ConflictError when conflicts last until the deadline 
       },
       { retries: 0 },
     ),
-    /"seats\/1" was written at revision \d+, in a range that was read/,
+    /"seats\/1" was written at revision \d+, in a range that had already been read/,
   );
 });
 
@@ -290,7 +290,7 @@ test('stm() rejects at its timeout or when its signal aborts, and ignores later 
   };
   const late = assert.rejects(stm(client, hanging, { timeoutMs: 500 }), DeadlineError);
   await cluster.advanceUntil(late);
-  assert.throws(() => kept?.put('a', '2'), /has ended/);
+  assert.throws(() => kept?.put('a', '2'), /has already finished/);
   const reason = new Error('changed my mind');
   const giveUp = new AbortController();
   const aborted = assert.rejects(stm(client, hanging, { signal: giveUp.signal }), reason);
@@ -308,7 +308,7 @@ test('stm() rejects nested transactions, late calls and invalid arguments', asyn
   await stm(client, (tx) => {
     kept = tx;
   });
-  const ended = /the transaction has ended: await all its calls/;
+  const ended = /the transaction has already finished: await every call on it/;
   await assert.rejects(kept?.get('a') ?? Promise.resolve(), ended);
   await assert.rejects(kept?.list() ?? Promise.resolve(), ended);
   assert.throws(() => kept?.put('a', '1'), ended);
@@ -328,7 +328,7 @@ test('stm() rejects nested transactions, late calls and invalid arguments', asyn
   await refused((tx) => tx.put('\ud800', ''), /an unpaired surrogate/);
   await refused((tx) => {
     for (let at = 0; at < 129; at++) tx.put(`k${at}`, '');
-  }, /depends on 0 keys and ranges and writes 129 keys; a transaction takes at most 128/);
+  }, /depends on 0 keys and ranges and writes 129 keys; a transaction allows at most 128/);
   const unknown = { isolation: 'none' as 'snapshot' };
   await assert.rejects(
     stm(client, () => {}, unknown),
@@ -336,7 +336,7 @@ test('stm() rejects nested transactions, late calls and invalid arguments', asyn
   );
   await assert.rejects(
     stm(client, () => {}, { timeoutMs: 0 }),
-    /above 0/,
+    /positive number/,
   );
   await assert.rejects(
     stm(client, () => {}, { retries: -1 }),

@@ -22,7 +22,8 @@ export class LinkedController {
 
   /** Also aborts after `ms` milliseconds, with a DOMException named TimeoutError. */
   abortAfter(clock: Pick<Clock, 'after'>, ms: number): this {
-    const late = (): void => this.abort(new DOMException(`${ms} ms have passed`, 'TimeoutError'));
+    const late = (): void =>
+      this.abort(new DOMException(`timed out after ${ms} ms`, 'TimeoutError'));
     if (!this.signal.aborted) this.#links.push(clock.after(ms, late));
     return this;
   }

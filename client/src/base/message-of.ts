@@ -3,6 +3,6 @@ export function messageOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message || error.name : error);
   } catch {
-    return 'an error without a text';
+    return 'an error with no message';
   }
 }

@@ -5,7 +5,10 @@ import type { Ticket } from './once.ts';
 export interface CallOptions {
   /** Timeout in milliseconds, including retries. Default: the client's `callTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the call, which rejects with the signal's reason. A write that was already sent may still be applied. */
+  /**
+   * Cancels the call, which then rejects with the signal's abort reason. A write that has already
+   * been sent may still be applied.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 

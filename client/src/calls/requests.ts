@@ -128,7 +128,7 @@ export class Requests {
     if (fault) return Promise.reject(fault);
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (!(timeoutMs > 0)) {
-      return Promise.reject(invalid(`timeoutMs is ${timeoutMs}; it must be above 0`));
+      return Promise.reject(invalid(`timeoutMs is ${timeoutMs}; it must be greater than 0`));
     }
     const waiting = this.#waiting.size + this.#unnumbered.size;
     if (waiting >= this.#settings.waitingCallsMax && method !== 'lease.keepAlive') {
@@ -188,7 +188,7 @@ export class Requests {
         this.#waiting.set(call.id, call);
       } else {
         this.#settle(call);
-        const message = `${call.method}: the connection was lost before the response (${reason}); it may or may not have taken effect`;
+        const message = `${call.method}: the connection was lost before a response arrived (${reason}); it may or may not have taken effect`;
         call.reject(new AmbiguousError(message));
       }
     }
@@ -225,7 +225,7 @@ export class Requests {
       this.#reject(
         call,
         unknown
-          ? new AmbiguousError(`${call.method}: the client was closed before the response`)
+          ? new AmbiguousError(`${call.method}: the client was closed before a response arrived`)
           : new ClosedError(),
       );
     }
@@ -383,7 +383,7 @@ export class Requests {
       this.#inFlight.set(call.id, call);
       const frame = frameOf(call, offersTurns);
       if (isTooLarge(frame, frameBytesMax)) {
-        const message = `the request is larger than ${frameBytesMax} bytes, the limit of the member`;
+        const message = `the request exceeds the member's limit of ${frameBytesMax} bytes`;
         this.#failed(call, errorFromCode('request_too_large', message));
       } else frames.push(frame);
     }
@@ -429,7 +429,7 @@ export class Requests {
     } else if (this.#link.isUp) {
       call.reject(new DeadlineError(`${call.method}: not sent ${within}: too many pending calls`));
     } else {
-      call.reject(unavailable(`no member answers ${within}`, failures));
+      call.reject(unavailable(`no member responded ${within}`, failures));
     }
   }
 

@@ -3,7 +3,7 @@ import { onAbort } from '../clock.ts';
 export interface ConnectionStatus {
   readonly state: 'idle' | 'connecting' | 'connected' | 'closed';
   readonly endpoint: string | undefined;
-  /** The last error of each endpoint, while there is no connection. */
+  /** While disconnected, the most recent error for each endpoint. */
   readonly reason: string | undefined;
 }
 

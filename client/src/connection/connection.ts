@@ -3,15 +3,14 @@ import type { ConnectionFailure, Failures } from './failures.ts';
 import { isDomain } from './transport.ts';
 
 /**
- * The state machine of a client's connection, without I/O: selects the next endpoint, the delay before each attempt,
- * and when to close an unresponsive connection. {@link Link} does the I/O.
+ * Controls reconnection: the delay before each attempt, and when to give up on an unresponsive
+ * connection.
  *
- *     idle -> (nextAttempt) connecting -> (opened) open -> (lost) idle -> ...
- *                                      -> (failed) idle
- *
- * Delays have full jitter, uniform in [0, ceiling): the ceiling starts at `baseMs` and doubles with each round over
- * all endpoints, up to `capMs`. The first attempt has no delay, nor has the first one at another member after a
- * connection has worked. The failure count is reset only after a connection has lasted `stableMs`, which limits reconnects to a member that accepts connections and then drops them.
+ * Delays use exponential backoff with full jitter, uniform in [0, ceiling). The ceiling starts at
+ * `baseMs` and doubles after each pass over all endpoints, up to `capMs`. There is no delay before
+ * the first attempt, or before the first attempt on another member after a working connection is
+ * lost. The failure count resets only once a connection has lasted `stableMs`, which throttles
+ * reconnects to a member that accepts connections and then drops them.
  */
 export interface ConnectionSettings {
   readonly baseMs: number;
@@ -19,7 +18,10 @@ export interface ConnectionSettings {
   readonly stableMs: number;
   /** A connection that receives no data for this long is treated as lost. */
   readonly silenceMs: number;
-  /** Number of consecutive heartbeats without a leader after which the client switches to another endpoint. */
+  /**
+   * Number of consecutive heartbeats without a leader after which the client switches to another
+   * endpoint.
+   */
   readonly leaderlessBeatsMax: number;
 }
 
@@ -45,6 +47,13 @@ export interface Attempt {
 /** So a client cannot circle among members that drop it, without a pause. */
 const workedMs = 1_000;
 
+/**
+ * The state machine of a client's connection, without I/O: selects the next endpoint, the delay
+ * before each attempt, and when to close an unresponsive connection. {@link Link} does the I/O.
+ *
+ *     idle -> (nextAttempt) connecting -> (opened) open -> (lost) idle -> ...
+ *                                      -> (failed) idle
+ */
 export class ConnectionMachine {
   /** The number of endpoints that the next attempt passes over. */
   skips = 0;

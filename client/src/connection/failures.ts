@@ -9,7 +9,7 @@ export type ConnectionFault =
   | 'foreign';
 
 export interface ConnectionFailure {
-  /** A phrase without the address. */
+  /** A short description of the failure, without the endpoint's address. */
   readonly reason: string;
   /** @internal */
   readonly fault?: ConnectionFault | undefined;

@@ -161,8 +161,8 @@ class WatchedTransport implements Transport {
     // Behind a balancer, the members' own addresses may be out of reach at every reconnect.
     if (!this.#isGreeted) searchedAt.pop();
     const reason = this.#isGreeted
-      ? 'it answers neither a call nor a ping'
-      : 'it sends no greeting';
+      ? 'the member stopped responding to calls and pings'
+      : 'the member did not complete the handshake';
     this.#handler.closed(broken(reason));
   }
 

@@ -26,10 +26,10 @@ export function dispatch(text: string, receiver: Receiver, parsed?: unknown): st
   try {
     message ??= JSON.parse(text);
   } catch {
-    return 'it sent a frame that is not JSON';
+    return 'received a frame that is not JSON';
   }
   for (const one of Array.isArray(message) ? message : [message]) {
-    if (!isObject(one)) return 'it sent a frame that is not JSON-RPC';
+    if (!isObject(one)) return 'received a frame that is not JSON-RPC';
     if (typeof one.id === 'number') receiver.reply(one.id, one.result, one.error);
     else if (typeof one.method === 'string' && isObject(one.params)) {
       notify(one.method, one.params, text.length, receiver);

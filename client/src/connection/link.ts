@@ -177,7 +177,8 @@ export class Link {
   #checkSilence(): void {
     const { silenceMs } = this.#options.settings;
     this.#stopSilenceCheck = this.#clock.after(silenceMs / 5, () => {
-      if (this.#machine.isSilent(this.#clock.now())) this.drop(`silent for ${silenceMs} ms`);
+      if (this.#machine.isSilent(this.#clock.now()))
+        this.drop(`no data received for ${silenceMs} ms`);
       else this.#checkSilence();
     });
   }

@@ -4,7 +4,10 @@ import type { Clock } from '../clock.ts';
 
 export type ClientAuth =
   | { readonly name: string; readonly password: string }
-  /** A token from an earlier login, or one signed with the cluster's key. Not renewed automatically. */
+  /**
+   * An auth token from an earlier login, or one signed with the cluster's key. It is not renewed
+   * automatically.
+   */
   | { readonly token: string };
 
 /** The request id of logins; other calls use ids from 1. */

@@ -3,7 +3,7 @@ import { messageOf } from '../base/message-of.ts';
 import type { Clock } from '../clock.ts';
 import { invalid } from '../errors.ts';
 
-/** A value, or a function that returns it. The client calls the function for each connection. */
+/** A value, or a function that returns one. The function is called for every new connection. */
 export type OptionValue<Value extends object> = Value | (() => Value | Promise<Value>);
 
 /** Returns the current value of an option. @throws if its function fails, or exceeds the timeout. */
@@ -16,7 +16,7 @@ export function currentValue<Value extends object>(
   return new Promise((resolve, reject) => {
     const fail = (why: unknown): void => {
       cancel();
-      reject(invalid(`the function of the option ${name} ${why}`));
+      reject(invalid(`the ${name} callback ${why}`));
     };
     const ms = limit.connectTimeoutMs;
     const cancel = limit.clock.after(ms, () => fail(`took longer than ${ms} ms`));

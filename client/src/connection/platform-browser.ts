@@ -25,7 +25,7 @@ export {
 };
 
 export function processName(): string {
-  return globalThis.location?.host ? `a page of ${globalThis.location.host}` : 'a worker';
+  return globalThis.location?.host ? `a page on ${globalThis.location.host}` : 'a worker';
 }
 
 export function checkDomain(endpoint: string): void {

@@ -38,7 +38,7 @@ export const platform: Platform = {
 };
 
 function explainBundle(cause: unknown): never {
-  throw new Error(`cannot load the package ws: ${messageOf(cause)}; ${bundleAdvice}`, { cause });
+  throw new Error(`cannot load the ws package: ${messageOf(cause)}; ${bundleAdvice}`, { cause });
 }
 
 export const httpGet: HttpGet = async (url, options) =>

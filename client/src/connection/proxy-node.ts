@@ -136,7 +136,7 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
       }
     });
     asked.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-      reject(new Error(`the proxy ${proxy.host} does not answer: ${code ?? message}`));
+      reject(new Error(`cannot reach the proxy ${proxy.host}: ${code ?? message}`));
     });
   });
 }
@@ -144,7 +144,7 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
 function proxyUrl(text: string, name: string): URL | Error {
   const url = text.includes('://') ? text : `http://${text}`;
   if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
-  return new Error(`${name} is not the http:// or https:// URL of a proxy`);
+  return new Error(`${name} must be an http:// or https:// proxy URL`);
 }
 
 /** Returns the host without the brackets of an IPv6 address. */

@@ -10,7 +10,9 @@ const parts = /^srv:\/\/((?:[^\s.:/]+\.)*[^\s.:/]+)\.?(?:\/([^\s.:/]+))?$/;
 /** Checks an endpoint such as `srv://example.com` or `srv://example.com/blue`. @throws InvalidError */
 export function checkDomain(endpoint: string): void {
   if (parts.test(endpoint)) return;
-  throw invalid(`the endpoint "${endpoint}" is not a domain: write for example srv://example.com`);
+  throw invalid(
+    `the endpoint "${endpoint}" is not a valid SRV domain; use the form srv://example.com`,
+  );
 }
 
 /** Gives a client the endpoints of a domain. */
@@ -54,7 +56,7 @@ async function findEndpoints(
   }
   const records = isTls ? secure : `${plain} or ${secure}`;
   throw new Error(
-    `the DNS has no SRV record ${records}: create one for each member, with its host name and client port`,
+    `no SRV record found for ${records}; create one for each member, with its hostname and client port`,
   );
 }
 
@@ -66,11 +68,13 @@ async function read(resolver: Resolver, record: string): Promise<readonly string
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
     if (['ENOTFOUND', 'ENODATA'].includes(code)) return [];
-    const why = code === 'ECANCELLED' || code === 'ETIMEOUT' ? 'does not answer' : 'failed';
-    throw new Error(`the DNS ${why} when asked for ${record} (${code})`, { cause: error });
+    const why = code === 'ECANCELLED' || code === 'ETIMEOUT' ? 'timed out' : 'failed';
+    throw new Error(`the DNS lookup for ${record} ${why} (${code})`, { cause: error });
   }
   if (found.some(({ name, port }) => name === '' || name === '.' || port === 0)) {
-    throw new Error(`an SRV record ${record} has no host name or no port: correct or delete it`);
+    throw new Error(
+      `an SRV record for ${record} is missing its hostname or port; fix or delete it`,
+    );
   }
   return [...found]
     .sort((a, b) => a.priority - b.priority)

@@ -19,7 +19,7 @@ test('an uncertain heartbeat neither replaces the store nor ends the connection'
   assert.equal(store.relationTo({ clusterId: '9' }), 'replaced');
   assert.equal(beat('8', { formerClusterIds: ['7'] }), undefined);
   assert.equal(resets(), 0);
-  assert.match(String(beat('5', { mayBeReplaced: true })), /it belongs to cluster 5/);
+  assert.match(String(beat('5', { mayBeReplaced: true })), /the member belongs to cluster 5/);
 });
 
 test('a client that knows only an uncertain id is told of a replacement', () => {

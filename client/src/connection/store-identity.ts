@@ -1,12 +1,12 @@
 import { type HeartbeatParams, SeenEpochs } from '@lockstep/client/protocol';
 
 /**
- * One history of a store. A store that lost its data, or was restored from a backup, has a new history: its revisions
- * cannot be compared with earlier ones.
+ * Identifies one history of a store. A store that loses its data or is restored from a backup
+ * starts a new history, whose revisions are not comparable with earlier ones.
  */
 export interface StoreHistory {
   readonly clusterId: string;
-  /** Undefined until a member has sent it; members of older versions do not. */
+  /** Undefined until a member reports it. Older versions never do. */
   historyId?: string | undefined;
 }
 
@@ -60,7 +60,7 @@ export class StoreIdentity {
     // A restored store that loses its data has the first cluster id again, with a new history.
     const isEmptied = historyId && (this.#left.get(clusterId) ?? historyId) !== historyId;
     if (isOtherCluster && !isEmptied && !formerClusterIds.some(isRelated)) {
-      return `it belongs to cluster ${clusterId}, but this client to cluster ${known.clusterId}`;
+      return `the member belongs to cluster ${clusterId}, but this client expects cluster ${known.clusterId}`;
     }
     this.#formerClusterIds = formerClusterIds;
     if (mayBeReplaced) return undefined;

@@ -1,14 +1,15 @@
 /**
- * A call of the client, as published through `node:diagnostics_channel`:
+ * A client call, as published through `node:diagnostics_channel`:
  *
  *     tracingChannel('lockstep.call').asyncEnd.subscribe((call) => console.log(call));
  *
- * The tracing channel `lockstep.wait` publishes a {@link TracedWait}. Both channels pass the same
- * object to all five tracing events, and support `bindStore` on `start`. The plain channels
- * `lockstep.connection`, `lockstep.watch`, `lockstep.session` and `lockstep.lock` publish changes.
+ * The `lockstep.wait` tracing channel publishes a {@link TracedWait}. Both channels pass the same
+ * object to all five tracing events and support `bindStore` on `start`. The plain channels
+ * `lockstep.connection`, `lockstep.watch`, `lockstep.session` and `lockstep.lock` publish state
+ * changes.
  *
- * No message contains a stored value. Messages do contain the keys of locks, and an `error` may
- * name a key.
+ * Messages never contain stored values. They do contain lock keys, and an `error` may mention a
+ * key.
  */
 export interface TracedCall {
   readonly method: string;
@@ -17,16 +18,19 @@ export interface TracedCall {
   error?: unknown;
 }
 
-/** A wait for a lock, a permit of a semaphore, or leadership. */
+/** A wait for a lock, a semaphore permit, or leadership. */
 export interface TracedWait {
   /** `several` for locks that are acquired together. */
   readonly kind: 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job' | 'several';
   readonly name: string;
-  /** In milliseconds. Undefined until the wait ends, as is {@link outcome}. */
+  /** In milliseconds. Like {@link outcome}, it is undefined until the wait is over. */
   durationMs: number | undefined;
   /**
-   * `taken`: `tryAcquire` found the lock taken. `aborted`: the signal of the caller aborted. `closed`: the client or session was
-   * closed. `lost`: the lease expired, or the entry in the queue was deleted. `failed`: any other error.
+   * - `taken`: `tryAcquire` found the lock already held.
+   * - `aborted`: the caller's signal aborted.
+   * - `closed`: the client or session was closed.
+   * - `lost`: the lease expired, or the queue entry was deleted.
+   * - `failed`: any other error.
    */
   outcome: 'acquired' | 'taken' | 'timeout' | 'aborted' | 'closed' | 'lost' | 'failed' | undefined;
   error?: unknown;
@@ -42,7 +46,7 @@ export interface StoreChannel extends TraceChannel {
   runStores?<Result>(message: unknown, run: () => Result): Result;
 }
 
-/** The channels of a `tracingChannel`. An operation publishes the same object on each. */
+/** The channels that make up a `tracingChannel`. An operation publishes the same object on each. */
 export interface TracingChannels {
   readonly start: StoreChannel;
   readonly end?: TraceChannel | undefined;

@@ -4,7 +4,7 @@ import { broken, closedWith, type Dial, type HttpGet, type TransportEnd } from '
 
 export const dialBrowser: Dial = (url, handler, tls) => {
   if (tls !== undefined) {
-    throw invalid('the tls option works only in Node; use https without it');
+    throw invalid('the tls option works only in Node; omit it and use an https:// endpoint');
   }
   const socket = new WebSocket(url, subprotocol);
   let done = false;
@@ -19,7 +19,7 @@ export const dialBrowser: Dial = (url, handler, tls) => {
   socket.onmessage = (event) => {
     if (done) return;
     if (typeof event.data === 'string') handler.frame(event.data);
-    else finish(broken('it sent a binary frame'));
+    else finish(broken('received an unexpected binary frame'));
   };
   socket.onclose = (event) => finish(closedWith(event.code, event.reason));
   return {

@@ -50,7 +50,7 @@ export const dialNode: Dial = (url, handler, tls) => {
     if (!isBinary) return handler.frame(data.toString());
     const parsed = parseBinaryMessage(data as Buffer);
     if (parsed !== undefined) return handler.frame(parsed.text, parsed.response);
-    finish(broken('it sent a binary frame'));
+    finish(broken('received an unexpected binary frame'));
     socket.terminate();
   });
   socket.on('ping', alive).on('pong', alive);
@@ -126,7 +126,7 @@ async function refusalOf(response: IncomingMessage, url: string): Promise<Transp
   const sentence = sentenceOf(text);
   return sentence === undefined
     ? broken(describeStatus(response, text, url))
-    : broken(`it refused the connection: ${sentence}`, 'refused');
+    : broken(`the member rejected the connection: ${sentence}`, 'refused');
 }
 
 /** Returns the HTTP status of a server that is no member, with the probable fix. */
@@ -135,15 +135,15 @@ function describeStatus(
   text: string,
   url: string,
 ): string {
-  const status = `it returned HTTP ${statusCode}`;
+  const status = `the server returned HTTP ${statusCode}`;
   if (headers.location !== undefined) return `${status}, a redirect to ${headers.location}`;
   if (url.startsWith('ws:') && /\b(?:https|tls|ssl)\b/i.test(text)) {
-    return `${status}: if it uses TLS, write https://`;
+    return `${status}: if it requires TLS, use https://`;
   }
   if (statusCode !== 404) return status;
   return url.endsWith('/v1/ws')
-    ? `${status}: if it is an etcd, connect through a gateway, "lockstep serve --upstream ADDRESS"`
-    : `${status}: if members are below this path, write a slash at its end`;
+    ? `${status}: if this is an etcd server, connect through a gateway started with "lockstep serve --upstream ADDRESS"`
+    : `${status}: if the members are served under this path, add a trailing slash`;
 }
 
 async function startOf(response: IncomingMessage): Promise<string> {
@@ -189,31 +189,31 @@ function describeTlsError(error: TlsError): string | undefined {
     case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
     case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
     case 'CERT_SIGNATURE_FAILURE':
-      return `its certificate is not signed by a trusted authority: set tls.ca or --cacert (${code})`;
+      return `the server certificate is not signed by a trusted CA: set tls.ca or --cacert (${code})`;
     case 'CERT_HAS_EXPIRED':
-      return 'its certificate has expired';
+      return 'the server certificate has expired';
     case 'CERT_NOT_YET_VALID':
-      return 'its certificate is not valid yet: check the system clock';
+      return 'the server certificate is not valid yet: check the system clock';
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
       // For an IP address, Node's message omits the host names of the certificate.
-      return `its certificate is for another name: it has ${error.cert?.subjectaltname ?? 'none'}, but not ${error.host}`;
+      return `the server certificate is not valid for ${error.host}; it covers ${error.cert?.subjectaltname ?? 'no names'}`;
     case 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED':
-      return 'it requires a client certificate: set tls.cert and tls.key, or --cert and --key';
+      return 'the server requires a client certificate: set tls.cert and tls.key, or --cert and --key';
     case 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA':
     case 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE':
     case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED':
     case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_REVOKED':
     case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN':
     case 'ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE':
-      return `it rejected the client certificate (${code
+      return `the server rejected the client certificate (${code
         .replace(/^.*ALERT_/, '')
         .toLowerCase()
         .replaceAll('_', ' ')})`;
     case 'ERR_SSL_WRONG_VERSION_NUMBER':
-      return 'it does not use TLS: write http:// and omit the certificates';
+      return 'the server does not use TLS: connect with http:// and omit the certificates';
     case 'EPROTO':
       return /wrong version number/.test(message)
-        ? 'it does not use TLS: write http:// and omit the certificates'
+        ? 'the server does not use TLS: connect with http:// and omit the certificates'
         : message;
     default:
       return undefined;

@@ -19,7 +19,7 @@ test('an endpoint is host:port, a host, or a URL', () => {
 
 test('endpointUrl() rejects an invalid endpoint with a valid example', () => {
   for (const bad of ['a b', 'ftp://a', 'a:99999', ':2379']) {
-    assert.throws(() => endpointUrl(bad), /write host:port, for example 127\.0\.0\.1:2379/, bad);
+    assert.throws(() => endpointUrl(bad), /use host:port, for example 127\.0\.0\.1:2379/, bad);
   }
 });
 

@@ -2,10 +2,13 @@ import { defaultClientPort, webSocketPath } from '@lockstep/client/protocol';
 import { invalid } from '../errors.ts';
 import type { ConnectionFailure, ConnectionFault } from './failures.ts';
 
-/** Handles the events of a transport. `closed` is always the last event and is called once. */
+/** Handles transport events. `closed` is called exactly once and is always the last event. */
 export interface TransportHandler {
   opened(): void;
-  /** @param message the parsed frame, if the transport has had to parse it. `text` then lacks its large values. */
+  /**
+   * @param message the parsed frame, if the transport already had to parse it. In that case, large
+   * values are omitted from `text`.
+   */
   frame(text: string, message?: unknown): void;
   alive(): void;
   /** The connection was closed, or the attempt failed. */
@@ -13,7 +16,10 @@ export interface TransportHandler {
 }
 
 export interface TransportEnd extends ConnectionFailure {
-  /** True after an orderly shutdown, when the member has not run requests without a response (protocol [W-13]). */
+  /**
+   * True after a graceful shutdown, which guarantees that the member did not execute any unanswered
+   * request (protocol [W-13]).
+   */
   readonly inOrder: boolean;
 }
 
@@ -32,9 +38,12 @@ export function broken(reason: string, fault?: ConnectionFault): TransportEnd {
 export interface Transport {
   /** Sends frames, in one system call if possible. */
   send(frames: readonly string[]): void;
-  /** Sends a ping, whose answer calls `alive`. Browsers cannot do this. */
+  /** Sends a ping. The pong triggers `alive`. Not available in browsers. */
   ping?(): void;
-  /** @param isCancelled true if a connection attempt has not failed, but its client was closed. */
+  /**
+   * @param isCancelled true if the attempt did not fail but was abandoned because the client
+   * closed.
+   */
   close(isCancelled?: boolean): void;
 }
 
@@ -47,12 +56,12 @@ export type Dial = (url: string, handler: TransportHandler, tls?: ClientTls) => 
 
 /** TLS options for Node. Certificates and keys are PEM. */
 export interface ClientTls {
-  /** Trusted certificate authorities. Default: those of Node. */
+  /** Trusted CA certificates. Default: Node's built-in CAs. */
   readonly ca?: string | Uint8Array | undefined;
   /** The client certificate, followed by any intermediate certificates. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
-  /** The host name to verify in members' certificates. Default: the endpoint's host. */
+  /** The hostname to verify in members' certificates. Default: the endpoint's host. */
   readonly serverName?: string | undefined;
 }
 
@@ -72,12 +81,12 @@ export function endpointUrl(endpoint: string, isTls = false): string {
   }
   if (!url?.hostname || !/^wss?:$/.test(url.protocol) || /\s/.test(endpoint)) {
     throw invalid(
-      `the endpoint "${endpoint}" is not a valid address: write host:port, for example 127.0.0.1:${defaultClientPort}`,
+      `the endpoint "${endpoint}" is not a valid address: use host:port, for example 127.0.0.1:${defaultClientPort}`,
     );
   }
   if (isTls && url.protocol === 'ws:') {
     const right = endpoint.replace(/^(http|ws):/, '$1s:');
-    throw invalid(`the endpoint "${endpoint}" is plaintext, but TLS is configured: write ${right}`);
+    throw invalid(`the endpoint "${endpoint}" is plaintext, but TLS is configured: use ${right}`);
   }
   // `url.port` is also empty for the ports 80 and 443.
   if (!/:\/\/|:\d+(\/|$)/.test(endpoint)) url.port ||= `${defaultClientPort}`;

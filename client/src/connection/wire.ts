@@ -136,7 +136,7 @@ export class Wire {
       turn: (notice) => this.onTurn?.(notice),
       heartbeat: (params) => {
         this.store.check(params);
-        if (machine.heartbeat(params.hasLeader)) link.rotate('it has no leader');
+        if (machine.heartbeat(params.hasLeader)) link.rotate('the member has no leader');
         else if (++this.#beats % beatsPerMemberList === 0 || this.store.isAhead)
           this.#readMembers();
       },
@@ -186,7 +186,8 @@ export class Wire {
   endpointOf(address: string): string {
     if (address.includes('://')) return address;
     const known = [this.endpoint, ...this.endpoints].find((one) => one && !isDomain(one));
-    if (known === undefined) throw invalid(`write http://${address} or https://${address}`);
+    if (known === undefined)
+      throw invalid(`the address needs a scheme: use http://${address} or https://${address}`);
     return `${/^[a-z]+:\/\//.exec(known)?.[0] ?? ''}${address}`;
   }
 
@@ -266,7 +267,7 @@ export class Wire {
     });
     if (problem !== undefined) return broken(problem);
     if (typeof greeting?.clusterId !== 'string')
-      return broken('its first message has no cluster id');
+      return broken("the server's first message has no cluster ID");
     this.store.epochsUntil = 0;
     this.greeting = greeting;
     const foreign = this.store.check(greeting);
@@ -340,7 +341,7 @@ export function wireOf(client: object): Wire {
   const wire = wires.get(client);
   if (wire === undefined) {
     throw invalid(
-      'the argument must be an instance of Client, of a compatible version of @lockstep/client ' +
+      'the argument must be a Client from a compatible version of @lockstep/client ' +
         '(see npm ls @lockstep/client)',
     );
   }

@@ -57,7 +57,7 @@ class FolderWatch implements FollowedFolders {
   ) {
     const others = defaults === undefined ? [] : [defaults];
     if (others.some((other) => other.startsWith(prefix) || prefix.startsWith(other)))
-      throw invalid(`the folder and defaults ("${defaults}") select the same keys`);
+      throw invalid(`the folder must not overlap with defaults ("${defaults}")`);
     const above = options.withShapes ? new Set([prefix, ...others].flatMap(foldersAbove)) : [];
     this.#client = client;
     this.#folders = [{ prefix }, ...others.map((other) => ({ prefix: other }))];

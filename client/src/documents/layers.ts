@@ -43,7 +43,7 @@ export function cureOfDoubt(folder: string, hidden: readonly string[]): string |
   );
   if (keys.length === 0) return undefined;
   const grants = keys.map((key) => grantCommand('read', key)).join(' && ');
-  return `because this user may not read ${keys.join(' and ')}, where an import keeps types. This grant helps even if there is no such key: ${grants}`;
+  return `because this user cannot read the type metadata in ${keys.join(' and ')}. Grant read access, even if no such key exists: ${grants}`;
 }
 
 export function grantCommand(right: 'read' | 'readwrite', key: string): string {
@@ -68,7 +68,7 @@ export function doubtOfTypes(
     valueIn(text) !== valueIn(text, textKind);
   const [name] = [...values].find(isInDoubt) ?? [];
   if (name === undefined) return undefined;
-  return `cannot tell whether ${folder}${name} and other values are text, ${cure}`;
+  return `cannot tell whether ${folder}${name} and other values are strings, ${cure}`;
 }
 
 /** Returns the document of the own keys, in which the defaults have the names that it lacks. Each value keeps its type. */

@@ -16,8 +16,8 @@ import { joined } from './shape.ts';
 
 export interface DocumentOptions extends CallOptions {
   /**
-   * A second folder, whose document has the values that the first one lacks. If a default is text,
-   * digits in the first folder that a number would change, such as `1.20`, are text too.
+   * A second folder that supplies any values missing from the first. If a default is a string, an
+   * overriding value that would change when parsed as a number, such as `1.20`, stays a string too.
    */
   readonly defaults?: string | undefined;
 }
@@ -35,10 +35,11 @@ interface Content<Value> {
 }
 
 /**
- * The keys of a folder as one object that stays current: what `lockstep export` prints as JSON. `Value` is not checked; a schema
- * of the folder does that.
+ * A folder's keys as a single object that stays up to date, the same object that `lockstep export`
+ * prints as JSON. The `Value` type is not checked at run time; set a schema on the folder to
+ * enforce it.
  *
- * Like a {@link LiveCache}, a document is current or stale until its program ends it.
+ * Like a {@link LiveCache}, a document may go stale but keeps running until your code stops it.
  */
 export class LiveDocument<Value = Record<string, unknown>> implements AsyncDisposable {
   readonly #followed: FollowedFolders;
@@ -53,8 +54,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   #isOutdated = true;
 
   /**
-   * Resolves when the folder has been read. A folder without keys is an empty object.
-   * @throws UnavailableError at the deadline; DeniedError; the signal's reason.
+   * Resolves once the folder has been loaded. An empty folder yields an empty object.
+   * @throws UnavailableError on timeout; DeniedError; the signal's abort reason.
    */
   static async open<Value = Record<string, unknown>>(
     client: Client,
@@ -64,7 +65,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const what = 'LiveDocument.open()';
     checkedClient(what, client);
     const { defaults, ...call } = checkedOptions(what, given, optionRules);
-    if (typeof folder !== 'string') throw invalid(`${what} needs a folder, such as 'config/web/'`);
+    if (typeof folder !== 'string')
+      throw invalid(`${what} requires a folder, such as 'config/web/'`);
     const prefix = folderPrefix(folder);
     const others = defaults === undefined ? undefined : folderPrefix(defaults);
     const folders = others === undefined ? [prefix] : [prefix, others];
@@ -76,7 +78,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       beforeChanges: (changes) => lost.apply(changes, () => cache?.entries() ?? []),
       report: ({ message }) =>
         warn(
-          `LiveDocument of "${prefix}" is stale, and keeps its value until the store serves it again: ${message}`,
+          `LiveDocument for "${prefix}" is stale and will keep its last value until the store accepts its watch again: ${message}`,
         ),
     });
     cache = followed.cache;
@@ -100,12 +102,15 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.#current();
   }
 
-  /** The document of one revision. It is frozen, and stays the same object until it changes. */
+  /** The document at a single revision. It is frozen, and keeps its identity until it changes. */
   get value(): Value {
     return this.#current().value;
   }
 
-  /** The keys that have no place in the document: one that is not text, or the newer one of `a` and `a/b`. */
+  /**
+   * Keys that cannot be represented in the document: those whose value is not valid UTF-8, and the
+   * newer of two conflicting keys such as `a` and `a/b`.
+   */
   get omitted(): readonly string[] {
     return this.#current().omitted;
   }
@@ -114,14 +119,18 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return this.#cache.revision;
   }
 
-  /** As {@link LiveCache.isStale}. Also true after the store has lost its data: `value` then keeps each lost key until it exists again. */
+  /**
+   * Like {@link LiveCache.isStale}, but also true after the store loses its data. In that case,
+   * `value` retains each lost key until it is written again.
+   */
   get isStale(): boolean {
     return this.#cache.isStale || this.#lost.keys.size > 0;
   }
 
   /**
-   * Calls `changed` soon after `value`, `omitted` or `isStale` has changed. Revisions that arrive together cause one call, because
-   * the time to build the document grows with its size. Returns a function that ends this.
+   * Calls `changed` shortly after `value`, `omitted` or `isStale` changes. Revisions that arrive
+   * together trigger a single call, because rebuilding a large document is expensive. Returns an
+   * unsubscribe function.
    */
   readonly subscribe = (changed: () => void): (() => void) => {
     let seen = this.#state();
@@ -141,7 +150,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     };
   };
 
-  /** As {@link LiveCache.waitFor}. */
+  /** See {@link LiveCache.waitFor}. */
   waitFor(revision: number, options?: CallOptions): Promise<void> {
     return this.#cache.waitFor(revision, options);
   }
@@ -214,11 +223,11 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       if (doubt !== undefined) troubles.set(`types of ${folder}`, doubt);
     }
     if (displaced.length > 0) {
-      const why = 'another key has its place, or it is nested too deeply';
-      troubles.set('places', `leaves out ${prefix}${displaced[0]}: ${why}`);
+      const why = 'it conflicts with another key or is nested too deeply';
+      troubles.set('places', `omits ${prefix}${displaced[0]}: ${why}`);
     }
     if (this.#lost.keys.size > 0) {
-      const text = `of "${prefix}" is stale: the store has lost its data, and the document keeps each value until its key exists again`;
+      const text = `for "${prefix}" is stale because the store lost its data; each value is kept until its key is written again`;
       troubles.set('loss', text);
     }
     for (const [id, text] of troubles) if (!this.#troubles.has(id)) warn(`LiveDocument ${text}`);

@@ -143,7 +143,7 @@ export function isSame(one: DocumentValue, other: DocumentValue): boolean {
 }
 
 export function typeOf(value: DocumentValue): string {
-  if (value instanceof Word) return 'a word without quotes';
+  if (value instanceof Word) return 'unquoted word';
   if (typeof value !== 'string') return isDocumentObject(value) ? 'object' : 'list';
   if (value.startsWith('"')) return 'text';
   return value === 'null' ? 'null' : /^[tf]/.test(value) ? 'boolean' : 'number';

@@ -25,8 +25,8 @@ export async function actAfterDeath(): Promise<never> {
     process.exit(0);
   } catch (error) {
     const why = messageOf(error instanceof AggregateError ? error.errors[0] : error);
-    const locks = `the locks of process ${orders.pids.holder}`;
-    console.error(`lockstep: ${locks} will be free only after their TTL: ${why}`);
+    const locks = `the locks held by process ${orders.pids.holder}`;
+    console.error(`lockstep: ${locks} will not be released until their TTL expires: ${why}`);
     process.exit(1);
   }
 }
@@ -39,7 +39,7 @@ async function untilWorkHasEnded(orders: Orders): Promise<void> {
     survivor = (await endWork(known)) ?? (await endWork(known));
     return survivor !== undefined;
   };
-  if (!(await untilGone(isAlive, patienceMs))) throw new Error(`${survivor} may still run`);
+  if (!(await untilGone(isAlive, patienceMs))) throw new Error(`${survivor} may still be running`);
 }
 
 async function revokeAll({ endpoints, credentials, leases }: Orders): Promise<void> {

@@ -106,7 +106,9 @@ export class Guardian {
 
 function checkTold(failure: Error | undefined): void {
   if (failure === undefined) return;
-  throw invalid(`the process that releases locks after a crash does not run: ${failure.message}`);
+  throw invalid(
+    `the helper process that releases locks after a crash is not running: ${failure.message}`,
+  );
 }
 
 function asText({ ca, cert, key, serverName }: ClientTls): ClientTls {
@@ -123,5 +125,5 @@ function programFile(): string {
   const url: string | undefined = import.meta.url;
   const file = url && fileURLToPath(new URL('./guardian-main-node.js', url));
   if (file && existsSync(file)) return file;
-  throw invalid(`releaseOnDeath cannot find its program; ${bundleAdvice}`);
+  throw invalid(`releaseOnDeath cannot find its helper script; ${bundleAdvice}`);
 }

@@ -162,7 +162,7 @@ export class LeaseHolds {
       if (key !== undefined) return warnOfNoThread(cause);
       throw new InvalidError(
         'invalid_params',
-        `keepAlive: 'worker' cannot start its thread (${messageOf(cause)}); ` +
+        `keepAlive: 'worker' cannot start its worker thread (${messageOf(cause)}); ` +
           `${bundleAdvice}, or use keepAlive: 'loop'`,
         { cause },
       );
@@ -178,7 +178,7 @@ export class LeaseHolds {
     if (keepAlive === 'loop' || wire.clock !== systemClock) return undefined;
     if (platform.startRenewer === undefined) return undefined;
     if (keepAlive === undefined && wire.options.dial !== undefined)
-      throw new Error('a thread cannot use the option dial');
+      throw new Error('a worker thread cannot use the dial option');
     return platform.startRenewer(
       wire,
       { leaseId, ttlMs, handoverDelayMs },
@@ -245,7 +245,7 @@ export class LeaseHolds {
 function warnOfNoThread(reason: unknown): undefined {
   warnOnce(
     'stand-in',
-    `no thread renews the leases (${messageOf(reason)}), so a task that blocks the event loop can ` +
+    `cannot renew leases in a worker thread (${messageOf(reason)}), so a task that blocks the event loop can ` +
       `lose its job; ${bundleAdvice}, or set keepAlive: 'loop'`,
   );
 }

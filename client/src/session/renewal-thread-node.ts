@@ -141,7 +141,7 @@ function startThread(): Thread {
 function newWorker(): Worker {
   // Undefined in a CommonJS bundle.
   const url: string | undefined = import.meta.url;
-  if (url === undefined) throw new Error('the bundle does not know its file');
+  if (url === undefined) throw new Error('import.meta.url is not available in this bundle');
   // With TypeScript sources, Node must support type stripping: not all versions apply loaders to worker threads.
   const extension = url.endsWith('.ts') ? 'ts' : 'js';
   // Flags of this process, such as --input-type, may not fit the thread's file. TypeScript needs its loader.

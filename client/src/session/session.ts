@@ -21,48 +21,52 @@ import type { KeyRead } from './lease-renewer.ts';
 import { Lifetime, momentOf } from './lifetime.ts';
 import { SessionSupply } from './session-supply.ts';
 
-/** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
+/** The `keepAlive` option. `undefined` is a separate branch so that tools can list its values. */
 type KeepAliveOption =
   | {
       /**
-       * `loop` renews the lease in the event loop of this thread. `worker` (Node only) also uses a worker thread
-       * with its own connection, for programs that block their event loop for longer than the TTL. If the client's `tls` or
-       * `auth` is a function, the thread gets new values only while the event loop runs. A process has one such thread at most.
+       * `loop` renews the lease on this thread's event loop. `worker` (Node only) also renews it
+       * from a worker thread with its own connection, for programs that block the event loop for
+       * longer than the TTL. If the client's `tls` or `auth` is a function, the worker receives new
+       * values only while the event loop is running. A process has at most one such worker.
        *
-       * By default, only a job uses the thread, and only while its task runs.
+       * By default, only jobs use the worker, and only while their task is running.
        */
       readonly keepAlive?: 'loop' | 'worker';
     }
   | { readonly keepAlive?: undefined };
 
 export interface LeaseOptions extends Pick<KeepAliveOption, 'keepAlive'> {
-  /** Time to live of the lease in whole seconds. The cluster may grant more: its minimum TTL applies. Default 10. */
+  /**
+   * Lease TTL in whole seconds. The cluster raises it to its minimum TTL if necessary. Default 10.
+   */
   readonly ttl?: number | undefined;
   /**
-   * Margin before the lease expires at which the session is treated as lost, in milliseconds. Default: a tenth of the
-   * TTL, but at least 500.
+   * Safety margin in milliseconds: the session is considered lost this long before its lease
+   * expires. Default: a tenth of the TTL, but at least 500.
    */
   readonly marginMs?: number | undefined;
   /**
-   * Additional lifetime of the lease in milliseconds. After a loss, other clients acquire its locks this much later,
-   * which protects resources that do not support fencing. Does not delay a release or {@link Session.close}. Default
-   * 0.
+   * Extra lease lifetime in milliseconds. After the session is lost, other clients wait this much
+   * longer to acquire its locks, which protects resources that do not support fencing. It does not
+   * delay a normal release or {@link Session.close}. Default 0.
    */
   readonly handoverDelayMs?: number | undefined;
   /**
-   * Node only: revokes the lease as soon as this process has died, also by `kill -9`, so that its
-   * locks are free after `handoverDelayMs` and not after the TTL. Starts one small process for the
-   * client. A request that the dead process has already sent may then overlap with the next
-   * holder. Default false.
+   * Revokes the lease as soon as this process dies, even from `kill -9`, so that its locks are
+   * released after `handoverDelayMs` instead of after the TTL. Starts one small helper process per
+   * client. A request that the dead process had already sent may then overlap with the next lock
+   * holder's work. Node only. Default false.
    *
-   * The TTL still applies in these cases:
-   * - The host fails, or this process is only suspended.
-   * - The small process is killed too, as when a container ends or systemd kills a whole service.
-   * - No member answers within 5 seconds.
-   * - A child process still runs after 5 seconds. A later process of the same terminal or
-   *   supervisor can be mistaken for a child.
+   * The TTL still applies if:
+   * - The host fails, or this process is merely suspended.
+   * - The helper is killed too, as when a container stops or systemd kills the whole service.
+   * - No member responds within 5 seconds.
+   * - A child process is still running after 5 seconds. A process started later from the same
+   *   terminal or supervisor can be mistaken for a child.
    *
-   * Children are found only on Linux. `detached` children and containers are never found.
+   * Child processes are detected only on Linux. `detached` children and containers are never
+   * detected.
    */
   readonly releaseOnDeath?: boolean | undefined;
 }
@@ -70,7 +74,7 @@ export interface LeaseOptions extends Pick<KeepAliveOption, 'keepAlive'> {
 export interface SessionOptions extends LeaseOptions {
   /** Cancels {@link Session.open}. */
   readonly signal?: AbortSignal | undefined;
-  /** Timeout of {@link Session.open} in milliseconds. Default: the client's `callTimeoutMs`. */
+  /** Timeout for {@link Session.open} in milliseconds. Default: the client's `callTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -92,19 +96,20 @@ const marginMsMin = 500;
 const checkMsMax = 1_000;
 
 /**
- * A lease that is renewed until the session is closed. When the lease expires or is revoked, the cluster deletes all
- * keys that were put with {@link leaseId}.
+ * A lease that is renewed until the session is closed. When the lease expires or is revoked, the
+ * cluster deletes all keys that were written with {@link leaseId}.
  *
- * `lost` aborts before the lease can expire: one TTL after the last successful keep-alive was sent, less a margin.
- * Timers do not run while the event loop is blocked, so call {@link assertValid} before critical operations.
+ * `lost` aborts before the lease can expire: one TTL after the last successful keep-alive was sent,
+ * minus a safety margin. Timers do not fire while the event loop is blocked, so call
+ * {@link assertValid} before critical operations.
  *
- * A session cannot stop code that ignores `lost`. If a write must not happen without the lease, make it conditional
- * on a key attached to the lease.
+ * A session cannot stop code that ignores `lost`. If a write must not happen without the lease,
+ * make it conditional on a key attached to the lease.
  */
 export class Session implements AsyncDisposable {
   readonly client: Client;
   readonly leaseId: LeaseId;
-  /** The granted TTL without `handoverDelayMs`, in milliseconds. */
+  /** The granted TTL, excluding `handoverDelayMs`, in milliseconds. */
   readonly ttlMs: number;
   readonly marginMs: number;
   readonly #clock: Clock;
@@ -167,8 +172,10 @@ export class Session implements AsyncDisposable {
 
   /**
    * Grants a lease and renews it until the session or its client is closed.
-   * @param warnsOfTtl internal: false if `ttl` was calculated, and is certainly not meant in milliseconds.
-   * @throws InvalidError; LeaseLostError if the grant took longer than the TTL; any error of {@link Leases.grant}.
+   * @param warnsOfTtl internal: pass false for a computed `ttl` to suppress the warning that it
+   * looks like milliseconds.
+   * @throws InvalidError; LeaseLostError if the grant took longer than the TTL; any error from
+   * {@link Leases.grant}.
    */
   static async open(
     client: Client,
@@ -219,7 +226,7 @@ export class Session implements AsyncDisposable {
     try {
       if (!(marginMs >= 0 && marginMs < ttlMs)) {
         throw invalid(
-          `marginMs is ${marginMs}; it must be 0 or more and less than the ${ttlMs} ms of the lease`,
+          `marginMs is ${marginMs}; it must be at least 0 and less than the lease TTL of ${ttlMs} ms`,
         );
       }
       if (options.releaseOnDeath)
@@ -247,25 +254,30 @@ export class Session implements AsyncDisposable {
     }
   }
 
-  /** Aborts with a LeaseLostError when the lease may have expired, or with a ClosedError when the session is closed. */
+  /**
+   * Aborts with a LeaseLostError when the lease may have expired, or with a ClosedError when the
+   * session is closed.
+   */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** How much later than after a loss other clients acquire its locks, in milliseconds. */
+  /**
+   * How much longer other clients wait for this session's locks after it is lost, in milliseconds.
+   */
   get handoverDelayMs(): number {
     return this.#options.handoverDelayMs ?? 0;
   }
 
-  /** How the session ended; undefined while it lasts. Set before `lost` aborts. */
+  /** How the session ended, or undefined while it is active. Set before `lost` aborts. */
   get endedBy(): 'close' | 'loss' | undefined {
     return this.#endedBy;
   }
 
   /**
-   * Returns this session while it lasts. After a loss, returns a new session with the same options, which all callers share
-   * and which is closed with this one.
-   * @throws ClosedError if this session was closed; any error of {@link open}.
+   * Returns this session while it is active. Once it is lost, returns a replacement with the same
+   * options, which is shared by all callers and closed together with this one.
+   * @throws ClosedError if this session was closed; any error from {@link open}.
    */
   async current(): Promise<Session> {
     if (this.remainingMs() > 0) return this;
@@ -282,9 +294,11 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Makes {@link Client.close} wait for a task under this session, for at most `drainMs`. If the task takes longer, the lease is
-   * not revoked but expires, so that other clients do not acquire its locks at once.
-   * @param isCaller returns whether the task itself awaits `close`, which then must not wait for it.
+   * Makes {@link Client.close} wait up to `drainMs` for a task that uses this session. If the task
+   * takes longer, the lease is left to expire rather than revoked, so other clients do not acquire
+   * its locks immediately.
+   * @param isCaller returns true if the task itself is awaiting `close`, in which case `close` does
+   * not wait for it.
    */
   waitUntil(task: Promise<unknown>, isCaller: () => boolean = () => false): void {
     const end = tasksOf(wireOf(this.client).life).begin(isCaller, this);
@@ -292,8 +306,8 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Returns how long the lease is certainly alive, in milliseconds; 0 if the session is lost. Accurate even if the
-   * event loop was blocked.
+   * Returns how much longer the lease is guaranteed to be valid, in milliseconds, or 0 if the
+   * session is lost. Accurate even if the event loop was blocked.
    */
   remainingMs(): number {
     this.#expire();
@@ -310,8 +324,8 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Aborts `lost`, then revokes the lease, which deletes its keys. If the cluster is unreachable, the lease expires
-   * by itself. Never rejects.
+   * Aborts `lost`, then revokes the lease, which deletes its keys. If the cluster is unreachable,
+   * the lease is left to expire. Never rejects.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -340,8 +354,8 @@ export class Session implements AsyncDisposable {
     const seconds = (this.ttlMs / 1_000).toString();
     const failure = this.#keepAlive.lastFailure;
     const isRefused = failure instanceof UnauthenticatedError || failure instanceof DeniedError;
-    const why = isRefused ? `, because the store refuses the user: ${failure.message}` : '';
-    this.#onLost(`its lease of ${seconds} s was not renewed in time${why}`);
+    const why = isRefused ? ` because the store denied access: ${failure.message}` : '';
+    this.#onLost(`its ${seconds} s lease was not renewed in time${why}`);
   }
 
   /** Ends the session if its lease may have expired; otherwise schedules the next check. */
@@ -369,12 +383,12 @@ export class Session implements AsyncDisposable {
 
   /** @internal Ends the session when a request has shown that its lease does not exist, before the next renewal does. */
   leaseGone(): void {
-    this.#onLost('its lease has expired or was revoked');
+    this.#onLost('its lease expired or was revoked');
   }
 
   /** @internal Ends the session, and lets its lease expire. */
   giveUp(cause: Error): void {
-    this.#end(new LeaseLostError(`the session is lost: ${cause.message}`, cause), 'lost');
+    this.#end(new LeaseLostError(`the session was lost: ${cause.message}`, cause), 'lost');
   }
 
   /**
@@ -383,12 +397,12 @@ export class Session implements AsyncDisposable {
    */
   #onReplaced(): void {
     this.#revoke().catch(() => {});
-    this.#onLost('the store was restored, was set back, or has lost its data');
+    this.#onLost('the store was restored, was rolled back, or lost its data');
   }
 
   #onLost(why: string): void {
     const cause = this.#keepAlive.lastFailure;
-    this.#end(new LeaseLostError(`the session is lost: ${why}`, cause), 'lost');
+    this.#end(new LeaseLostError(`the session was lost: ${why}`, cause), 'lost');
   }
 
   #end(reason: LeaseLostError | ClosedError, change: 'lost' | 'closed'): void {

@@ -8,20 +8,23 @@ import type { Entry, SpaceRange } from '../space-keys.ts';
 import type { Operation } from '../txn.ts';
 import { type Dependency, Reads } from './reads.ts';
 
-/** The reads and writes of a function run by {@link stm}; valid only during that run. */
+/** The handle that an {@link stm} callback uses to read and write. Valid only during that run. */
 export interface Transaction<Value> {
   /**
-   * Returns the value of a key, including writes of this run; undefined if the key does not exist. All reads of a run
-   * return the same revision.
-   * @throws DecodeError; any error of a read; InvalidError after the function has returned.
+   * Returns a key's value, or undefined if it does not exist. Reads see this run's own writes, and
+   * all reads in a run see the same revision.
+   * @throws DecodeError; any read error; InvalidError if called after the callback has returned.
    */
   get(key: string): Promise<Value | undefined>;
   /**
-   * Returns all entries, or those of a range, in key order, including writes of this run. The commit depends on each
-   * of them.
+   * Returns all entries, or those in a range, in key order and including this run's own writes.
+   * Every entry returned becomes part of the transaction's read set.
    */
   list(range?: SpaceRange): Promise<readonly Entry<Value>[]>;
-  /** Writes a key when the transaction commits. Without `lease`, the key is detached from its current lease. */
+  /**
+   * Writes a key when the transaction commits. Without `lease`, the key is detached from its
+   * current lease.
+   */
   put(key: string, value: Value, options?: Pick<PutOptions, 'lease' | 'ignoreLease'>): void;
   delete(key: string): void;
 }
@@ -109,14 +112,14 @@ export class Attempt<Value> implements Transaction<Value> {
     if (key === '') throw new InvalidError('empty_key', 'the key must be a non-empty string');
     if (bytesFromText(key) !== undefined) return key;
     throw invalid(
-      `the key ${JSON.stringify(key)} is not valid text: it contains an unpaired surrogate`,
+      `the key ${JSON.stringify(key)} is not valid Unicode: it contains an unpaired surrogate`,
     );
   }
 
   #throwIfEnded(): void {
     if (!this.#hasEnded) return;
     throw invalid(
-      'the transaction has ended: await all its calls, and do not use it outside its function',
+      'the transaction has already finished: await every call on it, and do not use it outside its callback',
     );
   }
 }

@@ -17,9 +17,7 @@ const wholeNumbers: Codec<number> = {
     const written = decoder.decode(bytes);
     const value = Number(written);
     if (/^-?\d+$/.test(written) && Number.isSafeInteger(value)) return value;
-    throw new TypeError(
-      `${JSON.stringify(written.slice(0, 40))} is not a whole number within 2^53 - 1`,
-    );
+    throw new TypeError(`${JSON.stringify(written.slice(0, 40))} is not a safe integer`);
   },
 };
 
@@ -30,23 +28,25 @@ interface Seen {
 }
 
 /**
- * An integer that many processes can add to, stored as decimal text in one key; a missing key is 0. Each {@link add}
- * is applied exactly once, even if its response is lost. Concurrent calls succeed one per round trip, so this suits
- * some tens of processes, but not counting requests: for that, use one key per process and add up the values.
+ * An integer that many processes can add to, stored as a decimal string in one key. A missing key
+ * counts as 0. Each {@link add} is applied exactly once, even if its response is lost.
+ *
+ * Only one concurrent call succeeds per round trip, so a counter suits a few dozen processes but
+ * not per-request counting. For that, use one key per process and sum the values.
  */
 export class Counter {
   readonly name: string;
   readonly #space: Space<number>;
   #seen: Seen | undefined;
 
-  /** @throws InvalidError if the name is empty or not text. */
+  /** @throws InvalidError if the name is empty or not a valid string. */
   constructor(client: Client, name: string) {
     if (typeof name !== 'string' || name === '') {
-      throw invalid(`the name ${JSON.stringify(name)} of the counter is empty or not a string`);
+      throw invalid(`the counter name must be a non-empty string; got ${JSON.stringify(name)}`);
     }
     if (bytesFromText(name) === undefined) {
       throw invalid(
-        `the name ${JSON.stringify(name)} is not valid text: it contains an unpaired surrogate`,
+        `the name ${JSON.stringify(name)} is not valid Unicode: it contains an unpaired surrogate`,
       );
     }
     this.name = name;
@@ -54,14 +54,18 @@ export class Counter {
   }
 
   /**
-   * Adds a whole number, which may be negative. @returns the sum.
-   * @throws InvalidError, without adding, if the number is not whole or the sum exceeds 2^53 - 1; DecodeError
-   * if the key holds another value; ConflictError if other clients were faster until the deadline;
-   * AmbiguousError if there was no answer in time and the number may have been added.
+   * Adds an integer, which may be negative.
+   * @returns the new value.
+   * @throws InvalidError, without adding, if the amount is not an integer or the sum would exceed
+   * 2^53 - 1; DecodeError if the key does not hold an integer; ConflictError if other clients kept
+   * winning the race until the deadline; AmbiguousError if no response arrived in time and the
+   * amount may have been added.
    */
   async add(amount = 1, options: CallOptions = {}): Promise<number> {
     if (!Number.isSafeInteger(amount)) {
-      throw invalid(`${amount} cannot be added: it must be a whole number within 2^53 - 1`);
+      throw invalid(
+        `cannot add ${amount}: the amount must be a safe integer (at most 2^53 - 1 in magnitude)`,
+      );
     }
     const { clock, callTimeoutMs } = wireOf(this.#space.client);
     const { timeoutMs = callTimeoutMs } = options;
@@ -90,7 +94,7 @@ export class Counter {
       // Report now that nothing was added, instead of an unknown outcome after the deadline.
       if (left <= now - sentAt) {
         throw new ConflictError(
-          `other clients always added to ${JSON.stringify(this.name)} first, for ${timeoutMs} ms`,
+          `could not add to ${JSON.stringify(this.name)} within ${timeoutMs} ms: other clients kept updating it first`,
           seen.modRevision,
         );
       }
@@ -98,7 +102,10 @@ export class Counter {
     }
   }
 
-  /** Returns the current value. @throws DecodeError if the key holds another value, or any error of a read. */
+  /**
+   * Returns the current value.
+   * @throws DecodeError if the key does not hold an integer; any read error.
+   */
   async value(options: ReadOptions = {}): Promise<number> {
     return (await this.#space.get(this.name, options))?.value ?? 0;
   }

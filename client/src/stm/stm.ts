@@ -14,12 +14,13 @@ import { type Operation, op, type RangeOutcome } from '../txn.ts';
 import { Attempt, type Isolation, type Transaction } from './attempt.ts';
 import type { Dependency } from './reads.ts';
 
-/** `timeoutMs` applies to all runs together. */
+/** `timeoutMs` covers the whole transaction, including retries. */
 export interface StmOptions extends CallOptions {
   /**
-   * `serializable-snapshot`, the default, commits only if nothing that was read has changed. `snapshot` checks only
-   * the written keys, so it allows write skew: two transactions can each write a key that the other one has read. It
-   * does not detect deletes of keys that were written without being read.
+   * `serializable-snapshot`, the default, commits only if nothing that was read has changed.
+   * `snapshot` checks only the written keys, so it allows write skew: two transactions can each
+   * write a key that the other one has read. It does not detect deletes of keys that were written
+   * without being read.
    */
   readonly isolation?: Isolation | undefined;
   /** Maximum number of retries. Default: limited only by `timeoutMs`. */
@@ -38,15 +39,16 @@ const backoffCapMs = 250;
 const lookupsMax = 16;
 
 /**
- * Runs a function that reads and writes several keys in one transaction. Its writes are committed at one revision if
- * what it read is unchanged; otherwise the function runs again after a short random delay. **The function may run
- * several times**, so it must have no other side effects.
+ * Runs a function that reads and writes multiple keys in one transaction. Its writes are committed
+ * at a single revision if nothing it read has changed; otherwise it runs again after a short random
+ * delay. **The function may run several times**, so it must have no other side effects.
  *
- * Returns the result of the last run. If the function throws, nothing is written. All reads of a run return the same
- * revision. With a client, keys and values are text; with a space, its codec applies. Of several conflicting
- * transactions, one always commits, but long functions on contended keys may be retried until the deadline.
- * @throws ConflictError if all runs had a conflict; DeadlineError; AmbiguousError if the outcome of the commit is
- * unknown; the error of the function.
+ * Returns the result of the last run. If the function throws, nothing is written. All reads in a
+ * run see the same revision. With a client, keys and values are strings; with a space, its codec
+ * applies. When transactions conflict, one of them always commits, but a slow function on contended
+ * keys may be retried until the deadline.
+ * @throws ConflictError if every run hit a conflict; DeadlineError; AmbiguousError if the outcome
+ * of the commit is unknown; any error thrown by the function.
  */
 export function stm<Result>(
   client: Client,
@@ -166,7 +168,7 @@ class Runs<Value> {
     if (Math.max(success.length, dependencies.length) > txnOperationsMax) {
       throw invalid(
         `this run depends on ${dependencies.length} keys and ranges and writes ${success.length} keys; ` +
-          `a transaction takes at most ${txnOperationsMax} of each`,
+          `a transaction allows at most ${txnOperationsMax} of each`,
       );
     }
     if (this.#isLate) throw this.#timeoutError();
@@ -250,7 +252,10 @@ function conflict(
     const kv = found[at]?.kvs[0];
     if (modRevision === undefined) {
       if (kv === undefined) continue;
-      return new ConflictError(`${writtenAt(kv)}, in a range that was read before`, kv.modRevision);
+      return new ConflictError(
+        `${writtenAt(kv)}, in a range that had already been read`,
+        kv.modRevision,
+      );
     }
     if ((kv?.modRevision ?? 0) === modRevision) continue;
     if (kv === undefined) {
@@ -259,7 +264,10 @@ function conflict(
     }
     return new ConflictError(`${writtenAt(kv)}, after it was read`, kv.modRevision);
   }
-  return new ConflictError(`a key that was read has changed by revision ${revision}`, revision);
+  return new ConflictError(
+    `a key changed after it was read, at or before revision ${revision}`,
+    revision,
+  );
 }
 
 function writtenAt({ wireKey, modRevision }: KeyValue): string {

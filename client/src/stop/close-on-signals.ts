@@ -9,14 +9,17 @@ import { checkedOptions, type OptionRules, rule } from '../option-rules.ts';
 import { warn } from '../option-warnings.ts';
 
 export interface CloseOnSignalsOptions {
-  /** The time for `before`, the work under locks and `after`, in milliseconds. Default 25,000. */
+  /**
+   * Total time allowed for `before`, tasks that hold locks, and `after`, in milliseconds. Default
+   * 25,000.
+   */
   readonly drainMs?: number | undefined;
   /**
-   * Runs before the work is asked to end, for example to close an HTTP server. Is awaited for at
-   * most half of `drainMs`.
+   * Runs before tasks are signaled to stop, for example to close an HTTP server. It is awaited for
+   * at most half of `drainMs`.
    */
   readonly before?: (() => unknown) | undefined;
-  /** Runs when the client is closed, for example to close a database. */
+  /** Runs after the client has closed, for example to close a database connection. */
   readonly after?: (() => unknown) | undefined;
 }
 
@@ -30,16 +33,17 @@ const drainMsDefault = 25_000;
 const afterMsMin = 500;
 
 /**
- * Stops a service at SIGTERM, SIGINT or SIGUSR2: starts no more runs of jobs and terms of
- * `election.run`, calls `before`, lets the work under locks finish, closes the client, and ends the
- * process by the same signal. If a step fails or takes too long, the exit code is 1. With several
- * clients, call it for each: the process ends when all are closed.
+ * Shuts a service down gracefully on SIGTERM, SIGINT or SIGUSR2. It stops starting new job runs and
+ * `election.run` terms, calls `before`, lets tasks that hold locks finish, closes the client, and
+ * then terminates the process with the same signal. If a step fails or times out, the exit code is
+ * 1. If you have several clients, call this for each one; the process exits once all of them are
+ * closed.
  *
- * SIGUSR2 is ignored if Node uses it for reports or heap snapshots.
+ * SIGUSR2 is ignored if Node uses it for diagnostic reports or heap snapshots.
  *
- * Further signals change nothing. An uncaught error during the stop also causes the exit code 1,
+ * Additional signals have no effect. An uncaught error during shutdown also results in exit code 1,
  * unless it is a ClosedError.
- * @throws InvalidError if an option is invalid, and in browsers and worker threads.
+ * @throws InvalidError if an option is invalid, or if called in a browser or a worker thread.
  */
 export function closeOnSignals(client: Client, given: CloseOnSignalsOptions = {}): void {
   checkedClient('closeOnSignals()', client);
@@ -53,8 +57,8 @@ export function closeOnSignals(client: Client, given: CloseOnSignalsOptions = {}
   const cutOff = (): void => {
     hasNamedWork = true;
     warn(
-      `closeOnSignals(): ${namesOf(life.cutOff).join(', ') || 'work under a lock'} did not end within ` +
-        'drainMs, and is cut off; let the work end when its signal aborts, or raise drainMs',
+      `closeOnSignals(): ${namesOf(life.cutOff).join(', ') || 'work under a lock'} did not finish within ` +
+        'drainMs and will be interrupted; stop the work when its signal aborts, or increase drainMs',
     );
   };
   platform.onStopSignal({
@@ -126,9 +130,9 @@ class Step {
     if (this.#verdict === undefined && outcome !== 'succeeded') {
       const problem =
         outcome === 'running'
-          ? `did not end within ${this.#waitedMs} ms`
-          : `has failed: ${outcome.error instanceof Error ? outcome.error.stack : String(outcome.error)}`;
-      warn(`closeOnSignals(): ${this.#name} ${problem}`);
+          ? `did not finish within ${this.#waitedMs} ms`
+          : `failed: ${outcome.error instanceof Error ? outcome.error.stack : String(outcome.error)}`;
+      warn(`closeOnSignals(): the "${this.#name}" hook ${problem}`);
     }
     this.#verdict ??= outcome === 'succeeded';
     return this.#verdict;

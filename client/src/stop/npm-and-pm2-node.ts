@@ -11,7 +11,7 @@ export function warnIfPm2KillsEarly(drainMs: number): void {
   if (id === undefined || killMs >= drainMs) return;
   warnOnce(
     'pm2',
-    `pm2 kills this process ${killMs} ms after its signal, but work under locks may take ` +
+    `pm2 kills this process ${killMs} ms after the stop signal, but a graceful shutdown can take ` +
       `${drainMs} ms; use pm2 start --kill-timeout ${drainMs + 5_000}`,
   );
 }

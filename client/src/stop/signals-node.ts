@@ -16,7 +16,9 @@ type Stop = Service['stop'];
 
 export function onStopSignal({ drainMs, stop, unfinished }: Service): void {
   if (!isMainThread)
-    throw invalid('call closeOnSignals() in the main thread, which gets the signals');
+    throw invalid(
+      'call closeOnSignals() from the main thread; worker threads do not receive signals',
+    );
   warnIfPm2KillsEarly(drainMs);
   shared('stops 1', listen).push(stop);
   shared('unfinished work 1', listenForExit).push(unfinished);
@@ -30,7 +32,7 @@ function listenForExit(): Service['unfinished'][] {
     // Node prints a warning only in the next turn of the event loop.
     if (names.length > 0)
       console.error(
-        `closeOnSignals(): something else ends the process, and cuts off ${names.join(', ')}`,
+        `closeOnSignals(): other code is exiting the process, which interrupts ${names.join(', ')}`,
       );
   });
   return sources;

@@ -10,23 +10,27 @@ import { WatchEvent } from './watch.ts';
 
 export interface DefaultsOption {
   /**
-   * A second prefix, for example of settings that several services share: its value for `color` stands at the key `color` of
-   * the range while the range has no value of its own. The range must then be a prefix.
+   * A second prefix that supplies fallback values, such as settings shared by several services. Its
+   * `color` value appears as the range's `color` key whenever the range has no value of its own.
+   * The range must be a prefix.
    */
   readonly defaults?: string | undefined;
 }
 
-/** Returns the events of both prefixes as those of the range alone; undefined for a default that is not in use. */
+/**
+ * Maps an event from either prefix to an event in the range. Returns undefined for a default that
+ * is overridden.
+ */
 export type DefaultValues = (event: WatchEvent) => WatchEvent | undefined;
 
 /** @throws InvalidError unless the range is a prefix that does not overlap with the defaults. */
 export function defaultValues(range: Selector, defaults: string): DefaultValues {
   if (typeof range === 'string' || !('prefix' in range)) {
-    throw invalid('defaults requires a range with a prefix');
+    throw invalid('the defaults option requires a prefix range');
   }
   const [own, shared] = [bytesOf(toWireBytes(range.prefix)), bytesOf(defaults)];
   if (own.startsWith(shared) || shared.startsWith(own)) {
-    throw invalid(`the prefix of the range and defaults ("${defaults}") select the same keys`);
+    throw invalid(`the range's prefix must not overlap with defaults ("${defaults}")`);
   }
   const set = new Set<string>();
   const unset = new Map<string, KeyValue>();

@@ -5,12 +5,12 @@ import { ClosedError, CompactedError } from '../errors.ts';
 import type { Selector } from '../key-value.ts';
 import type { Watch, WatchEvent } from './watch.ts';
 
-/** What takes the keys from one revision of the store to a later one. */
+/** The changes that bring a set of keys from one revision to a later one. */
 export interface KeyChanges {
   readonly revision: number;
-  /** Empty if only the revision has moved on. */
+  /** Empty if only the revision has advanced. */
   readonly events: readonly WatchEvent[];
-  /** True if the keys were read anew: earlier keys and revisions no longer count. */
+  /** True if the keys were loaded from scratch, which invalidates earlier keys and revisions. */
   readonly isFirst: boolean;
 }
 

@@ -4,8 +4,9 @@ import type { WatchEvent } from './watch.ts';
 
 export interface LockFilterOption {
   /**
-   * Leaves out the entries of locks and elections. The lock `orders` has its entries below `orders/`, so each of its uses would
-   * look like a change of the configuration there. Default false.
+   * Excludes the queue entries of locks and elections. A lock named `orders` stores its entries
+   * under `orders/`, so every use of the lock would otherwise look like a configuration change
+   * under that prefix. Default false.
    */
   readonly withoutLocks?: boolean | undefined;
 }

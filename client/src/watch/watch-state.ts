@@ -132,10 +132,10 @@ function startPosition(options: WatchOptions): {
 } {
   const { startRevision = 0, resume, initial = false, onCompaction = 'error' } = options;
   const { bufferBytes = 1 } = options;
-  if (!(bufferBytes > 0)) throw invalid(`bufferBytes is ${bufferBytes}; it must be above 0`);
+  if (!(bufferBytes > 0)) throw invalid(`bufferBytes is ${bufferBytes}; it must be greater than 0`);
   if (!Number.isSafeInteger(startRevision) || startRevision < 0) {
     throw invalid(
-      `startRevision is ${startRevision}; it must be a whole number, 0 for "from now on"`,
+      `startRevision is ${startRevision}; it must be a whole number, or 0 to start from now`,
     );
   }
   const begins = [startRevision > 0, resume !== undefined, initial].filter(Boolean);

@@ -3,13 +3,17 @@ import type { StoreHistory } from '../connection/store-identity.ts';
 import { KeyValue, type Selector } from '../key-value.ts';
 import type { BatchQueue } from './batch-queue.ts';
 
-/** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
+/**
+ * The `onCompaction` option. `undefined` is a separate branch so that tools can list its values.
+ */
 type OnCompactionOption =
   | {
       /**
-       * What to do if the next revision has been compacted. `error`, the default, ends the watch with a
-       * WatchCompactedError. `relist` reads the keys again and delivers the changes as events, then the `relisted` mark;
-       * it keeps the revision of every key in memory and requires `initial` or `resume`.
+       * What to do if the next revision has been compacted:
+       * - `error` (the default) fails the watch with a WatchCompactedError.
+       * - `relist` reloads the keys and delivers the differences as events, followed by a
+       *   `relisted` mark. It keeps every key's revision in memory and requires `initial` or
+       *   `resume`.
        */
       readonly onCompaction?: 'error' | 'relist';
     }
@@ -18,10 +22,12 @@ type OnCompactionOption =
 type OverflowOption =
   | {
       /**
-       * What to do if the buffer exceeds `bufferBytes`, which it can do by one revision. `block`, the default, pauses the
-       * watch on the member until half of the buffer is free; a slow consumer misses nothing unless a compaction
-       * intervenes. `latest` keeps only the last event of each key, and blocks if these still exceed the limit. `error`
-       * ends the watch with the code `overflow`.
+       * What to do when the buffer exceeds `bufferBytes`, which it can overshoot by one revision:
+       * - `block` (the default) pauses the watch on the member until half of the buffer is free. A
+       *   slow consumer misses nothing unless a compaction happens in the meantime.
+       * - `latest` keeps only the last event for each key, and blocks if those still exceed the
+       *   limit.
+       * - `error` fails the watch with the code `overflow`.
        */
       readonly overflow?: 'block' | 'latest' | 'error';
     }
@@ -33,13 +39,16 @@ export interface WatchOptions
     Pick<WatchCreateParams, 'startRevision' | 'prevKv' | 'noPut' | 'noDelete' | 'keysOnly'> {
   /** Resume an earlier watch of the same keys from its {@link Watch.resumeToken}. */
   readonly resume?: string | undefined;
-  /** First deliver the existing keys as put events with `isInitial`, then the `synced` mark, then changes. */
+  /**
+   * First deliver the existing keys as put events with `isInitial`, then the `synced` mark, then
+   * changes.
+   */
   readonly initial?: boolean | undefined;
   /** Receive `progress` marks while there are no events. */
   readonly progressNotify?: boolean | undefined;
-  /** Closes the watch; iterating it throws the signal's reason. */
+  /** Closes the watch when aborted. Iteration then throws the signal's abort reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Maximum size of received events that the consumer has not yet taken, in bytes. Default 8 MiB. */
+  /** Maximum size of events received but not yet consumed, in bytes. Default 8 MiB. */
   readonly bufferBytes?: number | undefined;
 }
 
@@ -52,7 +61,7 @@ export type WatchRequest = WatchOptions &
 
 export class WatchEvent {
   readonly type: 'put' | 'delete';
-  /** For a delete: the key, with the revision of the delete as modRevision. */
+  /** For a delete, holds the key, with the deletion's revision as its modRevision. */
   readonly kv: KeyValue;
   readonly prevKv: KeyValue | undefined;
   /** True for keys that existed when the watch started; see {@link WatchOptions.initial}. */
@@ -65,12 +74,12 @@ export class WatchEvent {
     this.isInitial = isInitial;
   }
 
-  /** The key as text. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
   get key(): string {
     return this.kv.key;
   }
 
-  /** The value as text, empty for a delete. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  /** The value as a string, empty for a delete. @throws LockstepError `not_text` if it is not valid UTF-8. */
   get value(): string {
     return this.kv.value;
   }
@@ -81,14 +90,18 @@ export class WatchEvent {
 }
 
 /**
- * All events of one revision; never empty. Exceptions: existing keys are delivered in several batches of the same
- * revision, and `overflow: 'latest'` merges several revisions into one batch.
+ * All events from one revision. A batch is never empty. There are two exceptions to one batch per
+ * revision: existing keys arrive in several batches with the same revision, and
+ * `overflow: 'latest'` merges several revisions into one batch.
  */
 export interface WatchBatch<Event = WatchEvent> {
   readonly type: 'events';
   readonly revision: number;
   readonly events: readonly Event[];
-  /** True for existing keys that were read rather than watched; the next mark completes them. */
+  /**
+   * True for existing keys that were listed rather than watched. The next mark signals the end of
+   * the listing.
+   */
   readonly isListed: boolean;
 }
 
@@ -99,17 +112,17 @@ export type WatchMark =
   /** All events up to `revision` have been delivered. */
   | { readonly type: 'progress'; readonly revision: number }
   /**
-   * After a compaction, the watch has read the keys again at `revision` and delivered the changes; intermediate
-   * events are lost. `complete` is false if deletes may be missing, because the watch does not know all of the
-   * consumer's keys.
+   * After a compaction, the watch has read the keys again at `revision` and delivered the changes;
+   * intermediate events are lost. `complete` is false if deletes may be missing, because the watch
+   * does not know all of the consumer's keys.
    */
   | {
       readonly type: 'relisted';
       readonly revision: number;
       readonly complete: boolean;
       /**
-       * Set if the store was replaced, because it was restored from a backup or had lost its data. The watch has
-       * delivered all present keys; earlier revisions are no longer comparable.
+       * Set if the store was restored from a backup or lost its data. The watch has delivered all
+       * current keys, and earlier revisions are no longer comparable.
        */
       readonly reset?: Readonly<StoreHistory> | undefined;
     };
@@ -131,9 +144,10 @@ export interface WatchSource {
 export const skipped: unique symbol = Symbol('skipped');
 
 /**
- * A watch. Events are delivered in revision order, exactly once, also after lost connections. Loops over a watch finish when
- * the watch or its client is closed, and throw the reason of its signal and other errors. Several loops over one watch share
- * its events.
+ * A stream of key changes. Events are delivered exactly once and in revision order, even across
+ * reconnects. A loop over a watch exits when the watch or its client is closed, and throws if the
+ * signal aborts or the watch fails. Multiple loops over the same watch split its events between
+ * them.
  */
 export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDisposable {
   readonly #source: WatchSource;
@@ -149,25 +163,25 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
   }
 
   /**
-   * Resolves with the first revision that the watch delivers, once a member serves the watch. Rejects if the watch
-   * ends before.
+   * Resolves with the watch's start revision once it is established on a member. Rejects if the
+   * watch is closed or fails first.
    */
   ready(): Promise<number> {
     return this.#source.started;
   }
 
-  /** True while a member serves the watch. */
+  /** True while the watch is established on a member. */
   get isRunning(): boolean {
     return this.#source.isRunning;
   }
 
   /**
-   * The position for {@link WatchOptions.resume}, after the last revision that the consumer has processed. A revision
-   * is treated as processed when the consumer requests the next one. Undefined before that, and until an initial
-   * listing is complete.
+   * A token for {@link WatchOptions.resume} that points just past the last revision the consumer
+   * has processed. A revision counts as processed when the consumer requests the next one.
+   * Undefined until then, and until any initial listing is complete.
    *
-   * If the keys rarely change, a saved token can become older than the cluster's history. To avoid
-   * that, set `progressNotify`, and also save the token at the marks of {@link Watch.items}.
+   * If the keys rarely change, a saved token can fall behind the cluster's retained history. To
+   * avoid that, set `progressNotify` and also save the token at each mark from {@link Watch.items}.
    */
   get resumeToken(): string | undefined {
     const history = this.#history ?? this.#source.history;
@@ -178,9 +192,9 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
   }
 
   /**
-   * Requests the progress of the watch. Resolves with a revision once all its events have been received, though not
-   * necessarily consumed.
-   * @throws UnavailableError while no member serves the watch.
+   * Requests a progress notification. Resolves with a revision once all events up to it have been
+   * received, though not necessarily consumed.
+   * @throws UnavailableError if the watch is not currently established on a member.
    */
   requestProgress(): Promise<number> {
     return this.#source.requestProgress();
@@ -217,7 +231,7 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
     for await (const item of this.items()) if (item.type === 'events') yield item;
   }
 
-  /** Yields single events. Leaving the loop closes the watch. */
+  /** Yields events one at a time. Leaving the loop closes the watch. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Event, void, undefined> {
     for await (const batch of this.batches()) yield* batch.events;
   }

@@ -183,7 +183,7 @@ export class Watcher {
       return;
     }
     const moved =
-      !sameOnEveryMember.has(reason) && this.#link.rotate(`the member ended a watch: ${reason}`);
+      !sameOnEveryMember.has(reason) && this.#link.rotate(`the member canceled a watch: ${reason}`);
     if (!moved) this.#retryLater(subscription);
   }
 
@@ -216,7 +216,7 @@ export class Watcher {
     const { partial } = subscription;
     if (partial.revision !== revision) {
       // After a reconnect, the member sends this revision again from its first event.
-      this.#link.drop(`it sent only a part of revision ${partial.revision}`);
+      this.#link.drop(`received only part of revision ${partial.revision}`);
       return;
     }
     partial.events.push(...events);
@@ -255,7 +255,7 @@ export class Watcher {
     if (!queue.isFull) return;
     this.#stop(subscription);
     if (overflow !== 'error') return;
-    const message = `the watch holds more than ${subscription.options.bufferBytes ?? watchBufferBytes} unread bytes`;
+    const message = `the watch buffer overflowed with more than ${subscription.options.bufferBytes ?? watchBufferBytes} unread bytes`;
     this.#fail(subscription, new LockstepError('overflow', message));
   }
 
@@ -268,7 +268,7 @@ export class Watcher {
         ? await this.#requests.call('watch.progress', {})
         : undefined;
     if (result === undefined || this.#byId.get(watchId) !== subscription) {
-      throw new UnavailableError('no member serves the watch; try again');
+      throw new UnavailableError('the watch is not connected to a member; try again');
     }
     const { revision } = result.header;
     if (this.#progressed(subscription, revision))
@@ -284,7 +284,7 @@ export class Watcher {
     const relation = resumed && this.#store.relationTo(resumed);
     const { history } = this.#store;
     if (relation === 'foreign') {
-      const message = `the resume token is from cluster ${resumed?.clusterId}, but the client is connected to cluster ${history?.clusterId}; if that is right, discard the token and watch with initial: true`;
+      const message = `the resume token is from cluster ${resumed?.clusterId}, but the client is connected to cluster ${history?.clusterId}; if this is expected, discard the token and watch with initial: true`;
       return this.#fail(subscription, invalid(message));
     }
     subscription.history ??= history;

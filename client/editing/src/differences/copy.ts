@@ -34,7 +34,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
   if (exact && to.endsWith('/') && !from.endsWith('/')) {
     const inside = to + from.slice(from.lastIndexOf('/') + 1);
     throw new Error(
-      printableText(`nothing was written: "${to}" is a folder; for a key in it, write ${inside}`),
+      printableText(`nothing was written: "${to}" is a folder; for a key inside it, use ${inside}`),
     );
   }
   const selectorOf = (key: string): Range => (exact ? { key } : { prefix: key });
@@ -59,14 +59,14 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       // The key of a process would stay for ever without its lease.
       if (target.lease !== noLease)
         note(
-          `left out ${printableText(from)}${printable(target.key.subarray(bytesOfText(to).length))}, because it has a lease`,
+          `skipped ${printableText(from)}${printable(target.key.subarray(bytesOfText(to).length))} because it has a lease`,
         );
       else if (current === undefined || current.lease === noLease) return true;
       else if (renames)
         throw new Error(
           `${printable(target.key)} belongs to a running process; choose another name`,
         );
-      else note(`left out ${printable(target.key)}, because it has a lease`);
+      else note(`skipped ${printable(target.key)} because it has a lease`);
       return false;
     },
   };
@@ -83,7 +83,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
     // Reports a source without any key.
     await source.pairs().next();
     throw new Error(
-      `${printableText(from)} has no values, so all keys of ${printableText(to)} would be deleted`,
+      `${printableText(from)} has no values, so all keys under ${printableText(to)} would be deleted`,
     );
   }
   refuseDoubt(origin, origin.entries.values());
@@ -124,7 +124,7 @@ async function schemasAfter(
         if (!(error instanceof DeniedError)) throw error;
         if (folder === from && isNew)
           note(
-            `if ${printableText(from)} has a schema, it is not set for ${printableText(to)}, because this user may not read it`,
+            `any schema for ${printableText(from)} will not be applied to ${printableText(to)} because you do not have permission to read it`,
           );
         return [];
       },
@@ -140,9 +140,13 @@ async function schemasAfter(
       printableText(one.slice(schemaKeyStart.length)),
     );
     if (!isNew)
-      note(`the schema of ${folder} is not set for ${other}, because the target has keys already`);
+      note(
+        `the schema for ${folder} will not be applied to ${other} because the target already has keys`,
+      );
     else if (!(await mayWrite(client, keys.map(bytesOfText))))
-      note(`the schema of ${folder} is not set for ${other}, because you may not write it`);
+      note(
+        `the schema for ${folder} will not be applied to ${other} because you do not have permission to write it`,
+      );
     else for (const one of keys) values.set(one, one === target ? value : undefined);
   }
   return values;

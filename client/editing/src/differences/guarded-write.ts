@@ -54,9 +54,7 @@ export class GuardedWrite {
     for (const changes of this.#plan.transactions) {
       signal?.throwIfAborted();
       if (historyOf(this.#client) !== this.#plan.history)
-        throw new Error(
-          'the store was restored or has lost its data since the difference was shown',
-        );
+        throw new Error('the store was restored or lost its data after the diff was shown');
       const values = await newValues(changes, this.#plan);
       const success = changes.map((change, at) => writeOf(change, values[at]));
       const revision = await this.#write(changes, success);
@@ -71,7 +69,7 @@ export class GuardedWrite {
   /** Says how much was written before an error of {@link run}. */
   progress(error: unknown): string {
     const { length } = this.#plan.changes;
-    const count = `${this.written} of ${length} ${length === 1 ? 'key' : 'keys'} were written`;
+    const count = `${this.written} of ${length} ${length === 1 ? 'key was' : 'keys were'} written`;
     if (!(error instanceof LockstepError && error.ambiguous)) return count;
     return this.written === 0 ? 'the change may have been written' : `at least ${count}`;
   }
@@ -83,7 +81,7 @@ export class GuardedWrite {
       if (isWritten) return revision;
       for (const key of await this.#verify(revision)) this.#busy.add(key);
     }
-    throw new Error('other clients keep adding keys between those of this change; try again later');
+    throw new Error('other clients keep adding keys in the range being changed; try again later');
   }
 
   async #commit(
@@ -180,7 +178,7 @@ export class GuardedWrite {
     this.#revision = at.revision;
     if (modified.length === 0) return others;
     throw new Error(
-      `the store has changed since the difference was shown:\n  ${listed(modified, '\n  ')}`,
+      `the store has changed since the diff was shown:\n  ${listed(modified, '\n  ')}`,
     );
   }
 }
@@ -224,7 +222,7 @@ export async function newValues(
     .map(({ key }) => printable(key));
   if (modified.length > 0)
     throw new Error(
-      `the new value has changed since the difference was shown: ${listed(modified, ', ')}`,
+      `the new value has changed since the diff was shown: ${listed(modified, ', ')}`,
     );
   return changes.map((change) => change.interim ?? values.get(change));
 }

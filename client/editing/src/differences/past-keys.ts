@@ -113,7 +113,7 @@ export async function revertComparison(
   const schemas = await schemasToUndo(client, request, revision);
   if (undone.size + schemas.size + reordered(origin.entries, after.folder.entries).length === 0)
     throw new Error(
-      'that change has not changed these keys; "lockstep history KEY" prints the revisions',
+      'that change did not affect these keys; list their revisions with "lockstep history KEY"',
     );
   const isUndone = (key: Uint8Array): boolean => undone.has(bytesFromArray(key));
   const ofChange: Comparison<StoredPair> = {
@@ -292,7 +292,7 @@ function refuseChangedAgain(keys: readonly Uint8Array[]): void {
   const ofValues = keys.filter((key) => !isOfShape({ key }));
   if (ofValues.length === 0) return;
   throw new Error(
-    `nothing was written, because these keys were changed again: ${listed(ofValues.map(printable), ', ')}`,
+    `nothing was written because these keys have been modified since that change: ${listed(ofValues.map(printable), ', ')}`,
   );
 }
 
@@ -385,14 +385,16 @@ class PastKeys implements Target<StoredPair> {
     if (current !== undefined && current.lease !== noLease) {
       if (type === 'change')
         this.#request.note(
-          `skipped ${printable(current.keyBytes)}, which has the lease ${current.lease}`,
+          `skipped ${printable(current.keyBytes)}, which is attached to lease ${current.lease}`,
         );
       return false;
     }
     if (type === 'delete') return !this.hasForgotten(current.keyBytes);
     if (type === 'change' || target.lease === noLease) return true;
     // Without its lease, the key of a process that has ended would stay for ever.
-    this.#request.note(`skipped ${printable(target.key)}, which had the lease ${target.lease}`);
+    this.#request.note(
+      `skipped ${printable(target.key)}, which was attached to lease ${target.lease}`,
+    );
     return false;
   }
 
@@ -403,7 +405,7 @@ class PastKeys implements Target<StoredPair> {
     } catch (error) {
       if (!(error instanceof CompactedError) || error.compactRevision === 0) throw error;
       throw new Error(
-        `revision ${moment} is compacted; the oldest revision that is left is ${error.compactRevision}`,
+        `revision ${moment} has been compacted; the oldest available revision is ${error.compactRevision}`,
       );
     }
   }
@@ -417,15 +419,16 @@ class PastKeys implements Target<StoredPair> {
       // The store does not keep the history of keys with a lease.
       if (kv.lease === '0') this.#startsAt(kv);
     }
-    if (!complete && this.#isComplete)
-      this.#forgotten('keys that were deleted since may be missing');
+    if (!complete && this.#isComplete) this.#forgotten('keys deleted since then may be missing');
     this.#isComplete &&= complete;
   }
 
   #startsAt({ keyBytes: key, modRevision }: KeyValue): void {
     this.#forgotten(
       `the history of ${printable(key)} starts at revision ${modRevision}`,
-      isOfShape({ key }) ? ', so values get the types of that revision' : ', so it stays as it is',
+      isOfShape({ key })
+        ? ', so the types from that revision are used'
+        : ', so it is left unchanged',
     );
   }
 
@@ -433,6 +436,6 @@ class PastKeys implements Target<StoredPair> {
     const { moment, isPartial, note } = this.#request;
     if (isPartial) return note(what + consequence);
     const when = moment instanceof Date ? 'that time' : `revision ${moment}`;
-    throw new ForgottenError(`the store no longer knows the keys of ${when}: ${what}`);
+    throw new ForgottenError(`the store no longer has complete history for ${when}: ${what}`);
   }
 }

@@ -50,7 +50,7 @@ export function summary({ changes, retyped }: Pick<Plan, 'changes' | 'retyped'>)
       (type === 'change' ? retyped.filter(({ keepsText }) => keepsText).length : 0);
     return count === 0 ? [] : [{ type, count }];
   });
-  if (parts.length === 0) return 'only the order or the form of names changes';
+  if (parts.length === 0) return 'only the key order or formatting changes';
   return parts
     .map(
       ({ type, count }, at) => `${count}${at > 0 ? '' : count === 1 ? ' key' : ' keys'} to ${type}`,

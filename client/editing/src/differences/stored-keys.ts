@@ -47,7 +47,7 @@ export class StoredKeys implements Target<StoredPair> {
     }
     this.#revision = scan.revision ?? this.#revision;
     if (isEmpty && this.#moved !== undefined) {
-      throw new Error(`no key begins with "${this.#moved.from}"`);
+      throw new Error(`no key starts with "${this.#moved.from}"`);
     }
   }
 
@@ -74,7 +74,7 @@ export class StoredKeys implements Target<StoredPair> {
   #explained(error: unknown): unknown {
     if (!(error instanceof CompactedError) || error.compactRevision === 0) return error;
     return new Error(
-      `revision ${this.#revision} is compacted; the oldest revision that is left is ${error.compactRevision}`,
+      `revision ${this.#revision} has been compacted; the oldest available revision is ${error.compactRevision}`,
     );
   }
 }

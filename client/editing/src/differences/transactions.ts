@@ -86,12 +86,12 @@ function refuseTooLarge({ key, bytes }: Change, room: Room): void {
   if (bytes <= most) return;
   const advice = isOfShape({ key }) ? `; ${divideDocument}` : '';
   throw new Error(
-    `nothing was written: the value of ${printable(key)} has ${bytes} bytes; a value can have ${most}${advice}`,
+    `nothing was written: the value of ${printable(key)} is ${bytes} bytes, but the limit is ${most}${advice}`,
   );
 }
 
 const divideDocument =
-  'this key lists all names, so import the sections of the file one by one, each to its own folder';
+  'this key lists every name in the file, so import each section separately into its own folder';
 
 /** How gateways and members of version 1.0 refuse what they do not take. */
 const refusals: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];

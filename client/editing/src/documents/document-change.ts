@@ -129,7 +129,8 @@ function entriesOf(
       const path = [...before, last];
       const name = path.join('/');
       if (hasNames(value) && !hasNames(exported.get(name))) add(value, path);
-      else if (imported.has(name)) throw new DocumentError(`two values have the key ${name}`);
+      else if (imported.has(name))
+        throw new DocumentError(`two values map to the same key, ${name}`);
       else if (describedFolder(name) !== undefined)
         throw new DocumentError(`the name ${name} is reserved`);
       else imported.set(name, entryOf(name, path, value));

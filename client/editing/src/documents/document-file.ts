@@ -69,7 +69,7 @@ export class DocumentFile {
     if (renamed !== undefined)
       throw new Error(
         printableText(
-          `nothing was written: ${upcased(renamed)} would be a new key beside ${prefix}${renamed}, and would not set it; to edit such keys in a file, export them as JSON or YAML`,
+          `nothing was written: ${upcased(renamed)} would create a new key instead of updating ${prefix}${renamed}; to edit such keys in a file, export them as JSON or YAML`,
         ),
       );
     const pairs = [...change.imported.values()].map(({ name, text }) => {
@@ -92,7 +92,9 @@ export class DocumentFile {
       },
       includes: ({ type, current }) => {
         if (type === 'change' && current.lease !== noLease)
-          note(`${printable(current.keyBytes)} keeps its lease, and is deleted when that ends`);
+          note(
+            `${printable(current.keyBytes)} keeps its lease and will be deleted when the lease expires`,
+          );
         if (type !== 'delete') return true;
         const name = nameOf(current.keyBytes);
         if (current.lease !== noLease || isReserved(prefix + name)) return false;
@@ -104,7 +106,7 @@ export class DocumentFile {
           return now.entries.has(name) ? !change.entries.has(name) : deletes;
         if (deletes)
           note(
-            `kept ${printable(current.keyBytes)}: no file can hold it beside the other keys; "lockstep del KEY" deletes it`,
+            `kept ${printable(current.keyBytes)}: it cannot be represented in a file with the other keys; delete it with "lockstep del KEY"`,
           );
         return false;
       },

@@ -22,14 +22,14 @@ export function readEnv(text: string): ReadDocument {
     const fail = (why: string): DocumentError => new DocumentError(`line ${first}: ${why}`);
     const [before, name] = assignment.exec(line) ?? [];
     if (before === undefined || name === undefined) {
-      throw fail('this is no variable; write NAME=value, or "#" before a comment');
+      throw fail('expected NAME=value, or a comment starting with "#"');
     }
     let rest = line.slice(before.length);
     const quote = /^["'`]/.exec(rest)?.[0];
     let value: string;
     if (quote === undefined) {
       if (/\S#/.test(line.slice(before.length - 1)))
-        throw fail('put quotes around the value: a shell and Node read its "#" differently');
+        throw fail('quote this value, because shells and Node interpret its "#" differently');
       value = withoutBlanks(rest.replace(/#.*/s, ''));
     } else {
       const parts = [rest.slice(1)];
@@ -39,7 +39,7 @@ export function readEnv(text: string): ReadDocument {
       if (end < 0) throw fail(`the value has no closing ${quote}`);
       if (!/^\s*(?:#.*)?$/.test(rest.slice(end + 1))) {
         throw fail(
-          `text follows the closing ${quote}; use other quotes for a value that contains ${quote}`,
+          `unexpected text after the closing ${quote}; if the value contains ${quote}, use a different kind of quote`,
         );
       }
       value = rest.slice(0, end);
@@ -47,7 +47,7 @@ export function readEnv(text: string): ReadDocument {
     if (readByShell[quote ?? '']?.test(value)) doubtful.push(`${name} (line ${first})`);
     variables.set(name, JSON.stringify(quote === '"' ? value.replaceAll('\\n', '\n') : value));
   }
-  const doubt = `a shell would replace or run parts of these values, such as references to other variables; they are stored as text: ${listed(doubtful, ', ')}`;
+  const doubt = `these values are stored literally, although a shell would expand or execute parts of them, such as variable references: ${listed(doubtful, ', ')}`;
   return {
     value: variables,
     notes: [...(doubtful.length > 0 ? [doubt] : []), ...(hasComments ? [commentsNote] : [])],

@@ -14,7 +14,7 @@ export function readJson(text: string): ReadDocument {
     return { value, notes: errors.length > 0 ? [commentsNote] : [] };
   }
   const { offset, code } = fault ?? { offset: 0, code: 'ValueExpected' };
-  throw new DocumentError(`${lineAt(text, offset)}: this is not JSON: ${wordsOf(code)}`);
+  throw new DocumentError(`${lineAt(text, offset)}: invalid JSON: ${wordsOf(code)}`);
 }
 
 function parse(text: string, errors: ParseError[]): DocumentValue | undefined {
@@ -23,7 +23,7 @@ function parse(text: string, errors: ParseError[]): DocumentValue | undefined {
     return root && valueAt(root, text, 0);
   } catch (error) {
     if (error instanceof RangeError)
-      throw new DocumentError(`it is nested more than ${depthMax} deep`);
+      throw new DocumentError(`it is nested more than ${depthMax} levels deep`);
     throw error;
   }
 }
@@ -39,9 +39,7 @@ function valueAt(node: Node, text: string, depth: number): DocumentValue {
   for (const { children: [name, value] = [], offset: at } of children) {
     if (name === undefined || value === undefined) continue;
     if (members.has(name.value)) {
-      throw new DocumentError(
-        `${lineAt(text, at)}: the name ${JSON.stringify(name.value)} is repeated`,
-      );
+      throw new DocumentError(`${lineAt(text, at)}: duplicate key ${JSON.stringify(name.value)}`);
     }
     members.set(name.value, valueAt(value, text, depth + 1));
   }

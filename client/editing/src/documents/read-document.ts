@@ -21,17 +21,17 @@ export interface FileContent extends ReadDocument {
 export function readDocument(bytes: Uint8Array, format: DocumentFormat): FileContent {
   if (bytes.length > fileBytesMax[format]) {
     throw new DocumentError(
-      `it has more than ${fileBytesMax[format] / 1024 / 1024} MiB: divide it`,
+      `it is larger than ${fileBytesMax[format] / 1024 / 1024} MiB; split it into smaller files`,
     );
   }
   const text = decode(bytes);
   const fence = /^\s*```/.exec(text)?.[0].split('\n').length;
   if (fence !== undefined)
-    throw new DocumentError(`line ${fence}: remove the fence of Markdown here and at the end`);
+    throw new DocumentError(`line ${fence}: remove the Markdown code fence here and at the end`);
   const read =
     format === 'env' ? readEnv(text) : format === 'json' ? readJson(text) : readYaml(text);
   const { value } = read;
-  if (!isDocumentObject(value)) throw new DocumentError('it must be an object with names');
+  if (!isDocumentObject(value)) throw new DocumentError('the top-level value must be an object');
   const indent = format === 'env' ? undefined : /^([ \t]+)\S/m.exec(text)?.[1];
   return { ...read, value, indent: indent ?? '  ' };
 }

@@ -34,17 +34,17 @@ test('renderedFile writes names in order, and all values as strings', () => {
 test('renderedFile leaves out and reports a value or name that does not fit the format', () => {
   for (const [format, values, why] of [
     ['json', { a: Buffer.from([0xff]) }, /p\/a to the file: the value is not valid UTF-8/],
-    ['env', { 'a-b': '1' }, /"a-b" is not a variable name; --upcase writes/],
+    ['env', { 'a-b': '1' }, /"a-b" is not a valid environment variable name; --upcase writes/],
     ['env', { a: 'it\'s "x"' }, /use --format json/],
     ['env', { a: 'x\r\n' }, /use --format json/],
     ['env', { a: 'c:\\' }, /use --format json/],
-    ['env', { NODE_OPTIONS: '--import=x' }, /would act on NODE_OPTIONS/],
-    ['env', { a: '\0' }, /zero byte/],
+    ['env', { NODE_OPTIONS: '--import=x' }, /NODE_OPTIONS affects how/],
+    ['env', { a: '\0' }, /NUL byte/],
   ] as const) {
     const rendered = render(format, { ...values, fine: 'x' });
     assert.match(rendered, why);
     assert.ok(rendered.startsWith(format === 'env' ? 'fine=x\n' : '{\n  "fine": "x"\n}\n'));
   }
-  assert.match(render('env', { '1a': '' }, true), /"1A" is not a variable name$/);
-  assert.match(render('env', { 'a-b': '', 'a/b': '' }, true), /p\/a-b is written as A_B, too/);
+  assert.match(render('env', { '1a': '' }, true), /"1A" is not a valid environment variable name$/);
+  assert.match(render('env', { 'a-b': '', 'a/b': '' }, true), /p\/a-b also maps to A_B/);
 });

@@ -88,7 +88,7 @@ export function renderedFile(
         ? `${jsonText(document, shape.indent)}\n`
         : yamlText(document, shape.plainNames);
     for (const name of displaced)
-      problems.push(`cannot write ${name}: another key has its place, or it is nested too deeply`);
+      problems.push(`cannot write ${name}: it conflicts with another key or is nested too deeply`);
   }
   return { files: new Map([[file, bytesOfText(text)]]), problems };
 }
@@ -114,7 +114,7 @@ function writablePairs(values: readonly NamedValue[], options: FileOptions): Wri
       if (isFlat) envText(pair.value);
       const other = pairs.get(written);
       if (other !== undefined) {
-        throw new FormatError(`${printable(other.key)} is written as ${written}, too`);
+        throw new FormatError(`${printable(other.key)} also maps to ${written}`);
       }
       pairs.set(written, { ...pair, name: written });
     } catch (error) {
@@ -122,7 +122,7 @@ function writablePairs(values: readonly NamedValue[], options: FileOptions): Wri
       const old = lastGoodPair(named, options);
       const isKept = old !== undefined && !pairs.has(old.name);
       if (isKept) pairs.set(old.name, old);
-      const kept = isKept ? '; the file keeps its last value' : '';
+      const kept = isKept ? '; the file keeps the previous value' : '';
       problems.push(`cannot write ${printable(named.key)} to the file: ${error.message}${kept}`);
     }
   }
@@ -175,11 +175,13 @@ function variableName(name: string, { upcase, permitted }: FileOptions): string 
   const variable = upcase ? upcased(name) : name;
   if (isInterpreted(variable) && !permitted?.includes(variable))
     throw new FormatError(
-      `a shell or the loader of programs would act on ${variable}; if you trust all who may write the key, give the command --permit-variable ${variable}`,
+      `${variable} affects how shells or programs run; if you trust everyone who can write this key, pass --permit-variable ${variable}`,
     );
   if (isVariable(variable)) return variable;
   const next = upcase ? '' : '; --upcase writes db/host as DB_HOST';
-  throw new FormatError(`"${printable(bytesOfText(variable))}" is not a variable name${next}`);
+  throw new FormatError(
+    `"${printable(bytesOfText(variable))}" is not a valid environment variable name${next}`,
+  );
 }
 
 /**
@@ -194,10 +196,11 @@ function quoted(value: string): string | undefined {
 }
 
 function envText(value: string): string {
-  if (value.includes('\0')) throw new FormatError('a variable cannot contain a zero byte');
+  if (value.includes('\0'))
+    throw new FormatError('an environment variable cannot contain a NUL byte');
   const text = quoted(value);
   if (text !== undefined) return text;
   throw new FormatError(
-    'shells and dotenv libraries read its quotes, backslashes or carriage returns differently; use --format json',
+    'shells and dotenv libraries interpret its quotes, backslashes or carriage returns differently; use --format json',
   );
 }

@@ -83,15 +83,15 @@ export class Schema {
       problems.push({ subject, sentence: `${subject.slice(0, 200)} ${what}` });
     for (const [keyBytes, valueBytes] of stored) {
       const [key, value] = [textFromBytes(keyBytes), textFromBytes(valueBytes)];
-      if (key === undefined || value === undefined) add(key ?? prefix, 'is not UTF-8 text');
+      if (key === undefined || value === undefined) add(key ?? prefix, 'is not valid UTF-8');
       else if (describedFolder(key)?.startsWith(prefix) && shapeOf(value) === undefined)
-        add(key, 'is not the description of a document');
+        add(key, 'does not contain valid document metadata');
       else values.set(key, value);
     }
     try {
       const { document, displaced } = readings[reading](values, prefix);
       for (const name of displaced)
-        add(prefix + name, 'is nested too deeply, or makes a name both a value and a folder');
+        add(prefix + name, 'is nested too deeply, or uses the same name for a value and a folder');
       if (document.size === 0) return problems;
       problems.push(...this.#violations(document, prefix, values));
       if (reading === 'byKeys' || !mayHaveSlashNames(values)) return problems;
@@ -109,7 +109,7 @@ export class Schema {
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       throw new SchemaError(
-        `the keys of ${printableText(prefix)} or the references of its schema are nested too deeply`,
+        `the keys under ${printableText(prefix)} or the references in their schema are nested too deeply`,
       );
     }
   }
@@ -174,7 +174,7 @@ function asSchemaOf<Result>(prefix: string, read: () => Result): Result {
   } catch (error) {
     // The validator reports an invalid schema with a plain Error.
     const cause = printableText((error as Error).message);
-    throw new SchemaError(`the schema of ${printableText(prefix)} is invalid: ${cause}`);
+    throw new SchemaError(`the schema for ${printableText(prefix)} is invalid: ${cause}`);
   }
 }
 
@@ -192,7 +192,7 @@ const judges = new Map<unknown, Pick<Ajv, 'validateSchema' | 'errors'>>();
 /** @throws Error if the file is no valid schema. */
 function compiled(file: Uint8Array): ValidateFunction {
   if (file.length > limits.schemaBytesMax) {
-    throw new DocumentError(`it has ${file.length} bytes; the limit is ${limits.schemaBytesMax}`);
+    throw new DocumentError(`it is ${file.length} bytes; the limit is ${limits.schemaBytesMax}`);
   }
   const parsed: unknown = JSON.parse(jsonText(readJson(decode(file)).value));
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
@@ -271,7 +271,9 @@ function sentenceOf(error: ErrorObject, prefix: string): string {
     case 'type': {
       const isScalar = typeof data !== 'object' || data === null;
       const hint =
-        params.type === 'string' && isScalar ? ' (import it from a file in which it is text)' : '';
+        params.type === 'string' && isScalar
+          ? ' (to store a string, import it from a file where it is quoted)'
+          : '';
       return `${key} must be ${`${params.type}`.replaceAll(',', ' or ')}, not ${typeOf(data)}${hint}`;
     }
     default:

@@ -13,12 +13,10 @@ export function decode(bytes: Uint8Array): string {
   try {
     text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw new DocumentError(
-      `line ${invalidLine(bytes)}: this is not UTF-8; save the file as UTF-8`,
-    );
+    throw new DocumentError(`line ${invalidLine(bytes)}: invalid UTF-8; save the file as UTF-8`);
   }
   if (!text.includes('\0')) return text;
-  throw new DocumentError('it contains zero bytes; save the file as UTF-8');
+  throw new DocumentError('it contains NUL bytes; save the file as UTF-8');
 }
 
 /** Returns the number of the first line that is not UTF-8. */

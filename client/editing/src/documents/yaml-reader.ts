@@ -58,9 +58,9 @@ export function readYaml(saved: string): ReadDocument {
   const documents = parseAllDocuments(text, options);
   if (documents.length > 1) {
     const start = documents[1]?.range[0] ?? 0;
-    const advice = 'import each from a file of its own';
+    const advice = 'import each one from a separate file';
     throw new DocumentError(
-      `line ${lines.linePos(start).line}: a second document begins; ${advice}`,
+      `line ${lines.linePos(start).line}: a second YAML document starts here; ${advice}`,
     );
   }
   const document = Array.isArray(documents) ? documents[0] : undefined;
@@ -71,10 +71,10 @@ export function readYaml(saved: string): ReadDocument {
     const { line } = lines.linePos(fault.pos[0]);
     const why =
       fault.code === 'RESOURCE_EXHAUSTION'
-        ? `it is nested more than ${depthMax} deep`
-        : `this cannot be stored: ${fault.message}`;
+        ? `it is nested more than ${depthMax} levels deep`
+        : `invalid or unsupported YAML: ${fault.message}`;
     const hint = text.split('\n', line).slice(-2).join().includes('\u00a0')
-      ? '; a no-break space (U+00A0) nearby is no space in YAML'
+      ? '; there is a non-breaking space (U+00A0) nearby, which YAML does not treat as whitespace'
       : '';
     throw new DocumentError(`line ${line}: ${why}${hint}`);
   }
@@ -110,7 +110,7 @@ class YamlReader {
     const { contents } = this.#document;
     const value = this.#value(contents, 0);
     const isEmpty = contents === null || (isScalar(contents) && contents.source === '');
-    const words = `readers of YAML take words without quotes differently, so they are stored as text, and exported to YAML as they are: ${listed(this.#words, ', ')}`;
+    const words = `YAML parsers disagree about these unquoted values, so they are stored as strings and exported to YAML unchanged: ${listed(this.#words, ', ')}`;
     return {
       value: isEmpty ? new Map() : value,
       notes: [
@@ -126,8 +126,7 @@ class YamlReader {
     this.#hasComments ||= Boolean(node.commentBefore || node.comment);
     if (isAlias(node)) {
       const { read } = this.#anchorOf(node);
-      if (read === undefined)
-        throw this.#error(node, `the alias *${node.source} is part of its own value`);
+      if (read === undefined) throw this.#error(node, `the alias *${node.source} refers to itself`);
       this.#count(node, read.size, depth + read.height);
       return read.value;
     }
@@ -147,15 +146,15 @@ class YamlReader {
   #count(node: Node, size: number, depth: number): void {
     this.#size += size;
     this.#deepest = Math.max(this.#deepest, depth);
-    if (depth > depthMax) throw this.#error(node, `it is nested more than ${depthMax} deep`);
+    if (depth > depthMax) throw this.#error(node, `it is nested more than ${depthMax} levels deep`);
     if (this.#size > sizeMax)
-      throw this.#error(node, 'it has too many values, with those of its aliases');
+      throw this.#error(node, 'the document has too many values once its aliases are expanded');
   }
 
   #anchorOf(alias: Node & { readonly source: string }): { readonly node: Node; read?: Measured } {
     const anchor = this.#anchors.get(alias.source);
     if (anchor !== undefined) return anchor;
-    throw this.#error(alias, `no anchor &${alias.source} stands before this alias`);
+    throw this.#error(alias, `the anchor &${alias.source} is not defined before this alias`);
   }
 
   #scalar(node: Scalar): string | Word {
@@ -173,7 +172,7 @@ class YamlReader {
     if (isJsonNumber(source)) return source;
     const isNumber = typeof value === 'bigint' || Number.isFinite(value);
     if (isNumber) return String(value);
-    throw this.#error(node, `${source} has no form in JSON; use quotes`);
+    throw this.#error(node, `${source} cannot be represented in JSON; put it in quotes`);
   }
 
   #isBare({ type, tag }: Scalar): boolean {
@@ -185,26 +184,25 @@ class YamlReader {
     const merges: [Scalar, DocumentValue][] = [];
     for (const { key, value } of map.items as Pair[]) {
       const node = isAlias(key) ? this.#anchorOf(key).node : key;
-      if (isCollection(node)) throw this.#error(node, 'a list or a map cannot be a name');
-      if (!isScalar(node)) throw this.#error(map, 'this name cannot be stored');
+      if (isCollection(node)) throw this.#error(node, 'a list or a map cannot be used as a key');
+      if (!isScalar(node)) throw this.#error(map, 'this key cannot be stored');
       const name = this.#name(node, node === key);
       if (name === '<<' && node.type === Scalar.PLAIN)
         merges.push([node, this.#value(value, depth - 1)]);
-      else if (members.has(name))
-        throw this.#error(node, `the name ${JSON.stringify(name)} is repeated`);
+      else if (members.has(name)) throw this.#error(node, `duplicate key ${JSON.stringify(name)}`);
       else members.set(name, this.#value(value, depth));
     }
     const merged = new Map<string, { readonly by: Scalar; readonly value: DocumentValue }>();
     for (const [by, sources] of merges) {
       for (const source of [sources].flat()) {
-        if (!isDocumentObject(source)) throw this.#error(map, '"<<" needs a map');
+        if (!isDocumentObject(source)) throw this.#error(map, 'the value of "<<" must be a map');
         for (const [name, value] of source) {
           const first = merged.get(name) ?? { by, value };
           if (members.has(name)) continue;
           if (first.by !== by && !isSame(first.value, value))
             throw this.#error(
               by,
-              `readers differ in which "<<" sets ${JSON.stringify(name)}; write one list, as in "<<: [*a, *b]"`,
+              `YAML parsers disagree about which "<<" sets ${JSON.stringify(name)}; use a single list, as in "<<: [*a, *b]"`,
             );
           merged.set(name, first);
         }
@@ -227,7 +225,7 @@ class YamlReader {
     if (this.#names.get(name) === !isPlain) {
       throw this.#error(
         node,
-        `the name ${name} stands with and without quotes, which readers take differently; use one form`,
+        `the key ${name} appears both quoted and unquoted, which YAML parsers treat differently; use one form`,
       );
     }
     this.#names.set(name, isPlain);

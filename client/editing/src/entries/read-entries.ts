@@ -140,7 +140,9 @@ export function refuseDoubt({ prefix, hidden }: Folder, entries: Iterable<Entry>
   for (const { name, kind, text } of cure === undefined ? [] : entries) {
     if (kind !== unknownKind || isAlwaysText(text)) continue;
     throw new Error(
-      printableText(`nothing was written: cannot tell whether ${prefix}${name} is text, ${cure}`),
+      printableText(
+        `nothing was written: cannot tell whether ${prefix}${name} is a string, ${cure}`,
+      ),
     );
   }
 }

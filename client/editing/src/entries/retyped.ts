@@ -24,7 +24,7 @@ export function retypedBy(now: Folder, wanted: Content): Retyped[] {
     const [old, recent] = [typedValue(before), typedValue(entry)];
     const [keepsText, keepsType] = [before.text === entry.text, typeOf(old) === typeOf(recent)];
     if (keepsText ? isSame(old, recent) : keepsType) return [];
-    const how = keepsType ? 'other quotes in YAML' : `${typeOf(old)} to ${typeOf(recent)}`;
+    const how = keepsType ? 'YAML quoting changes' : `${typeOf(old)} to ${typeOf(recent)}`;
     return row(entry.name, how, keepsText);
   });
   const forms = [...new Set([...now.forms.keys(), ...wanted.forms.keys()])].flatMap((folder) => {
@@ -36,13 +36,10 @@ export function retypedBy(now: Folder, wanted: Content): Retyped[] {
     if (was === is || ![...now.entries.values()].some(differs)) return [];
     const words = ['a flat list of strings', 'objects and numbers'];
     const [old, recent] = is ? words : words.reverse();
-    return row(
-      folder,
-      `without --nested, the command "files" will write ${recent} instead of ${old}`,
-    );
+    return row(folder, `without --nested, "lockstep files" will write ${recent} instead of ${old}`);
   });
   const orders = reordered(now.entries, wanted.entries);
-  return [...types, ...orders.map((section) => row(section, 'another order of names')), ...forms];
+  return [...types, ...orders.map((section) => row(section, 'key order changes')), ...forms];
 }
 
 function isDocument({ around, prefix }: Folder, { forms }: Content, folder: string): boolean {

@@ -96,7 +96,7 @@ async function refuseUnwritable(client: Client, { range }: Folder, folder: strin
   if (!(await mayWrite(client, [bytesOfText(startOf(range))]))) return;
   throw new Error(
     printableText(
-      `nothing was written: this user may not write ${key}, which keeps the types of these values. To permit it: ${grantCommand('readwrite', key)}`,
+      `nothing was written: this user cannot write ${key}, which stores the types of these values. To grant access: ${grantCommand('readwrite', key)}`,
     ),
   );
 }
