@@ -10,11 +10,11 @@ const pages = await referencePages();
 for (const [name, text] of pages) {
   test(`${folder}/${name} is up to date`, () => {
     const renewed = read(`${folder}/${name}`) === text;
-    assert.ok(renewed, `${folder}/${name} differs from the code: run "npm run generate:reference"`);
+    assert.ok(renewed, `${folder}/${name} is out of date: run "npm run generate:reference"`);
   });
 }
 
-test('the pages of the reference are complete', () => {
+test('the reference pages are complete', () => {
   const rowsOf = (name: string): number => pages.get(name)?.match(/^\| `/gm)?.length ?? 0;
   assert.ok(rowsOf('settings.md') > 40 && rowsOf('metrics.md') > 40 && rowsOf('errors.md') > 100);
   for (const [name, text] of pages) {
@@ -23,7 +23,7 @@ test('the pages of the reference are complete', () => {
   }
 });
 
-test('the reference of the libraries has comments and members, but no old or inner names', () => {
+test('the library reference has comments and members, but no legacy aliases or deprecated exports', () => {
   const text = `${pages.get('libraries/client.md')}${pages.get('libraries/locks.md')}`;
   assert.match(text, /\*\/\nclass Mutex extends Lockable \{\n {2}readonly name: string;/);
   assert.match(text, /assertHeld/);
@@ -31,7 +31,7 @@ test('the reference of the libraries has comments and members, but no old or inn
   assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|lockSpecsOf|#private|@deprecated/);
 });
 
-test('the reference lists inner names apart, by name only', () => {
+test('the reference lists deprecated exports separately, by name only', () => {
   const inner = pages.get('libraries/deprecated-exports.md') ?? '';
   const reboots = pages.get('libraries/reboot-coordinator.md') ?? '';
   for (const name of ['checkedClient', 'checkedName', 'voterFault', 'hostLines', 'runMember'])

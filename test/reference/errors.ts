@@ -21,15 +21,15 @@ export async function errorsPage(clientErrors: string): Promise<string> {
     '# Errors',
     [
       '- **Retryable**: the same request may succeed later, or on another member.',
-      '- **Ambiguous**: the request may have been applied although it failed. Read the keys before you repeat a write.',
+      '- **Ambiguous**: the request may have been applied despite the error. Read the keys before you retry a write.',
     ].join('\n'),
     [
-      'The client repeats a failed request automatically when that is safe. If the client cannot find out whether a write was applied, it throws an `AmbiguousError`.',
-      'To handle an error, check its class or its fields `code`, `retryable` and `ambiguous`. Do not rely on the text of the message.',
+      'The client automatically retries a failed request when it is safe to do so. If it cannot determine whether a write was applied, it throws an `AmbiguousError`.',
+      'To handle an error, check its class or its `code`, `retryable` and `ambiguous` fields. Do not match on the message text.',
     ].join('\n'),
-    '## Errors of a member',
+    '## Server errors',
     table(
-      ['Code', 'Message', 'Class in the client', 'Next step'],
+      ['Code', 'Message', 'Client class', 'What to do'],
       codes.map((name) => [
         code(name),
         errorTable[name].text,
@@ -46,8 +46,8 @@ export async function errorsPage(clientErrors: string): Promise<string> {
         return [code(name), `${number}`, `${http}`, status, yesNo(retryable), yesNo(ambiguous)];
       }),
     ),
-    '## Errors of the client',
-    'Besides the errors that it receives from a member, the client can throw these errors of its own.',
+    '## Client errors',
+    'These errors originate in the client itself rather than on a member.',
     table(['Code', 'Class', 'Meaning'], clientRows(clientErrors)),
     '## Exit codes',
     textBlock(stdout.toString().replace(/^.*\n\n/, '')),

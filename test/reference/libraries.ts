@@ -17,20 +17,20 @@ import { code, page, table } from './markdown.ts';
 const libraries = {
   client: 'keys, watches, transactions, sessions and live configuration',
   locks: 'mutexes, read-write locks and semaphores',
-  election: 'elections and scheduled jobs',
-  redis: 'fenced writes to Redis. Extras: `Mirror`, and the deprecated `Redlock`',
-  'reboot-coordinator': 'the coordinator and the agent of reboots',
-  'reboot-coordinator/node': 'the Linux host of an agent, and webhooks',
-  server: 'a member within your process',
-  'server/backup': 'restoring a snapshot, and recovering a member',
-  'server/testing': 'a cluster in virtual time, for your tests',
+  election: 'leader election and scheduled jobs',
+  redis: 'fenced writes to Redis. Extras: `Mirror` and the deprecated `Redlock`',
+  'reboot-coordinator': 'the reboot coordinator and agent',
+  'reboot-coordinator/node': 'Linux host integration for the agent, and webhooks',
+  server: 'embedding a member in your own process',
+  'server/backup': 'restoring snapshots and recovering members',
+  'server/testing': 'a test cluster that runs in virtual time',
   rendezvous: 'extras: groups, barriers and countdowns',
 };
 
 const hiddenTag = /@(deprecated|internal)\b/;
 const deprecatedExportsFile = 'libraries/deprecated-exports.md';
 
-/** Returns an index, a page for each library, and a page with the inner names, by file name. */
+/** Returns an index, a page for each library, and a page of deprecated exports, by file name. */
 export function libraryPages(): [string, string][] {
   const names = Object.keys(libraries);
   const fileOf = (name: string): string => `libraries/${name.replace('/', '-')}.md`;
@@ -40,11 +40,11 @@ export function libraryPages(): [string, string][] {
   ]);
   const index = page(
     '# Libraries',
-    `These pages are generated from the types and comments that your editor shows. They leave out old names and [inner names](${deprecatedExportsFile}), which keep working.`,
-    table(['import from', 'for'], rows),
-    `The names that the guides use can also be imported from ${code('lockstep')} itself.`,
-    '[Extras](../extras/README.md) keep working, but get no new features.',
-    `${code('lockstep/client/protocol')} has the types of the [protocol](protocol.md), for authors of other clients.`,
+    `These pages are generated from the same type declarations and doc comments that your editor shows. They omit legacy aliases and [deprecated exports](${deprecatedExportsFile}), both of which still work.`,
+    table(['Import from', 'Use it for'], rows),
+    `Everything the guides use can also be imported directly from ${code('lockstep')}.`,
+    '[Extras](../extras/README.md) continue to work but receive no new features.',
+    `${code('lockstep/client/protocol')} exports the [wire protocol](protocol.md) types, in case you are writing your own client.`,
   );
   return readDeclarations(publicEntries(), (found, checker) => {
     const exportsOf = (name: string): readonly DeclaredExport[] => {
@@ -72,9 +72,9 @@ function innerNamesPage(entries: EntryPoints): string {
     return [`## ${code(entry.slice(1))}`, names.toSorted().map(code).join(', ')];
   });
   return page(
-    '# Inner names',
-    'These exports were written for the command and the console. They keep working, but an application does not need them. Your editor shows them as deprecated.',
-    `Entry points with ${code('internal')} in their path are not promised, and may change with any version.`,
+    '# Deprecated exports',
+    'These exports were written for the CLI and the console. They still work, but applications should not need them, so your editor marks them as deprecated.',
+    `Entry points with ${code('internal')} in their path have no compatibility guarantee and may change in any release.`,
     ...sections,
   );
 }
