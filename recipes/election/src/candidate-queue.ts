@@ -41,9 +41,9 @@ export async function readCandidates(
 }
 
 export interface ElectionState {
-  /** Undefined if there is no candidate, or the first candidate is not elected yet. */
+  /** Undefined if there are no candidates, or if the first one has not been elected yet. */
   readonly leader: ElectionCandidate | undefined;
-  /** In the order of the queue. */
+  /** In queue order. */
   readonly waiting: readonly ElectionCandidate[];
 }
 

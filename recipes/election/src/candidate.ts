@@ -31,16 +31,22 @@ export interface ElectionCandidate {
   /** The fencing token. It changes if the candidate moves to the end of the queue. */
   readonly token: number;
   readonly lease: string;
-  /** Undefined if the value is not text. */
+  /** Undefined if the value is not valid UTF-8. */
   readonly value: string | undefined;
-  /** Empty for candidates of other programs. */
+  /** Empty for third-party candidates, such as `etcdctl elect`. */
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** The host and the id of the process. Undefined for candidates of other programs, and of version 1.0 and earlier. */
+  /**
+   * The hostname and process ID. Undefined for third-party candidates and for Lockstep 1.0 and
+   * earlier.
+   */
   readonly process?: string;
   readonly priority: number;
   readonly inOffice: boolean;
-  /** The start of the wait or of the term, by the wall clock of the candidate. Undefined for other programs. */
+  /**
+   * When the wait or the term started, according to the candidate's wall clock. Undefined for
+   * third-party candidates.
+   */
   readonly since: Date | undefined;
 }
 

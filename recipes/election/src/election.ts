@@ -61,47 +61,54 @@ import {
 import { leaseOptionsIn, ownSession, sharedSession } from './session-use.ts';
 import { Term } from './term.ts';
 
-/** A campaign opens a session with the options of the lease. */
+/** The lease options apply to the session that each campaign opens. */
 export interface ElectionOptions<Value> extends LeaseOptions {
-  /** Published while this candidate leads, for example its address. Default: `identity`. */
+  /** Published while this candidate is the leader, such as its address. Default: `identity`. */
   readonly value?: Value | undefined;
-  /** Encodes and decodes values. Default: text. */
+  /** Encodes and decodes values. Default: UTF-8 strings. */
   readonly codec?: Codec<Value> | undefined;
-  /** The name of this candidate, such as its host or pod, for `candidates()` and `transferTo`. */
+  /**
+   * A name for this candidate, such as its hostname or pod name. Used by `candidates()` and
+   * `transferTo`.
+   */
   readonly identity?: string | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /**
-   * When there is no leader, the candidate with the highest priority is elected. A current leader is never deposed. A whole
-   * number. Default 0.
+   * When there is no leader, the candidate with the highest priority is elected. A current leader
+   * is never preempted. Must be an integer. Default: 0.
    *
-   * `lockstep inspect` lists the queue without regard to priorities. `etcdctl elect` takes part in
-   * the same election, but does not support priorities.
+   * `lockstep inspect` lists the queue without regard to priority. `etcdctl elect` takes part in
+   * the same election but does not support priorities.
    */
   readonly priority?: number | undefined;
   /**
-   * Removes other candidates with the same identity before a campaign, including the leader, so that a process that restarts
-   * after a crash does not wait until its old lease expires. The identity must be unique: two running processes with the same
-   * identity depose each other. Default false.
+   * Removes other candidates with the same identity, including the leader, before campaigning, so a
+   * process that restarts after a crash doesn't have to wait for its old lease to expire. The
+   * identity must be unique, because two running processes that share one depose each other.
+   * Default: false.
    */
   readonly replaceOwn?: boolean | undefined;
 }
 
-/** Requires a codec for values that are not text. */
+/** Requires a codec for values that are not strings. */
 type CodecOption<Value> = string extends Value ? unknown : { readonly codec: Codec<Value> };
 
 export interface CampaignOptions {
   /** Aborts the campaign. */
   readonly signal?: AbortSignal | undefined;
-  /** The maximum wait in milliseconds. Default: no limit. */
+  /** The maximum time to wait, in milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined;
-  /** Called with the number of candidates ahead when waiting begins, and when the candidate directly ahead leaves. */
+  /**
+   * Called with the number of candidates ahead when the wait starts, and again whenever the
+   * candidate directly ahead leaves.
+   */
   readonly onQueued?: ((position: number) => void) | undefined;
 }
 
 export const candidateRules: OptionRules<Omit<ElectionOptions<unknown>, 'value' | 'codec'>> = {
   ...leaseOptionRules,
   ...holderRules,
-  priority: rule.number('a whole number', Number.isSafeInteger),
+  priority: rule.number('an integer', Number.isSafeInteger),
 };
 const electionRules: OptionRules<ElectionOptions<unknown>> = {
   ...candidateRules,
@@ -120,9 +127,12 @@ export const runRules: OptionRules<RunOptions> = {
 };
 
 /**
- * Elects one leader at a time among any number of candidates. Every client can observe the leader. The election cannot stop a
- * leader that ignores `lost`, or that was paused for longer than its lease. To protect a resource from such a leader, write with
- * `term.txn()`, or send `term.token` as a fencing token.
+ * Leader election: elects one leader at a time from any number of candidates, and lets any client
+ * observe the leader.
+ *
+ * An election cannot stop a leader that ignores `lost` or was paused for longer than its lease. To
+ * protect a resource from such a leader, write with `term.txn()` or send `term.token` as a fencing
+ * token.
  */
 export class Election<Value = string> {
   readonly name: string;
@@ -136,7 +146,8 @@ export class Election<Value = string> {
   #isRunning = false;
 
   /**
-   * @param kind internal: the leaders of an election and of a {@link PeriodicJob} of the same name are independent.
+   * @param kind for internal use. It keeps an election and a {@link PeriodicJob} with the same name
+   * independent.
    * @throws InvalidError if the name or an option is invalid.
    */
   constructor(
@@ -161,16 +172,19 @@ export class Election<Value = string> {
     this.#space = new Space(client, this.#keys.candidates, this.#codec);
   }
 
-  /** True while this candidate leads. */
+  /** True while this candidate is the leader. */
   get isLeader(): boolean {
     return this.#term !== undefined && this.#term.remainingMs() > 0;
   }
 
   /**
-   * Waits until this candidate is elected. Each campaign has its own lease, which is revoked at the end of the term. On an
-   * error, the candidate leaves the queue.
-   * @throws DeadlineError after `timeoutMs`; the signal's reason; LeaseLostError if the lease expires; LockLostError if the key
-   * of the candidate is deleted; InvalidError if this candidate already leads or campaigns; any error of a write.
+   * Waits until this candidate is elected. Each campaign has its own lease, which is revoked when
+   * the term ends. If the call fails, the candidate leaves the queue.
+   * @throws DeadlineError after `timeoutMs`.
+   * @throws LeaseLostError if the lease expires.
+   * @throws LockLostError if the candidate's key is deleted.
+   * @throws InvalidError if this candidate is already the leader or already campaigning.
+   * @throws the signal's reason, or any write error.
    */
   async campaign(options: CampaignOptions = {}): Promise<Term<Value>> {
     return this.#campaign(checkedOptions('election.campaign()', options, campaignRules), {
@@ -184,7 +198,7 @@ export class Election<Value = string> {
   ): Promise<Term<Value>> {
     if (this.#isCampaigning || this.isLeader) {
       throw invalid(
-        `this candidate already ${this.isLeader ? 'leads' : 'campaigns in'} the election ${JSON.stringify(this.name)}; resign first, or create another Election`,
+        `this candidate is already ${this.isLeader ? 'the leader of' : 'campaigning in'} the election ${JSON.stringify(this.name)}; resign first, or create another Election`,
       );
     }
     const value = this.#proposed();
@@ -216,7 +230,7 @@ export class Election<Value = string> {
     const deadline = new WaitDeadline(session, {
       signal,
       timeoutMs: timeoutMs === undefined ? undefined : Math.max(1, Math.ceil(timeoutMs - spent)),
-      what: `the leadership of ${JSON.stringify(this.name)}`,
+      what: `leadership of ${JSON.stringify(this.name)}`,
       ...ends,
     });
     let last: QueueEntry | undefined;
@@ -242,14 +256,17 @@ export class Election<Value = string> {
   }
 
   /**
-   * Campaigns, and runs the task when elected. If the term is lost, campaigns again after the task has finished. Failed
-   * campaigns are retried with increasing delays. When the task returns, `run` resigns and resolves. When the task throws,
-   * `run` resigns and rejects with the error, or campaigns again if the store did not answer.
-   * When the client is being closed, `run` resolves after the task has finished.
+   * Campaigns, and runs the task once elected. If the term is lost, `run` waits for the task to
+   * finish and then campaigns again. Failed campaigns are retried with backoff.
    *
-   * After `resign` or `transferTo`, `run` resolves when the task has finished.
-   * @throws the error of the task; InvalidError if `run` is already active; ClosedError if the client was closed before;
-   * DeniedError if a permission is missing from the start, or for 30 seconds.
+   * When the task returns, `run` resigns and resolves. When the task throws, `run` resigns and
+   * rejects with that error, unless the error is a store outage, in which case it campaigns again.
+   * After `resign` or `transferTo`, or when the client is closing, `run` resolves once the task has
+   * finished.
+   * @throws any error from the task.
+   * @throws InvalidError if `run` is already active.
+   * @throws ClosedError if the client is already closed.
+   * @throws DeniedError if a permission is missing at the start, or stays missing for 30 seconds.
    */
   async run(
     task: LeaderWork<Value> | LeaderCallbacks<Value>,
@@ -257,10 +274,10 @@ export class Election<Value = string> {
   ): Promise<void> {
     const options = checkedOptions('election.run()', given, runRules);
     if (typeof task !== 'function' && typeof task?.onElected !== 'function') {
-      throw invalid('the task must be a function, or { onElected, onEnded }');
+      throw invalid('the task must be a function or { onElected, onEnded }');
     }
     if (this.#isRunning)
-      throw invalid(`run is already active for the election ${JSON.stringify(this.name)}`);
+      throw invalid(`run() is already active for the election ${JSON.stringify(this.name)}`);
     this.#isRunning = true;
     try {
       const work = typeof task === 'function' ? task : taskOf(task);
@@ -272,7 +289,7 @@ export class Election<Value = string> {
     }
   }
 
-  /** Returns the leader; undefined if there is none. */
+  /** Returns the leader, or undefined if there is none. */
   async leader(call: CallOptions = {}): Promise<Leader<Value> | undefined> {
     for (;;) {
       const first = await this.#first(call);
@@ -305,9 +322,11 @@ export class Election<Value = string> {
   }
 
   /**
-   * Yields the current leader, and then each new leader or value, or undefined when there is no leader. Continues after lost
-   * connections and compactions. A slow reader only gets the latest state, and may miss short terms. Ends when the client is
-   * closed. @throws the signal's reason; ClosedError if the client was closed before.
+   * Yields the current leader and then each new leader or value, or undefined when there is no
+   * leader. Resumes after reconnects and compactions, and ends when the client is closed. A slow
+   * consumer sees only the latest state and may miss short terms.
+   * @throws ClosedError if the client is already closed.
+   * @throws the signal's reason.
    */
   async *observe(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -339,7 +358,7 @@ export class Election<Value = string> {
     }
   }
 
-  /** Returns the leader and the waiting candidates, in the order of the queue. */
+  /** Returns the leader and the waiting candidates, in queue order. */
   async candidates(call: CallOptions = {}): Promise<readonly ElectionCandidate[]> {
     const { candidates } = await readCandidates(this.#client, this.#keys, call);
     return candidates.map((candidate, at) => shown(candidate, at === 0));
@@ -349,7 +368,7 @@ export class Election<Value = string> {
     const { value, identity = '', codec } = this.#options;
     if (value !== undefined) return this.#encode(value);
     if (codec === undefined) return identity;
-    throw invalid('the option codec requires the option value');
+    throw invalid('the codec option requires the value option');
   }
 
   #encode(value: Value): Bytes {
@@ -367,13 +386,18 @@ export class Election<Value = string> {
       throw fault(cause);
     }
     if (typeof encoded === 'string' || encoded instanceof Uint8Array) return encoded;
-    throw fault(new TypeError(`it is of type ${typeof value}, not a string; set a codec`));
+    throw fault(
+      new TypeError(
+        `expected a string but got ${typeof value}; set the codec option to use other types`,
+      ),
+    );
   }
 }
 
 /**
- * Returns the leader and the waiting candidates of an election, or of the periodic job with this name if the election has no
- * candidates. @throws InvalidError, or any error of a read.
+ * Returns an election's leader and waiting candidates. If the election has no candidates, returns
+ * those of the periodic job with the same name.
+ * @throws InvalidError, or any read error.
  */
 export async function inspectElection(client: Client, name: string): Promise<ElectionState> {
   const election = await readCandidates(client, new ElectionKeys(name));

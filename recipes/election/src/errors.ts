@@ -9,15 +9,15 @@ export class TransferError extends LockstepError {
 }
 
 /**
- * Runs of a job did not start in time, or one was interrupted and has no retry left. They are not
- * repeated. `PeriodicJob` passes this error to `onError`, perhaps twice if the leader fails at
- * that moment.
+ * One or more runs of a job did not start in time, or a run was interrupted with no retries left.
+ * These runs are not repeated. `PeriodicJob` passes this error to `onError`, possibly twice if the
+ * leader fails while reporting it.
  */
 export class MissedRunError extends Error {
   override readonly name = 'MissedRunError';
-  /** The times at which the runs were scheduled. */
+  /** The times the runs were scheduled for. */
   readonly scheduledAt: readonly Date[];
-  /** True if the run was started, and its leader was stopped or has failed before the work was done. */
+  /** True if the run started, but its leader was stopped or failed before the work was done. */
   readonly wasStarted: boolean;
 
   /** @internal @param isCut true if there were more runs than `scheduledAt` has. */
@@ -36,13 +36,14 @@ export class MissedRunError extends Error {
 
 /**
  * A run is still in progress although the next one is due. `PeriodicJob` passes this error to
- * `onError`, less and less often.
+ * `onError` at increasing intervals, starting after 10 seconds at the earliest and backing off to
+ * once an hour.
  *
- * Only a job without `maxMs` reports it: after 10 seconds at the earliest, and in the end hourly.
+ * Only jobs without `maxMs` report it.
  */
 export class OverdueRunError extends Error {
   override readonly name = 'OverdueRunError';
-  /** The number of the run. */
+  /** The run number. */
   readonly number: number;
   readonly runningMs: number;
 
@@ -68,14 +69,15 @@ function missedMessage(
 ): string {
   const { length } = scheduledAt;
   const [first, last] = [scheduledAt.at(0)?.toISOString(), scheduledAt.at(-1)?.toISOString()];
-  const run = `the run of ${name} scheduled for ${first} was`;
-  if (wasStarted && why !== undefined) return `${run} interrupted, and is not tried again: ${why}`;
+  const run = `the run of ${name} scheduled for ${first}`;
+  if (wasStarted && why !== undefined)
+    return `${run} was interrupted and will not be retried: ${why}`;
   if (wasStarted) {
-    return `${run} started, but its end was not recorded: it may have been interrupted, or may still run without the leadership`;
+    return `${run} started, but no result was recorded: it may have been interrupted, or it may still be running on a former leader`;
   }
-  if (length === 1) return `${run} missed: ${why ?? 'it could not start in time'}`;
+  if (length === 1) return `${run} was missed: ${why ?? 'it could not start in time'}`;
   const runs = isCut
-    ? `more than ${length} runs of ${name} scheduled from ${first} on`
+    ? `more than ${length} runs of ${name} scheduled since ${first}`
     : `${length} runs of ${name} scheduled from ${first} to ${last}`;
   return `${runs} were missed: ${why ?? 'they could not start in time'}`;
 }

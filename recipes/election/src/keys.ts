@@ -21,7 +21,7 @@ export class ElectionKeys {
     this.name = checkedName(name);
     if (name.endsWith(recordsSuffix)) {
       throw invalid(
-        `the name ${JSON.stringify(name)} ends with "${recordsSuffix}", which is reserved for records`,
+        `the name ${JSON.stringify(name)} ends with "${recordsSuffix}", which is reserved for internal use`,
       );
     }
     this.candidates = `${name}/`;

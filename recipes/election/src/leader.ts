@@ -1,17 +1,19 @@
 import type { Entry, KeyValue, Space } from '@lockstep/client';
 import type { Candidate } from './candidate.ts';
 
-/** The leader of an election at the time of the read. */
+/** An election's leader at the time it was read. */
 export class Leader<Value = string> {
   readonly key: string;
-  /** The fencing token of the term. */
+  /** The term's fencing token. */
   readonly token: number;
   readonly lease: string;
-  /** Empty for leaders of other programs, such as `etcdctl elect`. */
+  /** Empty for third-party leaders, such as `etcdctl elect`. */
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly priority: number;
-  /** The start of the term, by the wall clock of the leader. Undefined for leaders of other programs. */
+  /**
+   * When the term started, according to the leader's wall clock. Undefined for third-party leaders.
+   */
   readonly since: Date | undefined;
   readonly #kv: KeyValue;
   readonly #entry: Entry<Value>;
@@ -29,7 +31,10 @@ export class Leader<Value = string> {
     this.#entry = space.shape(kv);
   }
 
-  /** The value of the leader, as set by the option `value` or by `proclaim`. @throws DecodeError if the codec fails. */
+  /**
+   * The leader's value, as set by the `value` option or by `proclaim`.
+   * @throws DecodeError if the codec fails.
+   */
   get value(): Value {
     return this.#entry.value;
   }

@@ -20,40 +20,51 @@ import { detectLoss, isOutage, RightsGap, Run, whenAborted } from '@lockstep/loc
 import type { Term } from './term.ts';
 
 /**
- * The work of the leader: `({ signal, token, txn }) => ...`. `signal` aborts when the term is lost,
- * with a LockLostError as the reason, when the signal of `run` aborts, with its reason, and when
- * the client is being closed, with a ClosedError. After a loss, the task must return immediately;
- * otherwise it may finish its work, which `client.close()` waits for. `stop` is the same signal.
+ * The leader's work: `({ signal, token, txn }) => ...`. `signal` aborts with a LockLostError when
+ * the term is lost, with the same reason when the signal passed to `run` aborts, and with a
+ * ClosedError when the client is closing. If the term was lost, the task must return immediately.
+ * Otherwise it can finish its work, and `client.close()` waits for it. `stop` is the same as
+ * `signal`.
  */
 export type LeaderTask<Value> = (term: Term<Value>, stop: AbortSignal) => Promise<void> | void;
 
-/** A {@link LeaderTask} with any result, which is ignored. */
+/** A {@link LeaderTask} that can return any value. The value is ignored. */
 export type LeaderWork<Value> = (term: Term<Value>, stop: AbortSignal) => unknown;
 
-/** For programs that start something when they are elected, and stop it when they no longer lead. */
+/**
+ * For programs that start something when elected and stop it when they are no longer the leader.
+ */
 export interface LeaderCallbacks<Value> {
   onElected(term: Term<Value>): Promise<void> | void;
   /**
-   * Called when the leader must stop. The next leader is elected when the returned promise settles, or after a loss. If the promise
-   * of `onElected` is still pending then, this is called again when that has settled.
+   * Called when the leader must stop. Unless the term was lost, the next leader is not elected
+   * until the returned promise settles. If the promise from `onElected` is still pending at the
+   * time, `onEnded` is called again once it settles.
    */
   onEnded(reason: unknown): Promise<void> | void;
 }
 
-/** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
+// `undefined` is a separate member because option values are listed only from string unions.
 type RestartOption =
   | {
-      /** When a term is lost, campaign again (`always`, the default), or reject with a LockLostError (`never`). */
+      /**
+       * What to do when a term is lost: campaign again (`always`, the default) or reject with a
+       * LockLostError (`never`).
+       */
       readonly restart?: 'always' | 'never';
     }
   | { readonly restart?: undefined };
 
 export interface RunOptions extends Pick<RestartOption, 'restart'> {
-  /** Stops `run` gracefully: `stop` aborts, and when the task has finished, the leader resigns and `run` resolves. */
+  /**
+   * Stops `run` gracefully. The task's signal aborts, and once the task has finished, the leader
+   * resigns and `run` resolves.
+   */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called with errors that do not stop `run`: errors of campaigns that are retried, and errors of the task after the term was
-   * lost or in an outage. By default, they are emitted as process warnings.
+   * Called with errors that do not stop `run`: failed campaigns that will be retried, and task
+   * errors thrown during an outage or after the term was lost. By default, they are emitted as
+   * process warnings.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -124,7 +135,7 @@ export async function runTerms<Value>(
     if (restart === 'never' && !isStopped()) {
       const why = messageOf(reason);
       const cause = 'error' in outcome ? { cause: outcome.error } : {};
-      throw new LockLostError(`${why}, while the task led`, cause);
+      throw new LockLostError(`${why} (while the leader task was running)`, cause);
     }
     if (failed) onError(outcome.error);
     shortLosses = wasLost && clock.now() - startedMs < shortTermMs ? shortLosses + 1 : 0;
@@ -164,8 +175,8 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
 }
 
 function shortLossesError(cause: unknown): Error {
-  const what = `the leadership was lost ${shortLossesMax} times in a row within a second`;
-  return new Error(`${what}; with replaceOwn, each process needs an identity of its own`, {
+  const what = `leadership was lost ${shortLossesMax} times in a row, each time within a second`;
+  return new Error(`${what}; if you use replaceOwn, make sure each process has a unique identity`, {
     cause,
   });
 }
@@ -176,8 +187,8 @@ function warnOfShortTerm(): void {
   if (hasWarned) return;
   hasWarned = true;
   warn(
-    "the task of election.run returned at once, so this leader has resigned; return a promise that lasts as long as the leader's " +
-      'work, or pass { onElected, onEnded }',
+    'the task passed to election.run() returned immediately, so this leader has resigned; return a promise that stays pending ' +
+      "until the leader's work is done, or pass { onElected, onEnded }",
   );
 }
 

@@ -14,8 +14,8 @@ export interface TermParts<Value> {
 }
 
 /**
- * The term of a leader. It is a lock, with `token`, `lost`, `assertHeld()` and `txn()`. The end of the term closes its session,
- * unless other jobs share it.
+ * A leader's term. It is a lock, so it has `token`, `lost`, `assertHeld()` and `txn()`. When the
+ * term ends, its session is closed unless other jobs share it.
  */
 export class Term<Value = string> extends Lock {
   readonly #parts: TermParts<Value>;
@@ -35,14 +35,15 @@ export class Term<Value = string> extends Lock {
     else this.lost.addEventListener('abort', isOver, { once: true });
   }
 
-  /** How the term ended; undefined while it lasts. */
+  /** How the term ended, or undefined while it lasts. */
   override get endedBy(): 'resign' | 'transfer' | 'loss' | undefined {
     return this.lost.aborted ? (this.#by ?? 'loss') : undefined;
   }
 
   /**
    * Publishes a new value.
-   * @throws LockLostError if the term has ended; DecodeError if the codec cannot encode the value.
+   * @throws LockLostError if the term has ended.
+   * @throws DecodeError if the codec cannot encode the value.
    */
   async proclaim(value: Value): Promise<void> {
     const { encode } = this.#parts;
@@ -53,8 +54,11 @@ export class Term<Value = string> extends Lock {
   }
 
   /**
-   * Ends the term. Call it only after the work of the leader has finished. Resolves with false if the term had already ended.
-   * Never rejects: if the store does not respond, the next leader is elected when the lease expires.
+   * Ends the term. Call it only after the leader's work has finished. Resolves with false if the
+   * term had already ended.
+   *
+   * Never rejects. If the store does not respond, the next leader is elected when the lease
+   * expires.
    */
   resign(): Promise<boolean> {
     this.#resigning ??= this.#resign();
@@ -76,12 +80,15 @@ export class Term<Value = string> extends Lock {
   }
 
   /**
-   * Ends the term, and makes a waiting candidate the next leader, regardless of priorities. Call it only after the work of the
-   * leader has finished. If several candidates have this identity, the candidate with the longest wait is chosen. If the
-   * candidate leaves before it is elected, another one is elected as usual.
-   * @throws TransferError if there is no such candidate, or a candidate of another program is ahead of it; the term then
-   * continues. Also if the candidate leaves during the transfer; the term has then ended.
-   * @throws LockLostError if the term had already ended; any error of a write, after which the term has ended.
+   * Ends the term and transfers leadership to a waiting candidate, regardless of priority. Call it
+   * only after the leader's work has finished. If several candidates have this identity, the one
+   * that has waited longest is chosen. If it leaves before it is elected, another candidate is
+   * elected as usual.
+   * @throws TransferError if there is no such candidate or a third-party candidate is ahead of it,
+   * in which case the term continues. Also thrown if the candidate leaves during the transfer, in
+   * which case the term has ended.
+   * @throws LockLostError if the term had already ended.
+   * @throws any write error, in which case the term has ended.
    */
   async transferTo(identity: string): Promise<void> {
     const { sessionUse, entry, keys } = this.#parts;
@@ -100,7 +107,7 @@ export class Term<Value = string> extends Lock {
         .commit();
       if (succeeded) return;
       throw new TransferError(
-        `${JSON.stringify(identity)} left during the transfer; this term has ended`,
+        `${JSON.stringify(identity)} left the election during the transfer, and this term has already ended`,
       );
     } catch (error) {
       // The term was lost before the transfer.
@@ -125,14 +132,14 @@ function successorIn(
     const there =
       names.length === 0
         ? 'no candidate with an identity is waiting'
-        : `waiting are ${names.join(', ')}`;
+        : `waiting candidates: ${names.join(', ')}`;
     throw new TransferError(
-      `leadership cannot be transferred to ${JSON.stringify(identity)}, which is not a candidate; ${there}`,
+      `cannot transfer leadership to ${JSON.stringify(identity)}, which is not a candidate; ${there}`,
     );
   }
   const foreign = others.slice(0, found).find(({ record }) => record === undefined);
   if (foreign === undefined) return chosen;
   throw new TransferError(
-    `leadership cannot be transferred to ${JSON.stringify(identity)}: ${foreign.kv.key}, a candidate of another program, is ahead in the queue`,
+    `cannot transfer leadership to ${JSON.stringify(identity)}: a third-party candidate (${foreign.kv.key}) is ahead of it in the queue`,
   );
 }

@@ -176,7 +176,7 @@ test('a job that was switched off for months reports its missed runs once', asyn
   startReplica(t, cluster, log);
   await cluster.advance(10_000);
   assert.equal(log.errors.length, 1);
-  assert.match(String(log.errors[0]), /more than 1000 runs of "nightly" scheduled from/);
+  assert.match(String(log.errors[0]), /more than 1000 runs of "nightly" scheduled since/);
   assert.equal(log.runs.length, 2);
 });
 
@@ -213,7 +213,7 @@ test('the next leader reports an interrupted cron run, and does not repeat it', 
   assert.deepEqual(missedTimes(log, true), minutes(1, 1));
   assert.match(
     String(log.errors[0]),
-    /the run of "nightly" scheduled for .* was started, but its end/,
+    /the run of "nightly" scheduled for .* started, but no result was recorded/,
   );
 });
 
@@ -270,7 +270,7 @@ test('a cron job reports a record from the future', async (t) => {
   await cluster.advance(10 * minuteMs);
   assert.equal(log.runs.length, 1);
   assert.equal(log.errors.length, 1);
-  assert.match(String(log.errors[0]), /the clock of one host is wrong/);
+  assert.match(String(log.errors[0]), /one host's clock is wrong/);
 });
 
 test('an undefined cron expression beside everyMs makes a periodic job', async (t) => {
@@ -283,10 +283,10 @@ test('a cron job refuses invalid options', async (t) => {
   const client = (await startCluster(t, 1)).client();
   const task = (): void => {};
   for (const [options, message] of [
-    [{ cron: '0 3 * *' }, /cron is "0 3 \* \*"/],
-    [{ cron: '0 0 31 2 *' }, /no date matches/],
-    [{ cron: '2030-01-01T00:00:00' }, /must not be a date/],
-    [{ cron: '0 3 * * *', timeZone: 'Europe/Atlantis' }, /timeZone is "Europe\/Atlantis"/],
+    [{ cron: '0 3 * *' }, /cron "0 3 \* \*"/],
+    [{ cron: '0 0 31 2 *' }, /never matches any date/],
+    [{ cron: '2030-01-01T00:00:00' }, /a cron expression, not a date/],
+    [{ cron: '0 3 * * *', timeZone: 'Europe/Atlantis' }, /timeZone "Europe\/Atlantis"/],
     [{ cron: '0 3 * * *', startWithinMs: 0 }, /startWithinMs is 0/],
     [
       { cron: '0 3 * * *', missed: 'all' as 'each' },

@@ -148,7 +148,10 @@ test('transferTo refuses an unknown and an empty identity, and the term continue
   const term = terms.get('a');
   for (const identity of ['z', 'a', '']) {
     await assert.rejects(term?.transferTo(identity) ?? Promise.resolve(), (error) => {
-      return error instanceof TransferError && /not a candidate; waiting are b/.test(error.message);
+      return (
+        error instanceof TransferError &&
+        /not a candidate; waiting candidates: b/.test(error.message)
+      );
     });
   }
   term?.assertHeld();
@@ -196,7 +199,7 @@ test('transferTo throws if the successor leaves during the transfer, and the ter
   });
   await assert.rejects(
     term.transferTo('b'),
-    (error) => error instanceof TransferError && /this term has ended/.test(error.message),
+    (error) => error instanceof TransferError && /this term has already ended/.test(error.message),
   );
   assert.equal(term.endedBy, 'transfer');
   assert.deepEqual(await inspectElection(witness, 'boss'), { leader: undefined, waiting: [] });
@@ -246,7 +249,7 @@ test('a candidate does not move behind a candidate of another program', async (t
   const others = await line(cluster, [['c', 5]]);
   await assert.rejects(
     terms.get('a')?.transferTo('c') ?? Promise.resolve(),
-    /a candidate of another program, is ahead in the queue/,
+    /a third-party candidate \(.+\) is ahead of it in the queue/,
   );
   await terms.get('a')?.resign();
   await cluster.advance(200);
@@ -312,8 +315,8 @@ const badOptions: readonly (readonly [string, object, RegExp])[] = [
   ['', {}, /is empty/],
   ['\ud800', {}, /is not valid Unicode/],
   ['a.candidates', {}, /ends with "\.candidates"/],
-  ['a', { priority: 1.5 }, /priority is 1.5; it must be a whole number/],
-  ['a', { priority: '3' }, /priority is "3"; it must be a whole number/],
+  ['a', { priority: 1.5 }, /priority is 1.5; it must be an integer/],
+  ['a', { priority: '3' }, /priority is "3"; it must be an integer/],
   ['a', { identity: 7 }, /identity is 7; it must be a string/],
   ['a', { metadata: { pid: 7 } }, /metadata is .*; it must be an object of strings/],
   ['a', { ttl: 0 }, /ttl is 0/],
@@ -338,8 +341,8 @@ test('campaign refuses invalid options and concurrent calls, and leaves no candi
       { ttl: 5, marginMs: 5_000 },
       /marginMs is 5000; it must be 0 or more and less than the 5000 ms/,
     ],
-    [{ codec: codecs.json() }, /codec requires the option value/],
-    [{ value: 5 }, /it is of type number, not a string; set a codec/],
+    [{ codec: codecs.json() }, /codec option requires the value option/],
+    [{ value: 5 }, /expected a string but got number; set the codec option/],
     [{ codec: codecs.json(), value: 5n }, /cannot encode/],
   ];
   for (const [options, fault] of bad) {
@@ -348,12 +351,12 @@ test('campaign refuses invalid options and concurrent calls, and leaves no candi
   const election = new Election(client, 'boss');
   await assert.rejects(election.campaign({ timeoutMs: 0 }), /timeoutMs is 0; .* above 0/);
   const term = await election.campaign();
-  await assert.rejects(election.campaign(), /already leads the election .*; resign first/);
+  await assert.rejects(election.campaign(), /already the leader of the election .*; resign first/);
   await term.resign();
   assert.deepEqual(await client.leases.list(), []);
   const holder = await new Election(client, 'boss').campaign();
   const waiting = election.campaign();
-  await assert.rejects(election.campaign(), /already campaigns/);
+  await assert.rejects(election.campaign(), /already campaigning/);
   await holder.resign();
   await waiting;
   await client.close();

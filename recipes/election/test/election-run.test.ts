@@ -302,7 +302,7 @@ test('run refuses invalid options and concurrent calls, and resolves when its cl
   const running = election.run((_, stop) => untilStopped(stop));
   await assert.rejects(
     election.run(() => {}),
-    /run is already active/,
+    /run\(\) is already active/,
   );
   await cluster.advance(100);
   await client.close();
@@ -502,5 +502,5 @@ test('two processes that replace each other under one identity are told', async 
   await cluster.advance(10_000);
   end.abort();
   await cluster.advanceUntil(Promise.all(running));
-  assert.match(told.join(), /each process needs an identity of its own/);
+  assert.match(told.join(), /each process has a unique identity/);
 });

@@ -138,7 +138,7 @@ test('campaign leaves no candidate after an abort or a timeout', async (t) => {
   const aborted = assert.rejects(election.campaign({ signal: giveUp.signal }), reason);
   const late = assert.rejects(
     new Election(two, 'boss').campaign({ timeoutMs: 500 }),
-    (error) => error instanceof DeadlineError && /the leadership of "boss"/.test(error.message),
+    (error) => error instanceof DeadlineError && /^leadership of "boss"/.test(error.message),
   );
   await cluster.advance(100);
   assert.equal((await election.candidates()).length, 3);

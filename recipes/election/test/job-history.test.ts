@@ -146,7 +146,7 @@ test('a job is removed with its pause, but only when no process runs it', async 
   const client = cluster.client();
   const job = start(client, { ...daily, task: nothing });
   await cluster.advance(100);
-  await assert.rejects(removeJob(client, 'job'), /a process still runs the job "job"/);
+  await assert.rejects(removeJob(client, 'job'), /a process is still running the job "job"/);
   await job.stop();
   assert.deepEqual(await problemsIn(cluster), ['no-process']);
   await client.put('job.job-pause', '{"pausedAt":1798000000000000000}');
@@ -223,7 +223,7 @@ test('a second job of one name on one client gets a warning, unless the first is
   start(client, options);
   assert.deepEqual(warnings, []);
   start(client, options);
-  assert.match(warnings.join(), /this client already runs a job "job"/);
+  assert.match(warnings.join(), /this client is already running a job named "job"/);
 });
 
 test('only an expression that a crontab reads differently gets a warning', async (t) => {
@@ -233,7 +233,7 @@ test('only an expression that a crontab reads differently gets a warning', async
   for (const cron of [...alike, '0 3 1-7 * */7', '0 3 */2 * MON'])
     new PeriodicJob(client, 'job', { cron, task: nothing });
   assert.deepEqual(
-    warnings.map((one) => /write "(.*)"$/.exec(String(one))?.[1]),
+    warnings.map((one) => /use "(.*)"$/.exec(String(one))?.[1]),
     ['0 3 1-7 * +*/7', '0 3 */2 * +MON'],
   );
 });
@@ -302,7 +302,9 @@ test('synchronous work beyond maxMs has failed, and is not repeated', async (t) 
   start(client, { ...daily, identity: 'a', maxMs: 300, task }, errors);
   await cluster.advance(20_000);
   assert.deepEqual(await historyIn(cluster), ['1.1 failed on a']);
-  assert.deepEqual(errors.map(String), ['DeadlineError: run 1 of "job" did not end within 300 ms']);
+  assert.deepEqual(errors.map(String), [
+    'DeadlineError: run 1 of "job" did not finish within 300 ms',
+  ]);
 });
 
 test('a failed attempt still needs attention after a deploy has interrupted its retry', async (t) => {
@@ -346,7 +348,7 @@ test('a task whose process is suspended beyond the TTL ends the retries, and the
     await cluster.advance(1_000);
   }
   await cluster.advance(19_000);
-  assert.match(errors.join(), /run 1 of "job" has lost the leadership: a task still worked when/);
+  assert.match(errors.join(), /run 1 of "job" lost leadership: the task was still running when/);
   assert.deepEqual(await problemsIn(cluster), ['overlapped']);
   await cluster.advance(60_000);
   assert.deepEqual(calls, ['a', 'b']);
@@ -397,7 +399,7 @@ test('a command of the same name hides no job that has stopped before its first 
     ]);
   await cluster.advance(1_000);
   assert.deepEqual(await problems(), [['cron'], ['command', 'failed']]);
-  await assert.rejects(removeJob(client, 'job'), /still runs.*delete the key job\.once\/runs/);
+  await assert.rejects(removeJob(client, 'job'), /still running.*delete the key job\.once\/runs/);
   await cluster.advanceUntil(job.stop());
   assert.deepEqual(await problems(), [
     ['cron', 'no-process'],

@@ -95,7 +95,7 @@ test('after maxMs a run is told to stop, and has failed', async (t) => {
   });
   await cluster.advance(minuteMs + 6_000);
   assert.deepEqual(service.errors.map(String), [
-    'DeadlineError: run 1 of "job" did not end within 5000 ms',
+    'DeadlineError: run 1 of "job" did not finish within 5000 ms',
   ]);
   assert.equal((await job.status()).lastRun?.state, 'failed');
 });
@@ -118,7 +118,7 @@ test('a run that ignores maxMs loses its term before the next one starts, and ot
   assert.deepEqual([service.runs, held], [[1, 2], [false]]);
   assert.ok(service.errors.length === 2 && service.errors[0] instanceof DeadlineError);
   assert.match(service.errors[0].message, /may overlap with the next run/);
-  assert.match(String(service.errors[1]), /run 1 of "job" .* still worked when the next/);
+  assert.match(String(service.errors[1]), /run 1 of "job" .* still running when the next/);
   await cluster.advanceUntil(job.stop());
   await cluster.advance(minuteMs);
   assert.deepEqual([others.runs.length, otherTerms.size, others.errors], [6, 2, []]);
@@ -318,7 +318,7 @@ test('a retry that is more than startWithinMs late is reported, and does not sta
   await job.resume();
   await cluster.advance(minuteMs);
   assert.deepEqual(service.runs, [1]);
-  assert.match(String(service.errors.at(-1)), /run 1 of "job" is not tried again/);
+  assert.match(String(service.errors.at(-1)), /run 1 of "job" will not be retried/);
 });
 
 test('after a restore, the runs since the backup are reported, and do not start again', async (t) => {

@@ -34,5 +34,5 @@ test('close waits for a term from campaign if it has drainMs, and otherwise warn
   await Promise.all([term.resign(), closed, next.campaign()]);
   assert.equal(warnings.length, 0);
   await two.close();
-  assert.match(warnings.join(), /gives up "billing", which/);
+  assert.match(warnings.join(), /is releasing "billing", which/);
 });

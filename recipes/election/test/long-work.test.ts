@@ -67,7 +67,7 @@ async function replicasOf(t: TestContext): Promise<[TestCluster, Replicas]> {
   return [cluster, new Replicas(t, cluster)];
 }
 
-const overlap = 'a task still worked when the next attempt or run started';
+const overlap = 'the task was still running when the next attempt or run started';
 
 test('a task that blocks the event loop keeps its job, and the locks on its session', async (t) => {
   const [cluster, replicas] = await replicasOf(t);
@@ -141,7 +141,7 @@ test('a task that ignores its signal keeps its job through a restart of the only
   await cluster.advance(90_000);
   assert.deepEqual(replicas.starts, ['job on a at 0']);
   assert.deepEqual(await replicas.history('job'), [
-    'succeeded: the task returned after it was told to stop',
+    'succeeded: the task returned after it was signaled to stop',
   ]);
 });
 

@@ -220,7 +220,7 @@ test('stop ends run when the task has finished, also if the task calls it, and t
   });
   await job.stop();
   const running = job.run().then(() => log.push('over'));
-  await assert.rejects(job.run(), /run is already active for the job "nightly"/);
+  await assert.rejects(job.run(), /run\(\) is already active for the job "nightly"/);
   await cluster.advance(1_000);
   const stopping = job.stop().then(() => log.push('stopped'));
   await cluster.advance(5_000);

@@ -74,7 +74,9 @@ test('runNow withdraws a request that no leader could start in time, and says wh
     await cluster.advanceUntil(assert.rejects(runJobNow(client, 'nightly'), isExpected));
     assert.deepEqual(await keysOf(client), []);
   };
-  await request(/a run of "nightly" could not start within 10000 ms.*: no process leads the job/);
+  await request(
+    /a run of "nightly" could not start within 10000 ms.*: no process is running this job/,
+  );
   const starts: Start[] = [];
   const work = gate();
   join(t, cluster, { by: 'a', starts, task: () => work.opened });
@@ -132,7 +134,10 @@ test('a job whose user may not watch requests runs as scheduled, and reports it 
   await cluster.advance(121_000);
   assert.deepEqual(numbers(starts), [1, 2, 3]);
   assert.equal(errors.length, 1);
-  assert.match(String(errors[0]), /"nightly" cannot be started by runNow/);
+  assert.match(
+    String(errors[0]),
+    /"nightly" will respond to runNow\(\) and resume\(\) only after a delay/,
+  );
 });
 
 test('runNow refuses invalid options and names', async (t) => {

@@ -117,6 +117,6 @@ test('without retries, the next leader reports a stopped run as such, and does n
   }
   assert.match(
     log.join(),
-    /^began,b: MissedRunError: [^,]* was interrupted, and is not tried again: its process was stopped$/,
+    /^began,b: MissedRunError: [^,]* was interrupted and will not be retried: its process was stopped$/,
   );
 });

@@ -7,26 +7,31 @@ import { type AcquireOptions, Lockable } from './lockable.ts';
 const locksMax = 64;
 
 /**
- * Acquires and releases several locks together. One transaction enters all queues, so the order of two clients is the same in
- * all of them, and they cannot deadlock.
+ * Acquires and releases several locks together. All queues are joined in a single transaction, so
+ * any two clients have the same order in every queue and cannot deadlock.
  */
 export class AllOf extends Lockable {
   readonly name: string;
   readonly #locks: readonly Lockable[];
 
-  /** @throws InvalidError for 0 or more than 64 locks, a duplicate lock, or locks of different sessions. */
+  /**
+   * @throws InvalidError if there are no locks or more than 64, if a lock is listed twice, or if
+   * the locks belong to different sessions.
+   */
   constructor(locks: readonly Lockable[]) {
     if (!Array.isArray(locks) || !locks.every((lock) => typeof lock?.acquire === 'function')) {
-      throw invalid('pass an array of locks, such as [mutex, rwLock.write]');
+      throw invalid('expected an array of locks, such as [mutex, rwLock.write]');
     }
     const [first] = locks;
     if (first === undefined || locks.length > locksMax) {
-      throw invalid(`cannot acquire ${locks.length} locks; give 1 to ${locksMax}`);
+      throw invalid(
+        `cannot acquire ${locks.length} locks together; pass between 1 and ${locksMax}`,
+      );
     }
     const session = Lockable.sessionOf(first);
     if (locks.some((lock) => Lockable.sessionOf(lock) !== session)) {
       throw invalid(
-        'the locks belong to different sessions; use one session, or one client and one ttl, releaseOnDeath and keepAlive, for all',
+        'the locks belong to different sessions; create them all from the same session, or from the same client with the same ttl, releaseOnDeath and keepAlive',
       );
     }
     super(session);
@@ -35,7 +40,7 @@ export class AllOf extends Lockable {
     const twice = claims.find(({ lock }, at) => ids.indexOf(lock) !== at);
     if (twice !== undefined) {
       throw invalid(
-        `the lock ${JSON.stringify(twice.name)} is given twice; it would wait for itself`,
+        `the lock ${JSON.stringify(twice.name)} is listed twice and would wait for itself`,
       );
     }
     this.#locks = locks;

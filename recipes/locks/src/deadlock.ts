@@ -128,10 +128,10 @@ class CheckedWait {
     warned.set(wanted, others + 1);
     this.#warnedOf = wanted;
     if (others > 0) return;
-    const holder = task === undefined ? 'this client' : 'the task that has started it';
+    const holder = task === undefined ? 'this client' : 'the calling task';
     warn(
-      `a wait for the lock ${JSON.stringify(wanted)} has lasted ${longMs / 1_000} s, while ${holder} holds ${JSON.stringify(held)}: ` +
-        'it never ends if the holders wait for each other, or for this wait',
+      `still waiting for the lock ${JSON.stringify(wanted)} after ${longMs / 1_000} s while ${holder} holds ${JSON.stringify(held)}; ` +
+        'this is a deadlock if the holders are waiting for each other or for this call',
     );
   }
 

@@ -27,8 +27,8 @@ export function closedErrorHere({ closing }: Client): (error: unknown) => unknow
 }
 
 /**
- * The lock is lost: another client may hold it. If `run` throws this error, `cause` is the error of the task, or `result` its
- * return value.
+ * The lock was lost, and another client may now hold it. When `run` throws this error, `cause` is
+ * the error the task threw, or `result` is the value it returned.
  */
 export class LockLostError extends LockstepError {
   override readonly name = 'LockLostError';
@@ -43,25 +43,27 @@ export class LockLostError extends LockstepError {
 }
 
 export function entryGone(key: string): LockLostError {
-  return new LockLostError(`${key} does not exist: its lease has expired, or it was deleted`);
+  return new LockLostError(
+    `the queue entry ${key} no longer exists: its lease expired or it was deleted`,
+  );
 }
 
-/** Code that runs under a lock tried to acquire the same lock, which would deadlock. */
+/** A task tried to acquire a lock it already holds, which would deadlock. */
 export class ReentryError extends LockstepError {
   override readonly name = 'ReentryError';
   constructor(name: string) {
     super(
       'invalid_params',
-      `the caller already runs under the lock ${JSON.stringify(name)} and would wait for itself; pass the held lock on instead`,
+      `the caller already holds the lock ${JSON.stringify(name)} and would wait for itself; locks are not reentrant, so pass the held lock to the inner code instead`,
     );
   }
 }
 
 /**
- * Tasks wait for each other's locks. Acquire the locks together with `acquireAll`, or always in the
- * same order.
+ * Tasks are waiting for each other's locks. Acquire the locks together with `acquireAll`, or always
+ * acquire them in the same order.
  *
- * The client finds circles of up to seven mutexes, if `run` has started their tasks.
+ * The client detects cycles of up to seven mutexes, provided their tasks were started with `run`.
  */
 export class DeadlockError extends LockstepError {
   override readonly name = 'DeadlockError';
@@ -69,12 +71,12 @@ export class DeadlockError extends LockstepError {
     const [one, other] = [JSON.stringify(held), JSON.stringify(wanted)];
     super(
       'invalid_params',
-      `deadlock: this task holds ${one} and waits for ${other}, whose holder waits for ${one}; use acquireAll, or acquire the locks in the same order everywhere`,
+      `deadlock: this task holds ${one} and is waiting for ${other}, whose holder is waiting for ${one}; use acquireAll, or acquire the locks in the same order everywhere`,
     );
   }
 }
 
-/** The declared limit differs from the stored limit of the semaphore. */
+/** The declared limit differs from the semaphore's stored limit. */
 export class LimitMismatchError extends LockstepError {
   override readonly name = 'LimitMismatchError';
   readonly declared: number;
@@ -89,18 +91,18 @@ export class LimitMismatchError extends LockstepError {
     const { declared, stored } = limits;
     const others =
       stored.limit === stored.declared
-        ? `others declare ${stored.declared}`
-        : `others declare ${stored.declared}, and the current limit is ${stored.limit}`;
+        ? `other clients declare ${stored.declared}`
+        : `other clients declare ${stored.declared} (the current limit is ${stored.limit})`;
     super(
       'invalid_params',
-      `the limit of ${JSON.stringify(name)} is declared as ${declared} here, but ${others}; declare the same limit, resize the semaphore to ${declared}, or set onMismatch: 'adopt'`,
+      `this client declares a limit of ${declared} for the semaphore ${JSON.stringify(name)}, but ${others}; declare the same limit, resize the semaphore to ${declared}, or set onMismatch: 'adopt'`,
     );
     this.declared = declared;
     this.stored = stored;
   }
 }
 
-/** The semaphore does not exist, and no limit is declared to create it. */
+/** The semaphore does not exist, and no limit was declared to create it with. */
 export class NoLimitError extends LockstepError {
   override readonly name = 'NoLimitError';
   constructor(name: string) {

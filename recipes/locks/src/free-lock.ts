@@ -10,15 +10,24 @@ import { type LockHolder, objectIn } from './holder.ts';
 import { firstFound } from './queue.ts';
 
 export interface FreeOptions {
-  /** Who frees the lock, for the error of its holder. Default: the host and the id of this process. */
+  /** Who is freeing the lock, as shown in the holder's error. Default: this host and process ID. */
   readonly by?: string | undefined;
-  /** Ends the wait for the holder, which has then been told, but keeps its key until it releases the lock. */
+  /**
+   * Stops waiting for the holder. It has already been notified, but keeps its key until it releases
+   * the lock.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Called when the holder has been told, with the longest time that it now has to stop, in milliseconds. */
+  /**
+   * Called once the holder has been notified, with the time it has left to stop, in milliseconds.
+   */
   readonly onTold?: ((waitMs: number) => void) | undefined;
 }
 
-/** `gone`: the holder had left before. `stopped`: it was told, and has released the lock. `removed`: it may still work. */
+/**
+ * - `gone`: the holder had already released or lost the lock.
+ * - `stopped`: the holder was notified and released the lock.
+ * - `removed`: the holder was removed and may still be running.
+ */
 export type FreeOutcome = 'gone' | 'stopped' | 'removed';
 
 const optionRules: OptionRules<FreeOptions> = {
@@ -36,11 +45,12 @@ export function freedBy(kv: Pick<KeyValue, 'wireValue'>): string | undefined {
 }
 
 /**
- * Takes a lock from this holder, and from no later one. Tells the holder first: its signal `lost` aborts. The next client gets
- * the lock when the holder has released it, or after the TTL of its lease. A holder without a `process` cannot be told, and is
- * removed at once.
- * @param holder as `inspectMutex`, `inspectRwLock` or `inspectSemaphore` returns it.
- * @throws the signal's reason; any error of a write.
+ * Forcibly releases a lock from the given holder, never from a later one. The holder is notified
+ * first, which aborts its `lost` signal. The next waiter gets the lock when the holder releases it,
+ * or after the holder's lease TTL. A holder without a `process` cannot be notified and is removed
+ * immediately.
+ * @param holder as returned by `inspectMutex`, `inspectRwLock` or `inspectSemaphore`.
+ * @throws the signal's reason, or any write error.
  */
 export async function freeLock(
   client: Client,

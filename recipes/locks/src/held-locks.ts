@@ -139,8 +139,8 @@ export class HeldLocks {
     const shown = [...names].slice(0, namesShownMax).map((name) => JSON.stringify(name));
     const more = names.size > shown.length ? ` and ${names.size - shown.length} more` : '';
     warn(
-      `client.close() gives up ${shown.join(', ')}${more}, which this process still holds; ` +
-        'release each lock first, or let close({ drainMs }) wait for the release',
+      `client.close() is releasing ${shown.join(', ')}${more}, which this process still holds; ` +
+        'release each lock first, or call close({ drainMs }) to wait until it is released',
     );
   }
 
@@ -148,7 +148,7 @@ export class HeldLocks {
     const { reason } = this.#session.lost;
     const why = messageOf(reason);
     for (const lock of [...this.#held.keys()]) {
-      lock.lost(new LockLostError(`the lock is lost: ${why}`, { cause: reason }));
+      lock.lost(new LockLostError(`the lock was lost: ${why}`, { cause: reason }));
     }
   }
 
@@ -220,7 +220,7 @@ function queueOf(entry: QueueEntry): string {
 
 /** Names the work under these locks, for people. */
 export function workUnder(names: readonly string[]): string {
-  return `the work under ${names.map((name) => JSON.stringify(name)).join(' and ')}`;
+  return `the task holding ${names.map((name) => JSON.stringify(name)).join(' and ')}`;
 }
 
 /** Reports the loss of a lock whose key is gone, or tells its holder to stop. */
@@ -232,6 +232,6 @@ function check(
   const isGone = kv === undefined || kv.createRevision !== held?.token;
   const by = isGone ? undefined : freedBy(kv);
   if (!isGone && by === undefined) return;
-  const why = isGone ? `${key} was deleted` : `${by} has freed it`;
-  held?.lost(new LockLostError(`the lock is lost: ${why}`));
+  const why = isGone ? `${key} was deleted` : `it was forcibly released by ${by}`;
+  held?.lost(new LockLostError(`the lock was lost: ${why}`));
 }

@@ -7,15 +7,16 @@ import {
 } from '@lockstep/client/internal';
 import type { LockLeaseOptions } from './session-source.ts';
 
-/** Stored in the queue entries of a client, for `inspect`. */
+/** Stored in the client's queue entries and returned by `inspect`. */
 export interface HolderOptions {
-  /** The name of this process, such as its host or pod. */
+  /** A name for this process, such as its hostname or pod name. */
   readonly identity?: string | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /**
-   * Removes entries of other sessions with this `identity` before entering the queue, so that a process that restarts after a
-   * crash does not wait until its old lease expires. The identity must be unique: two running processes with the same
-   * identity remove each other's entries. Default false.
+   * Removes other sessions' queue entries with the same `identity` before joining the queue, so a
+   * process that restarts after a crash doesn't have to wait for its old lease to expire. The
+   * identity must be unique, because two running processes that share one remove each other's
+   * entries. Default: false.
    */
   readonly replaceOwn?: boolean | undefined;
 }
@@ -35,7 +36,7 @@ export const lockRules: OptionRules<LockOptions> = {
   keepAlive: true,
 };
 
-/** The client that holds a lock or waits for it. */
+/** A client that holds a lock or is waiting for it. */
 export interface LockHolder {
   readonly key: string;
   /** The fencing token. Clients with smaller tokens are ahead in the queue. */
@@ -44,18 +45,21 @@ export interface LockHolder {
   /** The `identity` option; empty for other clients, such as `etcdctl lock`. */
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** The host and the id of the process. Undefined for clients of other programs, and of version 1.0 and earlier. */
+  /**
+   * The hostname and process ID. Undefined for third-party clients and for Lockstep 1.0 and
+   * earlier.
+   */
   readonly process?: string | undefined;
   /**
-   * When the client requested the lock, by its own clock. For a permit that had to wait: when it was granted. Undefined for
-   * clients of other programs and older versions.
+   * When the client requested the lock, according to its own clock. For a permit that had to wait,
+   * this is when it was granted. Undefined for third-party clients and older Lockstep versions.
    */
   readonly since?: Date | undefined;
 }
 
 export interface LockQueue {
   readonly holder: LockHolder | undefined;
-  /** In the order of the queue. */
+  /** In queue order. */
   readonly waiting: readonly LockHolder[];
 }
 

@@ -15,7 +15,10 @@ import { LockLostError } from './errors.ts';
 import { type HeldLock, HeldLocks } from './held-locks.ts';
 import { abandon, leave, type QueueEntry } from './queue-entry.ts';
 
-/** How a lock or a term ended. `close`: its session or client was closed. `resign` and `transfer`: only terms. */
+/**
+ * How a lock or term ended. `close` means its session or client was closed. `resign` and `transfer`
+ * apply only to terms.
+ */
 export type LockEnd = 'release' | 'close' | 'loss' | 'resign' | 'transfer';
 
 export interface Ownership {
@@ -26,17 +29,20 @@ export interface Ownership {
 }
 
 /**
- * A held lock, or several locks that were acquired together. Write protected keys of the store with {@link txn}, which cannot
- * commit after the lock is lost. Send {@link token} with each request to other protected resources, such as a database or an
- * API. They must reject tokens smaller than the largest one they have seen: only that stops a holder that was paused for
- * longer than its lease.
+ * A held lock, or several locks that were acquired together.
+ *
+ * Write to protected keys in the store with {@link txn}, which cannot commit once the lock is lost.
+ * For other protected resources, such as a database or an API, send {@link token} with each request
+ * and have the resource reject any token smaller than the largest it has seen. Nothing else can
+ * stop a holder that was paused for longer than its lease.
  */
 export class Lock implements AsyncDisposable {
-  /** The keys of the lock in the store: one for each lock that was acquired. */
+  /** The lock's keys in the store, one for each lock that was acquired. */
   readonly keys: readonly string[];
   /**
-   * The fencing token: a revision of the store, larger than the token of every earlier holder. Tokens of read locks and
-   * permits cannot be used for fencing, because several are valid at the same time. Their {@link txn} works nevertheless.
+   * The fencing token: a store revision that is larger than the token of every earlier holder.
+   * Tokens from read locks and semaphore permits cannot be used for fencing, because several are
+   * valid at the same time, but their {@link txn} still works.
    */
   readonly token: number;
   readonly #ownership: Ownership;
@@ -81,8 +87,9 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Aborts with a LockLostError when the lock is lost: shortly before the lease of the session can expire, when the key of
-   * the lock is deleted, or when an operator frees the lock. Also aborts at {@link release}.
+   * Aborts with a LockLostError when the lock is lost: shortly before the session's lease could
+   * expire, when the lock's key is deleted, or when an operator frees the lock. Also aborts on
+   * {@link release}.
    */
   get lost(): AbortSignal {
     if (this.#lost === undefined) {
@@ -92,14 +99,14 @@ export class Lock implements AsyncDisposable {
     return this.#lost.signal;
   }
 
-  /** How the lock ended; undefined while it is held. Set before {@link lost} aborts. */
+  /** How the lock ended, or undefined while it is held. Set before {@link lost} aborts. */
   get endedBy(): LockEnd | undefined {
     return this.#endedBy;
   }
 
   /**
-   * Aborts when the work should end: the lock is lost, the client is being closed, or `maxMs` is
-   * over. Unless {@link lost} has aborted too, the work may still finish its present step.
+   * Aborts when the work should stop: the lock is lost, the client is closing, or `maxMs` has
+   * elapsed. Unless {@link lost} has also aborted, the work can still finish its current step.
    */
   get signal(): AbortSignal {
     if (this.#signalOfTask !== undefined) return this.#signalOfTask;
@@ -136,7 +143,7 @@ export class Lock implements AsyncDisposable {
     return this.#onLoss;
   }
 
-  /** Returns how long the lock is still held without a renewal, in milliseconds; 0 if it is lost. */
+  /** Returns how many milliseconds the lock remains valid without a renewal, or 0 if it is lost. */
   remainingMs(): number {
     // The session may report a loss first.
     const ms = this.#ownership.session.remainingMs();
@@ -149,24 +156,31 @@ export class Lock implements AsyncDisposable {
     if (this.#isLost) throw this.#reason;
   }
 
-  /** Conditions that are true while the lock is held, for other transactions: `client.txn().if(...lock.conditions)`. */
+  /**
+   * Conditions that hold as long as the lock does, for use in your own transactions:
+   * `client.txn().if(...lock.conditions)`.
+   */
   get conditions(): readonly Compare[] {
     return this.#ownership.guards;
   }
 
-  /** @deprecated The old name of {@link conditions}. It is a list, and so always true; see {@link assertHeld}. */
+  /**
+   * @deprecated The old name of {@link conditions}. It is an array, so it is always truthy. To
+   * check the lock, use {@link assertHeld}.
+   */
   get isHeld(): readonly Compare[] {
     warnOnce(
       'isHeld',
-      'lock.isHeld is a list of conditions, and so is true for a lost lock too; ' +
+      'lock.isHeld is an array of conditions, so it is truthy even after the lock is lost; ' +
         'call lock.assertHeld(), or use lock.conditions in a transaction',
     );
     return this.conditions;
   }
 
   /**
-   * Begins a transaction that only commits while the lock is held: `lock.txn().do(op.put(...)).commit()`. If the lock is
-   * lost, `commit` throws a LockLostError. `succeeded` is the result of the caller's own conditions.
+   * Starts a transaction that commits only while the lock is held:
+   * `lock.txn().do(op.put(...)).commit()`. If the lock is lost, `commit` throws a LockLostError.
+   * `succeeded` reflects only your own conditions.
    */
   txn(): TxnBuilder<readonly [], readonly []> {
     return new TxnBuilder((request, options) => this.#run(request, options), [], [], []);
@@ -183,16 +197,18 @@ export class Lock implements AsyncDisposable {
       .commit(options);
     if (reply.succeeded) return { header: reply.header, ...reply.results[0] };
     const error = new LockLostError(
-      'the lock is lost: its key was deleted, so nothing was written',
+      'the lock was lost: its key was deleted, so nothing was written',
     );
     this.#lose(error, 'loss');
     throw error;
   }
 
   /**
-   * Releases the lock. Call it only after the protected work has finished. Resolves with false if the lock was already lost.
-   * Never rejects: if the store does not respond, the key is deleted in the background, at the latest with the lease. During an
-   * outage, resolves at once.
+   * Releases the lock. Call it only after the protected work has finished. Resolves with false if
+   * the lock was already lost.
+   *
+   * Never rejects. If the store does not respond, the key is deleted in the background, or when the
+   * lease expires at the latest. During an outage, it resolves immediately.
    */
   release(): Promise<boolean> {
     this.#releasing ??= this.#release();
@@ -219,7 +235,7 @@ export class Lock implements AsyncDisposable {
     await this.release();
   }
 
-  /** This lock, or the read lock to which it was downgraded. */
+  /** This lock, or the read lock it was downgraded to. */
   get current(): Lock {
     return this;
   }
@@ -228,7 +244,7 @@ export class Lock implements AsyncDisposable {
   giveUp(cause: Error): void {
     if (this.#isLost) return;
     this.#isGivenUp = true;
-    this.#lose(new LockLostError(`the lock is lost: ${cause.message}`, { cause }), 'loss');
+    this.#lose(new LockLostError(`the lock was lost: ${cause.message}`, { cause }), 'loss');
   }
 
   /** @internal */

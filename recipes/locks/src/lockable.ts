@@ -18,11 +18,14 @@ import { type LockLeaseOptions, type SessionSource, sessionSource } from './sess
 export interface AcquireOptions {
   /** Aborts the wait. */
   readonly signal?: AbortSignal | undefined;
-  /** The maximum wait in milliseconds. By default, the wait only ends with the session. */
+  /**
+   * The maximum time to wait, in milliseconds. By default, waits for as long as the session lasts.
+   */
   readonly timeoutMs?: number | undefined;
   /**
-   * Called with the position in the queue (1 is next) when waiting begins, and when the client directly ahead leaves the
-   * queue. Not called when other clients leave, because each waiting client only watches the one directly ahead.
+   * Called with the queue position (1 means next) when the wait starts, and again whenever the
+   * client directly ahead leaves the queue. It is not called when other clients leave, because each
+   * waiter watches only the one directly ahead of it.
    */
   readonly onQueued?: ((position: number) => void) | undefined;
 }
@@ -44,11 +47,12 @@ const acquireRules: OptionRules<AcquireOptions> = {
 };
 
 /**
- * The base class of all locks. Clients acquire a lock in the order of their requests.
+ * The base class of all locks. Clients acquire a lock in the order they requested it.
  *
- * A client puts at most 100 of its waits into the queue of one lock, so that a burst does not slow
- * the cluster. Further waits line up inside the process, where other processes can overtake them.
- * `onQueued`, `inspect` and the search for deadlocks see only the waits in the queue.
+ * Each client puts at most 100 waiters into a lock's queue, so that a burst of requests doesn't
+ * slow down the cluster. Additional waiters are queued inside the process, where other processes
+ * can overtake them. `onQueued`, `inspect` and deadlock detection see only the waiters in the
+ * lock's own queue.
  */
 export abstract class Lockable<
   Held extends Lock = Lock,
@@ -58,7 +62,10 @@ export abstract class Lockable<
   protected readonly session: SessionSource;
   #acquireRules: OptionRules | undefined;
 
-  /** @param session with a client, its locks share a session that it opens and closes. */
+  /**
+   * @param session a session or a client. Locks created from a client share a session that the
+   * client opens and closes.
+   */
   constructor(session: SessionSource | Client, options?: LockLeaseOptions) {
     this.session = sessionSource(session, options);
   }
@@ -77,12 +84,18 @@ export abstract class Lockable<
   protected abstract hold(ownership: Ownership): Held;
 
   /**
-   * Acquires the lock, and waits for it if necessary. A free lock costs one round trip. On an error, leaves the queue. If the
-   * session was lost, all its locks share a new one. If it is lost during the wait, a lock that was made with a client enters the
-   * queue again.
-   * @throws DeadlineError after `timeoutMs`; the signal's reason; LeaseLostError if the session of the lock is lost; LockLostError
-   * if the queue entry is deleted; ReentryError after 10 s if a task that holds the lock awaits this wait; DeadlockError after 8 s if tasks
-   * wait for each other; ClosedError if the client or the session is closed; any error of a write.
+   * Acquires the lock, waiting if necessary. An uncontended lock takes one round trip. If the call
+   * fails, its queue entry is removed.
+   *
+   * If the session was lost earlier, all of its locks share a new one. If it is lost during the
+   * wait, a lock created from a client rejoins the queue.
+   * @throws DeadlineError after `timeoutMs`.
+   * @throws LeaseLostError if the lock's session is lost.
+   * @throws LockLostError if the queue entry is deleted.
+   * @throws ReentryError after 10 s if a task that holds the lock is awaiting this call.
+   * @throws DeadlockError after 8 s if tasks are waiting for each other.
+   * @throws ClosedError if the client or session is closed.
+   * @throws the signal's reason, or any write error.
    */
   async acquire(given: AcquireOptions & Options = {} as AcquireOptions & Options): Promise<Held> {
     this.#acquireRules ??= { ...acquireRules, ...this.ownOptionNames };
@@ -90,7 +103,7 @@ export abstract class Lockable<
     return await measuredWait(request, () => waitForLock(request));
   }
 
-  /** Acquires the lock without waiting. Resolves with undefined if it is not free. */
+  /** Acquires the lock without waiting. Resolves with undefined if it is not available. */
   async tryAcquire(given: Options = {} as Options): Promise<Held | undefined> {
     const options = checkedOptions('tryAcquire()', given, { ...tryRules, ...this.ownOptionNames });
     const request = this.#request(options);
@@ -100,15 +113,16 @@ export abstract class Lockable<
   /**
    * Acquires the lock, runs a task, and releases the lock: `run(({ signal, token, txn }) => ...)`.
    * If the lock is lost during the task, `signal` and `lost` abort, and `run` throws a
-   * LockLostError even if the task succeeds. `signal` also aborts when the client is being closed:
-   * the task keeps the lock until it has finished, for at most the `drainMs` of `client.close()`.
+   * LockLostError even if the task succeeds. `signal` also aborts when the client is closing. In
+   * that case the task keeps the lock until it finishes, for at most the `drainMs` passed to
+   * `client.close()`.
    *
-   * A DeadlineError has `waitedFor`: `lock` or `store` after `timeoutMs`, and `task` after `maxMs`.
-   * Without `timeoutMs`, the call waits through an outage. The exception is a client that has no
-   * lease yet: its call fails like a write. So a worker that calls `run` in a loop should log each
-   * error and continue, unless the error is a ClosedError.
-   * @throws the errors of {@link acquire}; the error of the task; LockLostError, with the error of the task as `cause`, or its
-   * return value as `result`.
+   * On a DeadlineError, `waitedFor` is `lock` or `store` after `timeoutMs`, and `task` after
+   * `maxMs`. Without `timeoutMs`, the call waits out an outage, unless the client has no lease yet,
+   * in which case it fails as a write would. A worker that calls `run` in a loop should therefore
+   * log every error other than ClosedError and continue.
+   * @throws any error from {@link acquire} or from the task.
+   * @throws LockLostError with the task's error as `cause`, or its return value as `result`.
    */
   async run<Result>(
     task: Task<Held, Result>,
@@ -126,8 +140,8 @@ export abstract class Lockable<
   }
 
   /**
-   * Like {@link run}, but only if the lock is free.
-   * @returns undefined if it is not, otherwise an object with the result of the task.
+   * Like {@link run}, but runs the task only if the lock is available immediately.
+   * @returns an object with the task's result, or undefined if the lock was not available.
    */
   async tryRun<Result>(
     task: Task<Held, Result>,
@@ -158,7 +172,7 @@ export abstract class Lockable<
 
 function checkedRun(what: string, task: unknown, options: RunLimit): RunLimit {
   if (typeof task === 'function') return checkedValues(what, options, runLimitRules);
-  throw invalid(`the task is of type ${typeof task}; it must be a function`);
+  throw invalid(`the task must be a function, but got ${typeof task}`);
 }
 
 /** Returns the options for the wait, to which `maxMs` is unknown. */

@@ -19,13 +19,15 @@ import { staleEntriesOf } from './stale-entry.ts';
 const kind = 'mutex';
 
 /**
- * A lock with one holder at a time, across any number of processes. First come, first served.
+ * A lock with one holder at a time, across any number of processes. Waiters are served in FIFO
+ * order.
  *
- * The lock cannot stop a holder that ignores `lost`, or that was paused for longer than its lease. To protect a resource from
- * such a holder, write with `lock.txn()`, or send `lock.token` as a fencing token.
+ * A lock cannot stop a holder that ignores `lost` or was paused for longer than its lease. To
+ * protect a resource from such a holder, write with `lock.txn()` or send `lock.token` as a fencing
+ * token.
  *
- * The name can be any text: `jobs` and `jobs/` are different locks. Another kind of lock, an
- * election or a group may have the same name. `etcdctl lock` waits in the same queue.
+ * The name can be any string, so `jobs` and `jobs/` are different locks. A mutex can share its name
+ * with another kind of lock, an election or a group. `etcdctl lock` waits in the same queue.
  */
 export class Mutex extends Lockable {
   readonly name: string;
@@ -65,7 +67,10 @@ export class Mutex extends Lockable {
   }
 }
 
-/** Returns the holder of a mutex, and the waiting clients in order. @throws InvalidError, or any error of a read. */
+/**
+ * Returns a mutex's holder and its waiters, in queue order.
+ * @throws InvalidError, or any read error.
+ */
 export async function inspectMutex(client: Client, name: string): Promise<LockQueue> {
   const prefix = `${checkedName(name)}/`;
   const { kvs } = await readQueues(client, [prefix]);

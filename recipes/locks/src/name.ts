@@ -17,7 +17,7 @@ export function checkedName(name: string): string {
         : /\p{Surrogate}/u.test(name)
           ? 'is not valid Unicode: it contains an unpaired surrogate'
           : name.length > nameMax
-            ? `is longer than ${nameMax}`
+            ? `is longer than ${nameMax} characters`
             : undefined;
   if (fault === undefined) return name;
   const shown =
@@ -25,7 +25,10 @@ export function checkedName(name: string): string {
   throw invalid(`the name ${JSON.stringify(shown)} ${fault}`);
 }
 
-/** What a queue entry belongs to. Entries of version 0.1.0 and of `etcdctl lock` have no kind. */
+/**
+ * The kind of lock or election that a queue entry belongs to. Entries created by Lockstep 0.1.0 or
+ * `etcdctl lock` have no kind.
+ */
 export type QueueKind = 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job';
 
 /** Made at the first use, because Cloudflare Workers give no random bytes while a module loads. */

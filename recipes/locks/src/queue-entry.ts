@@ -143,7 +143,8 @@ export class QueueEntry {
       // The reads come first, so that the response for a free lock has no keys.
       const success = [...newest, ...(insteadOf?.removal ?? []), ...puts];
       const reply = await session.client.txn({ compare, success }, call);
-      if (!reply.succeeded) throw new LockLostError(`${insteadOf?.key} was deleted`);
+      if (!reply.succeeded)
+        throw new LockLostError(`the queue entry ${insteadOf?.key} was deleted`);
       const { revision: token } = reply.header;
       return queues.map((rules, at) => {
         const [id = '', value = '', kvs = []] = [ids[at], values[at], reply.results[at]];
@@ -309,7 +310,7 @@ function failedToEnter(session: Session, keys: readonly string[], error: unknown
   if (error instanceof LeaseNotFoundError) {
     // The next acquisition uses a new session.
     session.leaseGone();
-    throw new LeaseLostError('the session is lost: its lease has expired or was revoked', error);
+    throw new LeaseLostError('the session was lost: its lease expired or was revoked', error);
   }
   if (isWithoutEffect(error)) throw error;
   removeInDoubt(session, keys);
@@ -383,7 +384,7 @@ function runLater(
       if (error instanceof NoSpaceError) refusals.reportNoSpace(error);
       if (!refusals.note(error)) return runLater(session, retryMs, run, refusals);
       warn(
-        `the key of a lock or an election cannot be deleted, so its session ends: ${messageOf(error)}`,
+        `ending the session because one of its lock or election keys could not be deleted: ${messageOf(error)}`,
       );
     });
   };

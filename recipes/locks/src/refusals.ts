@@ -17,7 +17,9 @@ export class Refusals {
   /** A full etcd refuses a deletion through a gateway, which writes a receipt for it. */
   reportNoSpace({ message }: Error): void {
     if (!this.#hasReported)
-      warn(`a released lock stays taken until the store has room or its session ends: ${message}`);
+      warn(
+        `could not release a lock, so it stays held until the store has free space or the session ends: ${message}`,
+      );
     this.#hasReported = true;
   }
 

@@ -14,15 +14,16 @@ import { Run } from './reentry.ts';
 
 export interface RunLimit {
   /**
-   * The maximum duration of the task in milliseconds. `signal` then aborts with a DeadlineError. If the task does not end within
-   * another TTL of the session, it loses the lock, and `run` rejects after `handoverDelayMs` without waiting for it. Default: no limit.
+   * The maximum duration of the task in milliseconds, after which `signal` aborts with a
+   * DeadlineError. If the task is still running one session TTL later, it loses the lock, and `run`
+   * rejects after `handoverDelayMs` without waiting for it. Default: no limit.
    */
   readonly maxMs?: number | undefined;
 }
 
 export const runLimitRules: OptionRules<RunLimit> = { maxMs: rule.orText(rule.ms) };
 
-/** The usual form is `({ signal, token, txn }) => ...`. `stop` is the same as `signal`. */
+/** Usually written as `({ signal, token, txn }) => ...`. `stop` is the same as `signal`. */
 export type Task<Held, Result> = (lock: Held, stop: AbortSignal) => Promise<Result> | Result;
 
 /** Runs a task under a held lock, and releases the lock. For errors, see `Lockable.run`. */
@@ -57,7 +58,7 @@ export async function runTask<Held extends Lock, Result>(
         finish();
         return released;
       },
-      during: 'the task ran under it',
+      during: 'the task was running',
     });
   } catch (error) {
     // A task that had no chance to work ends like the calls that still wait.
@@ -69,7 +70,7 @@ export async function runTask<Held extends Lock, Result>(
 }
 
 function lateTask(maxMs: number): DeadlineError {
-  const message = `the task under the lock did not end within ${maxMs} ms`;
+  const message = `the task holding the lock did not finish within ${maxMs} ms`;
   return new DeadlineError(message, undefined, 'task');
 }
 
@@ -77,7 +78,7 @@ interface ReleaseOptions<Held> {
   /** Returns the lock to release. A task can downgrade its lock. */
   current(): Held;
   release(lock: Held): Promise<unknown>;
-  /** What happened during a loss, for the message: `the task ran under it`. */
+  /** What happened during a loss, for the message: `the task was running`. */
   readonly during: string;
 }
 
@@ -108,8 +109,8 @@ async function release<Held extends Pick<Lock, 'remainingMs' | 'lost'>>(
   const reason: unknown = wasLost ? lock.lost.reason : undefined;
   await releasing.release(lock);
   if (!wasLost) return undefined;
-  const why = reason instanceof Error ? reason.message : 'the lock is lost';
-  return new LockLostError(`${why}, while ${releasing.during}`, details);
+  const why = reason instanceof Error ? reason.message : 'the lock was lost';
+  return new LockLostError(`${why} (while ${releasing.during})`, details);
 }
 
 interface Limit {

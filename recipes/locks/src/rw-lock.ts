@@ -26,17 +26,19 @@ export interface RwLockHolder extends LockHolder {
 export interface RwLockQueue {
   /** One writer, or any number of readers. */
   readonly holders: readonly RwLockHolder[];
-  /** In the order of the queue. */
+  /** In queue order. */
   readonly waiting: readonly RwLockHolder[];
 }
 
 const kind = 'rwlock';
 
 /**
- * A readers-writer lock: many readers or one writer at a time. First come, first served: a reader waits for writers that are
- * ahead in the queue, so neither readers nor writers can starve.
+ * A read-write lock, held by either many readers or one writer at a time. Waiters are served in
+ * FIFO order: a reader waits for any writers ahead of it in the queue, so neither readers nor
+ * writers can starve.
  *
- * Tokens of readers cannot be used for fencing, because several are valid at the same time. Their `txn()` works as for any lock.
+ * Readers' tokens cannot be used for fencing, because several are valid at the same time, but their
+ * `txn()` still works.
  */
 export class RwLock {
   readonly name: string;
@@ -58,7 +60,10 @@ export class RwLock {
   }
 }
 
-/** Returns the holders and the waiting clients of a readers-writer lock. @throws InvalidError, or any error of a read. */
+/**
+ * Returns the holders and waiters of a read-write lock.
+ * @throws InvalidError, or any read error.
+ */
 export async function inspectRwLock(client: Client, name: string): Promise<RwLockQueue> {
   const { reads, writes } = prefixesOf(checkedName(name));
   const { kvs } = await readQueues(client, [reads, writes]);
@@ -155,9 +160,11 @@ export class WriteLock extends Lock {
   }
 
   /**
-   * Converts this write lock to a read lock, without a release in between, and admits the readers that are next in the queue.
-   * After this call, use and release the returned lock; this one is lost.
-   * @throws LockLostError if the lock is lost; any error of a write, after which the lock is released.
+   * Converts this write lock to a read lock without releasing it in between, and admits the readers
+   * that are next in the queue. Afterward, use and release the returned lock, because this one
+   * counts as lost.
+   * @throws LockLostError if the lock is lost.
+   * @throws any write error, in which case the lock is released.
    */
   downgrade(): Promise<Lock> {
     const downgrading = this.#downgrade();
@@ -179,7 +186,7 @@ export class WriteLock extends Lock {
         .if(...this.conditions)
         .do(op.put(this.key, value, { lease: session.leaseId }))
         .commit();
-      if (!succeeded) throw new LockLostError('the lock is lost, so it cannot be downgraded');
+      if (!succeeded) throw new LockLostError('cannot downgrade the lock because it was lost');
     } catch (error) {
       abandon(places);
       throw error;

@@ -34,26 +34,30 @@ import { waitsBehind } from './queue-rules.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 import { noDeadline } from './wait-deadline.ts';
 
-/** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
+// `undefined` is a separate member because option values are listed only from string unions.
 type OnMismatchOption =
   | {
-      /** What to do if the stored limit differs: throw a LimitMismatchError (`error`, the default), or use it (`adopt`). */
+      /**
+       * What to do if the stored limit differs from `limit`: throw a LimitMismatchError (`error`,
+       * the default) or use the stored limit (`adopt`).
+       */
       readonly onMismatch?: 'error' | 'adopt';
     }
   | { readonly onMismatch?: undefined };
 
 export interface SemaphoreOptions extends LockOptions, Pick<OnMismatchOption, 'onMismatch'> {
   /**
-   * The total weight of the permits that can be held at the same time. The first program stores the limit, and other programs
-   * must declare the same. Without this option, the stored limit applies, and the semaphore must exist.
+   * The total weight of the permits that can be held at the same time. The first client stores the
+   * limit, and all others must declare the same value. If omitted, the stored limit applies and the
+   * semaphore must already exist.
    */
   readonly limit?: number | undefined;
-  /** The default weight of a permit. Default 1. */
+  /** The default weight of each permit. Default: 1. */
   readonly weight?: number | undefined;
 }
 
 export interface WeightOption extends TryOptions {
-  /** The weight of this permit. Default: the `weight` option of the semaphore. */
+  /** The weight of this permit. Default: the semaphore's `weight` option. */
   readonly weight?: number | undefined;
 }
 
@@ -64,11 +68,11 @@ export interface PermitHolder extends LockHolder {
 export interface SemaphoreState {
   /** The current limit. */
   readonly limit: number;
-  /** The limit that programs declare. Differs from `limit` after a resize. */
+  /** The limit that clients declare. Differs from `limit` after a resize. */
   readonly declared: number;
   readonly inUse: number;
   readonly holders: readonly PermitHolder[];
-  /** In the order of the queue. */
+  /** In queue order. */
   readonly waiting: readonly PermitHolder[];
 }
 
@@ -84,10 +88,12 @@ const optionRules: OptionRules<SemaphoreOptions> = {
 };
 
 /**
- * Grants permits up to a limit, which is stored and can be changed while permits are held. First come, first served: a permit
- * with a small weight does not overtake a permit with a large one.
+ * Grants permits up to a limit, which is kept in the store and can be changed while permits are
+ * held. Waiters are served in FIFO order, so a request with a small weight never overtakes one with
+ * a large weight.
  *
- * Tokens cannot be used for fencing, because several are valid at the same time. `txn()` works as for any lock.
+ * Tokens cannot be used for fencing, because several are valid at the same time, but `txn()` still
+ * works.
  */
 export class Semaphore extends Lockable<Lock, WeightOption> {
   readonly name: string;
@@ -154,18 +160,22 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
   }
 
   /**
-   * Changes the current limit. A higher limit admits waiting clients. A lower limit revokes no permits, but new ones are only
-   * granted when the total weight is below the limit. 0 pauses the semaphore.
+   * Changes the current limit. Raising it admits waiters. Lowering it revokes no permits, but no
+   * new ones are granted until the total weight drops below the limit. A limit of 0 pauses the
+   * semaphore.
    *
-   * Programs may still declare the first limit, or one of the 20 before the current limit. A wait
-   * whose weight exceeds a new limit above 0 fails.
-   * @throws InvalidError, or any error of a write.
+   * Clients can still declare the original limit, or any of the 20 limits before the current one. A
+   * waiter fails if its weight exceeds a new, nonzero limit.
+   * @throws InvalidError, or any write error.
    */
   async resize(limit: number): Promise<void> {
     await resize(this.session.client, this.name, limit);
   }
 
-  /** Returns the limit, the holders and the waiting clients. @throws NoLimitError if the semaphore does not exist. */
+  /**
+   * Returns the limit, holders and waiters.
+   * @throws NoLimitError if the semaphore does not exist.
+   */
   inspect(): Promise<SemaphoreState> {
     return inspectSemaphore(this.session.client, this.name);
   }
@@ -244,7 +254,10 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
   }
 }
 
-/** Returns the limit, the holders and the waiting clients. @throws NoLimitError if the semaphore does not exist. */
+/**
+ * Returns a semaphore's limit, holders and waiters.
+ * @throws NoLimitError if the semaphore does not exist.
+ */
 export async function inspectSemaphore(client: Client, name: string): Promise<SemaphoreState> {
   const permits = `${checkedName(name)}/permits/`;
   const { kvs, also } = await readQueues(client, [permits], { also: [limitKey(name)] });
@@ -263,7 +276,10 @@ export async function inspectSemaphore(client: Client, name: string): Promise<Se
   };
 }
 
-/** Changes the current limit, or creates the semaphore. @throws InvalidError, or any error of a write. */
+/**
+ * Changes a semaphore's current limit, creating the semaphore if necessary.
+ * @throws InvalidError, or any write error.
+ */
 export function resizeSemaphore(client: Client, name: string, limit: number): Promise<void> {
   return resize(client, checkedName(name), limit);
 }
@@ -288,7 +304,7 @@ function weightOf(kvs: readonly KeyValue[]): number {
 function checkWeight(name: string, weight: number, limit: number): void {
   if (limit === 0 || weight <= limit) return;
   throw invalid(
-    `a permit of weight ${weight} can never be granted: the limit of ${JSON.stringify(name)} is ${limit}`,
+    `a permit of weight ${weight} can never be granted: the semaphore ${JSON.stringify(name)} has a limit of ${limit}`,
   );
 }
 
@@ -313,7 +329,9 @@ function limitIn(kv: KeyValue): StoredLimit {
   if (isLimit(limit) && isLimit(declared)) {
     return { limit, declared, earlier: limitsIn(earlier), modRevision: kv.modRevision };
   }
-  throw invalid(`the key ${kv.key} does not contain a limit; resize the semaphore to repair it`);
+  throw invalid(
+    `the key ${kv.key} does not contain a valid limit; resize the semaphore to repair it`,
+  );
 }
 
 function limitsIn(list: unknown): readonly number[] {

@@ -9,17 +9,23 @@ import {
   warnOnce,
 } from '@lockstep/client/internal';
 
-/** A session, or what stands for the one that the locks of a client share. */
+/** A session, or a proxy for the session that a client's locks share. */
 export interface SessionSource extends Pick<Session, 'client' | 'remainingMs' | 'current'> {
-  /** Whether a wait whose session is lost continues with the next one. A session that the caller has opened ends its waits. */
+  /**
+   * Whether a waiter continues on the next session when its session is lost. With a session you
+   * opened yourself, the wait fails instead.
+   */
   readonly outlastsLoss?: boolean | undefined;
-  /** The latest result of `current`, if this is no session itself. */
+  /** The latest result of `current`, if this object is not itself a session. */
   readonly latest?: Session | undefined;
 }
 
-/** The locks of a client with the same values share a lease. A lock that is given a session has its values. */
+/**
+ * Locks that have the same client and the same values for these options share a lease. A lock
+ * created from a session uses that session's values.
+ */
 export interface LockLeaseOptions extends Pick<LeaseOptions, 'releaseOnDeath' | 'keepAlive'> {
-  /** After a crash of its holder, the lock is free within this many seconds. Default 10. */
+  /** If the holder crashes, the lock is released within this many seconds. Default: 10. */
   readonly ttl?: number | undefined;
 }
 
@@ -35,7 +41,7 @@ export function sessionSource(
   options: LockLeaseOptions = {},
 ): SessionSource {
   if (typeof given !== 'object' || given === null) {
-    throw invalid('the first argument of a lock must be a Client or a Session');
+    throw invalid('the first argument to a lock constructor must be a Client or a Session');
   }
   const { ttl, releaseOnDeath, keepAlive } = checkedValues('a lock', options, leaseRules);
   // A default shares the lease of a lock that omits the option.
@@ -49,7 +55,7 @@ export function sessionSource(
     if (value === undefined) continue;
     warnOnce(
       `${name} of a lock`,
-      `a lock with a session ignores ${name}; pass ${name} to Session.open()`,
+      `${name} is ignored for a lock created from a session; pass it to Session.open() instead`,
     );
   }
   return given;

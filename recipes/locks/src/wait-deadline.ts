@@ -59,7 +59,7 @@ export class WaitDeadline {
       const { state, reason } = client.connection;
       const waitedFor = state === 'connected' ? this.#waitsFor : 'store';
       const outage =
-        waitedFor === 'lock' ? '' : `: no member answers${reason ? ` (${reason})` : ''}`;
+        waitedFor === 'lock' ? '' : `: no member is responding${reason ? ` (${reason})` : ''}`;
       const message = `${what} could not be acquired within ${timeoutMs} ms${outage}`;
       this.end(new DeadlineError(message, undefined, waitedFor));
     };

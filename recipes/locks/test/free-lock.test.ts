@@ -42,7 +42,7 @@ for (const [kind, [lockOf, holderOf]] of Object.entries(kinds)) {
         toldAt = cluster.now;
         await pause(one.clock, stopMs);
       });
-      const lost = assert.rejects(stuck, /the lock is lost: ann has freed it/);
+      const lost = assert.rejects(stuck, /the lock was lost: it was forcibly released by ann/);
       await cluster.advance(1_000);
       const other = await new Mutex(one, 'other').acquire();
       const next = lockOf(two).acquire();

@@ -72,12 +72,12 @@ test('acquireAll refuses no locks, duplicate locks and locks of different sessio
   const cluster = await startCluster(t, 1);
   const [one, two] = [await contender(cluster), await contender(cluster)];
   const [a, b] = [new Mutex(one.session, 'a'), new Mutex(two.session, 'b')];
-  await assert.rejects(acquireAll([]), /cannot acquire 0 locks; give 1 to 64/);
+  await assert.rejects(acquireAll([]), /cannot acquire 0 locks together; pass between 1 and 64/);
   await assert.rejects(
     acquireAll(Array.from({ length: 65 }, (_, at) => new Mutex(one.session, `n${at}`))),
     /65 locks/,
   );
-  await assert.rejects(acquireAll([a, new Mutex(one.session, 'a')]), /"a" is given twice/);
+  await assert.rejects(acquireAll([a, new Mutex(one.session, 'a')]), /"a" is listed twice/);
   await assert.rejects(acquireAll([a, b]), /belong to different sessions/);
   const nested = new AllOf([a, new Mutex(one.session, 'c')]).run(() =>
     assert.rejects(new Mutex(one.session, 'c').acquire(), ReentryError),

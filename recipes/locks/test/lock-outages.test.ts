@@ -52,7 +52,7 @@ test('a lock that was made with a client waits for as long as its time limit dur
   const late = new Mutex(client, 'a').acquire({ timeoutMs: 3_000 });
   await assert.rejects(
     cluster.advanceUntil(late),
-    /"a" could not be acquired within 3000 ms: no member answers \(a.test:2379: connection refused\)/,
+    /"a" could not be acquired within 3000 ms: no member is responding \(a.test:2379: connection refused\)/,
   );
   const unlimited = new Mutex(client, 'b').acquire();
   await assert.rejects(cluster.advanceUntil(unlimited), /no response|no member answers/);

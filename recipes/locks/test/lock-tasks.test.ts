@@ -65,7 +65,7 @@ test('locks with the same ttl share a lease, also after a loss', async () => {
     await cluster.advanceUntil(() => session.lost.aborted);
   }
   const usual = new Mutex(client, 'e');
-  await assert.rejects(acquireAll([usual, ...locks]), /one ttl/);
+  await assert.rejects(acquireAll([usual, ...locks]), /the same ttl/);
   assert.equal((await acquireAll([usual, new Mutex(client, 'f', { ttl: 10 })])).keys.length, 2);
   assert.throws(() => new Mutex(client, 'a', { ttl: 0.5 }), /ttl is 0.5/);
 });
@@ -120,7 +120,7 @@ test('a plain close aborts lost before it frees a lock from acquire, and names t
   await two.close();
   assert.deepEqual(log, ['lost', 'next']);
   assert.equal(warnings.length, 1);
-  assert.match(warnings.join(), /gives up "catalog", which this process still holds/);
+  assert.match(warnings.join(), /is releasing "catalog", which this process still holds/);
 });
 
 test('isHeld still returns the conditions, with a warning', async (t) => {
@@ -128,7 +128,7 @@ test('isHeld still returns the conditions, with a warning', async (t) => {
   await using cluster = await createTestCluster();
   const lock = await new Mutex(cluster.client(), 'a').acquire();
   assert.equal(lock.isHeld, lock.conditions);
-  assert.match(warnings.join(), /^lock.isHeld .* true for a lost lock too/);
+  assert.match(warnings.join(), /^lock.isHeld .* truthy even after the lock is lost/);
 });
 
 test('maxMs gives a DeadlineError, also if a function of Node has wrapped it', async (t) => {

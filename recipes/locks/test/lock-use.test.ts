@@ -121,7 +121,7 @@ test('work that a task starts and does not await can wait for its lock as long a
   const ours = texts.filter((text) => text.includes('customer/7'));
   assert.match(
     ours.join(),
-    /^a wait for the lock "customer\/7" has lasted 10 s, while the task that has started it holds "customer\/7"[^,]*, or for this wait$/,
+    /^still waiting for the lock "customer\/7" after 10 s while the calling task holds "customer\/7"[^,]* or for this call$/,
   );
 });
 
@@ -214,7 +214,7 @@ test('the constructors of locks refuse invalid options', async (t) => {
   );
   assert.throws(() => new Mutex(session, 'n'.repeat(1_025)), /"n{40}\.\.\." is longer than 1024/);
   const nothing = undefined as unknown as () => void;
-  await assert.rejects(new Mutex(session, 'a').run(nothing), /it must be a function/);
+  await assert.rejects(new Mutex(session, 'a').run(nothing), /the task must be a function/);
   assert.equal((await inspectMutex(client, 'a')).holder, undefined);
   const sometimes = Session.open(client, { keepAlive: 'sometimes' as 'loop' });
   await assert.rejects(sometimes, (error) => {
@@ -242,7 +242,7 @@ test('an unknown option causes one warning', async (t) => {
     'acquire() has no option "timeout"; did you mean timeoutMs?',
     'acquire() has no option "weight"; it has signal, timeoutMs, onQueued',
     'tryAcquire() has no option "timeoutMs"; it has signal, weight',
-    'a lock with a session ignores ttl; pass ttl to Session.open()',
+    'ttl is ignored for a lock created from a session; pass it to Session.open() instead',
   ]);
 });
 

@@ -130,7 +130,8 @@ for (const [what, [count, begin]] of Object.entries(stuck)) {
     for (const wait of begin(cluster.client(), cluster.client())) wait.catch(() => {});
     await cluster.advance(60_000);
     assert.equal(warnings.length, count, warnings.join('\n'));
-    for (const text of warnings) assert.match(text, /^a wait for the lock "[ab]" has lasted 10 s/);
+    for (const text of warnings)
+      assert.match(text, /^still waiting for the lock "[ab]" after 10 s/);
   });
 }
 

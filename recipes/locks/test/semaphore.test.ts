@@ -138,7 +138,7 @@ test('acquire refuses a different declared limit, except after a resize or with 
     assert.ok(error instanceof LimitMismatchError);
     assert.match(
       error.message,
-      /declared as 4 here, but others declare 3; declare the same limit, resize/,
+      /declares a limit of 4 for the semaphore "a", but other clients declare 3; declare the same limit, resize/,
     );
     return true;
   });
@@ -160,7 +160,7 @@ test('a semaphore refuses invalid limits, invalid weights and weights above the 
   const semaphore = new Semaphore(session, 'a', { limit: 2 });
   await assert.rejects(
     semaphore.acquire({ weight: 3 }),
-    /weight 3 can never be granted: the limit of "a" is 2/,
+    /weight 3 can never be granted: the semaphore "a" has a limit of 2/,
   );
   await assert.rejects(semaphore.inspect(), NoLimitError, 'no limit was declared');
   for (const weight of [0, -1, 1.5, Number.NaN]) {
@@ -178,7 +178,7 @@ test('a semaphore refuses invalid limits, invalid weights and weights above the 
   await client.put('bad/limit', 'three');
   await assert.rejects(
     new Semaphore(session, 'bad').acquire(),
-    /bad\/limit does not contain a limit/,
+    /bad\/limit does not contain a valid limit/,
   );
   // After the resize, the permit of the first client is larger than the limit, so the client leaves the queue.
   const held = await semaphore.acquire({ weight: 1 });

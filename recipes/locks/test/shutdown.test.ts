@@ -204,7 +204,7 @@ test('locks that are acquired in opposite order end with an error that names bot
   const failed = results.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
   assert.equal(failed.length, 1);
   assert.ok(failed[0] instanceof DeadlockError);
-  assert.match(failed[0].message, /holds "(ada|bob)" and waits for "(ada|bob)", whose holder/);
+  assert.match(failed[0].message, /holds "(ada|bob)" and is waiting for "(ada|bob)", whose holder/);
 });
 
 test('work that is started under a lock and not awaited is no deadlock', async () => {

@@ -1,6 +1,8 @@
 import { LockstepError } from '@lockstep/client';
 
-/** Redis has already stored a larger fencing token, so a later holder has written. This write was rejected. */
+/**
+ * The write was rejected because Redis has already seen a larger fencing token from a later holder.
+ */
 export class StaleTokenError extends LockstepError {
   override readonly name = 'StaleTokenError';
   readonly token: number;
@@ -8,8 +10,8 @@ export class StaleTokenError extends LockstepError {
   constructor(fence: string, token: number, last: number) {
     super(
       'lease_lost',
-      `token ${token} is stale: the fence ${JSON.stringify(fence)} has token ${last} of a later holder; nothing was written. ` +
-        'If the store has lost its data since then, its tokens have started again: stop all holders, and delete ' +
+      `token ${token} is stale: the fence ${JSON.stringify(fence)} has already seen token ${last} from a later holder, so nothing was written. ` +
+        'If the store has since lost its data and its tokens have started over, stop all holders and delete ' +
         `${JSON.stringify(fence)} in Redis`,
     );
     this.token = token;
@@ -18,16 +20,16 @@ export class StaleTokenError extends LockstepError {
 }
 
 /**
- * The keys in Redis were mirrored from another source: another cluster or prefix, or a store that was restored to an
- * older state. The mirror stops, because continuing would overwrite newer data. The message explains how to take over
- * the keys.
+ * The keys in Redis were mirrored from a different source: another cluster, another prefix, or a
+ * store that has since been restored to an older state. The mirror stops rather than overwrite
+ * newer data. The error message explains how to take over the keys.
  */
 export class MirrorMismatchError extends LockstepError {
   override readonly name = 'MirrorMismatchError';
   constructor(markKey: string, why: string) {
     super(
       'conflict',
-      `${why}; to let this mirror take over the keys, delete ${JSON.stringify(markKey)} in Redis and restart it`,
+      `${why}; to let this mirror take over the keys, delete ${JSON.stringify(markKey)} in Redis and restart the mirror`,
     );
   }
 }

@@ -3,14 +3,19 @@ import { checkedOptions, invalid, optionRule as rule } from '@lockstep/client/in
 import { StaleTokenError } from './errors.ts';
 import type { RedisArgument, ScriptRedis } from './redis.ts';
 
-/** A lock of `@lockstep/locks`, the term of an election, or any other holder with an increasing token. */
+/**
+ * A lock from `@lockstep/locks`, an election term, or any other holder with an increasing token.
+ */
 export interface TokenHolder {
   readonly token: number;
   /** @throws if the lock is lost. */
   assertHeld(): void;
 }
 
-/** A Redis command with a single key, in the format of `multi([...])` in `ioredis`: name, key, arguments. */
+/**
+ * A single-key Redis command in the format that `ioredis` uses for `multi([...])`: name, key,
+ * arguments.
+ */
 export type FencedCommand = readonly [name: string, key: string, ...rest: RedisArgument[]];
 
 export interface FenceOptions {
@@ -19,7 +24,7 @@ export interface FenceOptions {
 }
 
 export interface FencedSetOptions {
-  /** Time to live of the key in milliseconds. */
+  /** The key's TTL in milliseconds. */
   readonly px?: number | undefined;
 }
 
@@ -50,13 +55,14 @@ return {1, unpack(replies, 1, #KEYS - 1)}
 `;
 
 /**
- * Protects keys in Redis from writes of stale lock holders. Redis stores the largest token atomically with each
- * write, and rejects smaller tokens with a StaleTokenError. Use one fence for all keys that a lock protects, and
- * write these keys only through that fence.
+ * Protects Redis keys from writes by stale lock holders. Redis stores the largest token atomically
+ * with each write, and writes with a smaller token are rejected with a StaleTokenError. Use one
+ * fence for all the keys a lock protects, and write to those keys only through that fence.
  *
- * A fence is as durable as Redis. If Redis loses recent writes (in a failover, because replication is asynchronous,
- * or in a crash without `appendfsync always`), it also loses the token. A stale holder can then write until the next
- * write of the current holder. The fence key must not expire or be evicted.
+ * A fence is only as durable as Redis. If Redis loses recent writes (in a failover, because
+ * replication is asynchronous, or in a crash without `appendfsync always`), it also loses the
+ * token, and a stale holder can write until the current holder writes again. The fence key must not
+ * expire or be evicted.
  */
 export class Fence {
   readonly name: string;
@@ -65,12 +71,13 @@ export class Fence {
   readonly #redis: ScriptRedis;
 
   /**
-   * @param name identifies the protected keys. In a Redis Cluster: a key or hash tag in their hash slot.
+   * @param name identifies the protected keys. In a Redis Cluster, use a key or hash tag in the
+   * same hash slot as those keys.
    * @throws InvalidError if no fence key can be derived from the name.
    */
   constructor(redis: ScriptRedis, name: string, options: FenceOptions = {}) {
     if (typeof name !== 'string' || name === '') {
-      throw invalid('the fence has no name: use the name of the lock or the protected key');
+      throw invalid('a fence needs a name; use the name of the lock or the protected key');
     }
     this.#redis = redis;
     this.name = name;
@@ -80,18 +87,18 @@ export class Fence {
   }
 
   /**
-   * Runs commands atomically and in order, unless Redis has stored a larger token. A token can be used for several
-   * writes. An empty list only stores the token, which rejects later writes of earlier holders.
-   *
-   * Takes at most 128 commands.
+   * Runs up to 128 commands atomically and in order, unless Redis has stored a larger token. The
+   * same token can be used for any number of writes. An empty list just stores the token, which
+   * fences off earlier holders.
    * @returns the reply to each command.
-   * @throws StaleTokenError; the errors of `holder.assertHeld`; InvalidError; the error of Redis for a failed
-   * command. As in any Redis script, the commands before the failed one have been run.
+   * @throws StaleTokenError, InvalidError, or any error from `holder.assertHeld`.
+   * @throws the Redis error if a command fails. As in any Redis script, the commands before it have
+   * already been applied.
    */
   async run(holder: TokenHolder, commands: readonly FencedCommand[]): Promise<unknown[]> {
     const { token } = holder;
     if (!Number.isSafeInteger(token) || token < 1) {
-      throw invalid(`the token is ${token}; it must be a whole number from 1 to 2^53 - 1`);
+      throw invalid(`the token must be an integer from 1 to 2^53 - 1, but got ${token}`);
     }
     const checked = checkedCommands(commands, this.fenceKey);
     holder.assertHeld();
@@ -135,13 +142,20 @@ export class Fence {
     await this.run(holder, [['hset', key, ...Object.entries(fields).flat()]]);
   }
 
-  /** Deletes a key. @returns true if the key existed. @throws as {@link run}. */
+  /**
+   * Deletes a key.
+   * @returns true if the key existed.
+   * @throws the same errors as {@link run}.
+   */
   async del(holder: TokenHolder, key: string): Promise<boolean> {
     const [count] = await this.run(holder, [['del', key]]);
     return Number(count) === 1;
   }
 
-  /** Stores the token without writing a key, which rejects later writes of earlier holders. @throws as {@link run}. */
+  /**
+   * Stores the token without writing a key, which fences off earlier holders.
+   * @throws the same errors as {@link run}.
+   */
   async raise(holder: TokenHolder): Promise<void> {
     await this.run(holder, []);
   }
@@ -152,25 +166,28 @@ function checkedCommands(
   fenceKey: string,
 ): readonly FencedCommand[] {
   if (commands.length > commandsMax) {
-    throw invalid(`${commands.length} commands were given; at most ${commandsMax} are allowed`);
+    throw invalid(
+      `too many commands: got ${commands.length}, but at most ${commandsMax} are allowed`,
+    );
   }
   return commands.map(([name, key, ...rest]) => {
     const lower = String(name).toLowerCase();
     if (!fencedCommands.has(lower)) {
       throw invalid(
-        `${JSON.stringify(name)} cannot be fenced; supported are commands with one key: ${[...fencedCommands].join(', ')}`,
+        `${JSON.stringify(name)} cannot be fenced; only these single-key commands are supported: ${[...fencedCommands].join(', ')}`,
       );
     }
     if (typeof key !== 'string' || key === '') {
-      throw invalid(`${lower} has no key; write the command as ['${lower}', 'key', ...]`);
+      throw invalid(`${lower} is missing its key; write the command as ['${lower}', 'key', ...]`);
     }
-    if (key === fenceKey) throw invalid(`${JSON.stringify(key)} is the fence key: use another key`);
+    if (key === fenceKey)
+      throw invalid(`${JSON.stringify(key)} is reserved as the fence key; use a different key`);
     if (rest.length > argumentsMax) {
       throw invalid(`${lower} has ${rest.length} arguments; at most ${argumentsMax} are allowed`);
     }
     const wrong = rest.find((one) => typeof one === 'object' && !Buffer.isBuffer(one));
     if (wrong !== undefined || rest.includes(undefined as never)) {
-      throw invalid(`an argument of ${lower} is not a string, number or Buffer`);
+      throw invalid(`each argument to ${lower} must be a string, number or Buffer`);
     }
     return [lower, key, ...rest];
   });
@@ -187,7 +204,7 @@ function fenceKeyOf(name: string, keyPrefix: string): string {
   if (opening >= 0 && closing > opening + 1) return `${name}:fence`;
   if (whole.includes('}') || whole.includes('{')) {
     throw invalid(
-      `the name ${JSON.stringify(name)} has braces but no hash tag: set fenceKey, or use a name like "{tag}rest"`,
+      `the name ${JSON.stringify(name)} contains braces but no valid hash tag; set fenceKey, or use a name like "{tag}rest"`,
     );
   }
   // The format differs from the one above, so that the names `a` and `{a}` have different fence keys.
@@ -196,7 +213,7 @@ function fenceKeyOf(name: string, keyPrefix: string): string {
 
 function unreadable(fenceKey: string, found: unknown): InvalidError {
   return invalid(
-    `${JSON.stringify(fenceKey)} in Redis holds ${JSON.stringify(found)}, which is not a token: another program uses this key`,
+    `${JSON.stringify(fenceKey)} in Redis holds ${JSON.stringify(found)}, which is not a token: another program is using this key`,
   );
 }
 

@@ -112,7 +112,7 @@ export class MirrorTarget {
       if (revision > highest) highest = revision;
       else conflicts++;
     }
-    throw new Error(`${this.#options.markKey} in Redis is changed constantly by another client`);
+    throw new Error(`${this.#options.markKey} in Redis keeps being changed by another client`);
   }
 
   async #changesTo(list: ReadonlyMap<string, string | Buffer>): Promise<RedisArgument[][]> {
@@ -166,13 +166,13 @@ export class MirrorTarget {
       if (found.revision >= step.revision) return;
       if (await this.#execute(step.commands, { ...of, revision: step.revision })) return;
     }
-    throw new Error(`${this.#options.markKey} in Redis is changed constantly by another client`);
+    throw new Error(`${this.#options.markKey} in Redis keeps being changed by another client`);
   }
 
   behind(found: Mark | undefined, revision: number): Error {
-    const shows = found === undefined ? 'nothing' : `revision ${found.revision}`;
+    const shows = found === undefined ? 'is missing' : `is at revision ${found.revision}`;
     return new Error(
-      `${this.#options.markKey} in Redis shows ${shows} after revision ${revision} was written: Redis has lost it`,
+      `Redis has lost data: revision ${revision} was written, but ${this.#options.markKey} ${shows}`,
     );
   }
 
@@ -197,7 +197,7 @@ export class MirrorTarget {
     let cancel = (): void => {};
     const late = new Promise<never>((_, reject) => {
       cancel = clock.after(timeoutMs, () => {
-        this.#lastError = new Error(`Redis did not answer within ${timeoutMs} ms`);
+        this.#lastError = new Error(`Redis did not respond within ${timeoutMs} ms`);
         reject(this.#lastError);
       });
     });

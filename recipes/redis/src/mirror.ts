@@ -26,30 +26,32 @@ import { type Mark, MirrorTarget } from './mirror-target.ts';
 import type { OriginRedis, RedisArgument } from './redis.ts';
 
 export interface MirrorOptions {
-  /** The prefix of the keys to mirror; empty for all keys. */
+  /** The key prefix to mirror. An empty string mirrors all keys. */
   readonly prefix: string;
-  /** The prefix in Redis, which replaces `prefix`. The mirror deletes all other keys under it. */
+  /** The prefix that replaces `prefix` in Redis. The mirror deletes any other keys under it. */
   readonly keyPrefix: string;
   /**
-   * The Redis key that stores the progress of the mirror, and the channel to which it publishes each new revision.
-   * Default `lockstep:mirror:<keyPrefix>`.
-   *
-   * Redis must not evict this key.
+   * The Redis key that stores the mirror's progress, and also the channel on which each new
+   * revision is published. Redis must not evict this key. Default: `lockstep:mirror:<keyPrefix>`.
    */
   readonly markKey?: string | undefined;
-  /** Closes the mirror, for example the `lost` signal of a lock. */
+  /** Closes the mirror when it aborts. For example, pass a lock's `lost` signal. */
   readonly signal?: AbortSignal | undefined;
-  /** Timeout of Redis commands in milliseconds, after which the mirror reconnects. Default 10,000. */
+  /**
+   * The timeout for Redis commands in milliseconds, after which the mirror reconnects. Default:
+   * 10,000.
+   */
   readonly redisTimeoutMs?: number | undefined;
-  /** Maximum total size of the keys and values in bytes. Default 64 MiB. */
+  /** The maximum total size of the keys and values, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
-  /** Called with the error when the mirror restarts. Default: one warning for each outage. */
+  /** Called with the error each time the mirror restarts. Default: one warning per outage. */
   readonly onTrouble?: ((error: unknown) => void) | undefined;
 }
 
 /**
- * `filling`: the mirror is copying all keys, initially or after an error. `live`: Redis is up to date. `ended`: the
- * mirror was closed or has failed permanently.
+ * - `filling`: the mirror is copying all keys, either initially or after an error.
+ * - `live`: Redis is up to date.
+ * - `ended`: the mirror was closed or has failed permanently.
  */
 export type MirrorState = 'filling' | 'live' | 'ended';
 
@@ -59,7 +61,7 @@ const optionRules: OptionRules<MirrorOptions> = {
   markKey: rule.text,
   signal: rule.signal,
   redisTimeoutMs: rule.orText(rule.ms),
-  bytesMax: rule.orText(rule.number('a number above 0', (bytes) => bytes > 0)),
+  bytesMax: rule.orText(rule.number('a number greater than 0', (bytes) => bytes > 0)),
   onTrouble: rule.function,
 };
 const waitRules: OptionRules<CallOptions> = {
@@ -73,14 +75,14 @@ const retryMsMax = 5_000;
 const checkMs = 5_000;
 
 /**
- * Copies the keys under a prefix to Redis and keeps them up to date, so that programs that read Redis get live
- * configuration. Each revision is written in one MULTI. The initial copy is also atomic and deletes all other keys
- * under the prefix in Redis. The revision is stored with the keys and never decreases, so several mirrors can run
- * concurrently.
+ * Copies the keys under a prefix to Redis and keeps them up to date, so programs that read from
+ * Redis get live configuration. Each revision is written in a single MULTI. The initial copy is
+ * also atomic, and deletes any other keys under the prefix in Redis. The revision is stored
+ * alongside the keys and never decreases, so several mirrors can run concurrently.
  *
- * After an error, the mirror restarts, until it is closed. Redis may lag behind the store: check {@link isLive}. If
- * other programs write keys under the prefix, the mirror does not correct them until it restarts. Redis Cluster is
- * not supported, because a MULTI is limited to one hash slot.
+ * The mirror restarts after errors until it is closed. Redis may lag behind the store, so check
+ * {@link isLive}. If other programs write keys under the prefix, the mirror does not fix them until
+ * it restarts. Redis Cluster is not supported, because a MULTI is limited to one hash slot.
  */
 export class Mirror implements AsyncDisposable {
   readonly markKey: string;
@@ -99,9 +101,8 @@ export class Mirror implements AsyncDisposable {
   #watch: Watch | undefined;
 
   /**
-   * Starts the mirror. It uses a separate connection with the options of the given Redis client.
-   *
-   * So the mirror writes to the database in the option `db`, even after `select()`.
+   * Starts the mirror. It opens a separate connection with the given Redis client's options, so it
+   * writes to the database in the `db` option even if you have called `select()`.
    * @throws InvalidError if an option is invalid.
    */
   constructor(client: Client, redis: OriginRedis, given: MirrorOptions) {
@@ -130,35 +131,38 @@ export class Mirror implements AsyncDisposable {
     return this.#state;
   }
 
-  /** The revision that Redis has reached; 0 before the initial copy. */
+  /** The revision that Redis has reached, or 0 before the initial copy. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** True while the mirror is up to date and receives changes. */
+  /** True while the mirror is up to date and receiving changes. */
   get isLive(): boolean {
     return this.#state === 'live' && this.#watch?.isRunning === true;
   }
 
-  /** Time since Redis stopped being updated because of an error, in milliseconds; 0 while the mirror is live. */
+  /** Milliseconds since an error stopped updates to Redis, or 0 while the mirror is live. */
   get staleMs(): number {
     return this.#staleSince === undefined ? 0 : this.#client.clock.now() - this.#staleSince;
   }
 
-  /** The error that caused the last restart, or the reason why the mirror has ended. */
+  /** The error that caused the last restart, or the reason the mirror ended. */
   get lastError(): unknown {
     return this.#lastError;
   }
 
-  /** Resolves when the mirror is live. @throws as {@link waitFor}. */
+  /**
+   * Resolves when the mirror is live.
+   * @throws the same errors as {@link waitFor}.
+   */
   ready(options: CallOptions = {}): Promise<void> {
     return this.waitFor(1, options);
   }
 
   /**
-   * Resolves when Redis has reached `revision`, for example the revision of your own write. The default timeout is 5
-   * s.
-   * @throws DeadlineError; the error that ended the mirror; the signal's reason.
+   * Resolves when Redis has reached `revision`, such as the revision of your own write. The default
+   * timeout is 5 seconds.
+   * @throws DeadlineError, the error that ended the mirror, or the signal's reason.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     const { signal, timeoutMs = 5_000 } = checkedValues('waitFor()', options, waitRules);
@@ -167,14 +171,14 @@ export class Mirror implements AsyncDisposable {
     if (this.#state === 'ended') throw this.#lastError;
     const late = (): string => {
       const why = this.#lastError === undefined ? '' : `; last error: ${this.#lastError}`;
-      return `Redis shows revision ${this.#revision} and did not reach ${revision} within ${timeoutMs} ms${why}`;
+      return `Redis did not reach revision ${revision} within ${timeoutMs} ms (it is at ${this.#revision})${why}`;
     };
     const waited = this.#waiters.wait(revision, { signal, timeoutMs, late });
     this.#askProgress();
     await waited;
   }
 
-  /** Stops the mirror; the keys remain in Redis. Resolves when no more commands will be sent. */
+  /** Stops the mirror and leaves the keys in Redis. Resolves once no more commands will be sent. */
   async close(): Promise<void> {
     this.#ending.abort(new ClosedError('the mirror is closed'));
     await this.#running;
@@ -213,14 +217,14 @@ export class Mirror implements AsyncDisposable {
 
   #warn(what: string, error: unknown): void {
     // The advice in that error is for the owner of a watch.
-    const why = error instanceof WatchCompactedError ? 'it has missed changes' : messageOf(error);
+    const why = error instanceof WatchCompactedError ? 'it missed some changes' : messageOf(error);
     warn(`the mirror to ${JSON.stringify(this.#keyPrefix)} ${what}: ${why}`);
   }
 
   #onFailure(error: unknown): void {
     const isFirst = this.#state === 'live' || this.#lastError === undefined;
     if (isFirst && this.#options.onTrouble === undefined)
-      this.#warn('has failed, and keeps trying', error);
+      this.#warn('failed and will keep retrying', error);
     this.#state = 'filling';
     this.#staleSince ??= this.#client.clock.now();
     this.#lastError = error;
@@ -305,11 +309,11 @@ export class Mirror implements AsyncDisposable {
         : found.cluster !== cluster
           ? `cluster ${found.cluster}, but this is cluster ${cluster}`
           : found.prefix !== prefix
-            ? `the prefix ${JSON.stringify(found.prefix)}, but this mirror is of ${JSON.stringify(prefix)}`
+            ? `the prefix ${JSON.stringify(found.prefix)}, but this mirror copies ${JSON.stringify(prefix)}`
             : undefined;
     if (differs !== undefined) {
       const what = JSON.stringify(`${this.#keyPrefix}*`);
-      throw new MirrorMismatchError(this.markKey, `the keys ${what} are a mirror of ${differs}`);
+      throw new MirrorMismatchError(this.markKey, `the keys ${what} were mirrored from ${differs}`);
     }
     return { cluster, prefix, found };
   }
@@ -319,7 +323,7 @@ export class Mirror implements AsyncDisposable {
     if (found === undefined || found.revision <= revision) return;
     throw new MirrorMismatchError(
       this.markKey,
-      `Redis shows revision ${found.revision}, but the store is at ${revision}: it was restored to an older state`,
+      `Redis is at revision ${found.revision} but the store is only at ${revision}, so the store must have been restored to an older state`,
     );
   }
 
@@ -399,7 +403,7 @@ class InitialPairs {
     this.pairs.set(id, value);
     if (this.#bytes > this.#bytesMax) {
       throw new Error(
-        `the keys under the prefix have more than ${this.#bytesMax} bytes: increase bytesMax`,
+        `the keys under the prefix total more than ${this.#bytesMax} bytes; increase bytesMax`,
       );
     }
   }
@@ -417,15 +421,15 @@ function checkPrefixes({ prefix, keyPrefix }: MirrorOptions, markKey: string): v
   const faults: readonly (readonly [boolean, string])[] = [
     [
       typeof keyPrefix !== 'string' || keyPrefix === '',
-      'keyPrefix is empty, so all other keys in Redis would be deleted: set a prefix that no other program uses',
+      'keyPrefix is empty, which would delete every other key in Redis; set a prefix that no other program uses',
     ],
     [
       markKey.startsWith(keyPrefix),
-      `the mark ${JSON.stringify(markKey)} is under keyPrefix ${JSON.stringify(keyPrefix)}: set another markKey`,
+      `markKey ${JSON.stringify(markKey)} is under keyPrefix ${JSON.stringify(keyPrefix)}; choose a markKey outside that prefix`,
     ],
     [
       /\p{Surrogate}/u.test(`${prefix}${keyPrefix}${markKey}`),
-      'a prefix is not valid text: it contains an unpaired surrogate',
+      'prefix, keyPrefix or markKey is not valid Unicode: it contains an unpaired surrogate',
     ],
   ];
   const fault = faults.find(([isWrong]) => isWrong)?.[1];

@@ -10,7 +10,7 @@ const durationMsMax = 24 * 60 * 60 * 1_000;
 export class RedlockLock implements AsyncDisposable {
   /** The locked resources, without duplicates. */
   readonly resources: readonly string[];
-  /** The key of the lock for the first resource, unique to this acquisition. */
+  /** The lock key for the first resource, which is unique to this acquisition. */
   readonly value: string;
   readonly #session: Session;
   readonly #lock: Lock;
@@ -47,7 +47,7 @@ export class RedlockLock implements AsyncDisposable {
     return this.#session;
   }
 
-  /** The fencing token: larger than the tokens of all earlier holders of these resources. */
+  /** The fencing token, which is larger than that of every earlier holder of these resources. */
   get token(): number {
     return this.#lock.token;
   }
@@ -58,8 +58,8 @@ export class RedlockLock implements AsyncDisposable {
   }
 
   /**
-   * Wall-clock time until which the locks are certainly held, in milliseconds since the Unix epoch; in the past if
-   * they are lost. Increases with each renewal.
+   * The wall-clock time until which the locks are guaranteed to be held, in milliseconds since the
+   * Unix epoch. It advances with each renewal, and is in the past once the locks are lost.
    */
   get expiration(): number {
     const { clock } = this.#session.client;
@@ -67,16 +67,16 @@ export class RedlockLock implements AsyncDisposable {
   }
 
   /**
-   * Aborts with a LockLostError when the locks may have expired, when their duration has passed, or when they are
-   * released.
+   * Aborts with a LockLostError when the locks may have expired, when their duration has elapsed,
+   * or when they are released.
    */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
 
   /**
-   * Returns how long the locks are certainly held, in milliseconds; 0 if they are lost. Accurate even if the event
-   * loop was blocked.
+   * Returns how many more milliseconds the locks are guaranteed to be held, or 0 if they are lost.
+   * Accurate even if the event loop was blocked.
    */
   remainingMs(): number {
     const left = this.#lock.remainingMs();
@@ -93,10 +93,11 @@ export class RedlockLock implements AsyncDisposable {
   }
 
   /**
-   * Extends the locks to `duration` milliseconds from now. The TTL of the lease stays the same, so
-   * an outage that lasts for the `duration` of `acquire` still ends the locks.
+   * Extends the locks to `duration` milliseconds from now. The lease TTL does not change, so the
+   * locks are still lost in an outage that lasts as long as the `duration` passed to `acquire`.
    * @returns this lock.
-   * @throws ExecutionError if the lock is lost, or the cluster does not answer; InvalidError.
+   * @throws ExecutionError if the lock is lost or the cluster does not respond.
+   * @throws InvalidError if the duration is invalid.
    */
   async extend(duration: number): Promise<this> {
     const durationMs = checkedDuration(duration);
@@ -110,7 +111,7 @@ export class RedlockLock implements AsyncDisposable {
       await this.txn().commit({ signal: this.lost });
       this.assertHeld();
     } catch (error) {
-      throw new ExecutionError(`the lock cannot be extended: ${messageOf(error)}`, error);
+      throw new ExecutionError(`the lock could not be extended: ${messageOf(error)}`, error);
     }
     return this;
   }
@@ -168,7 +169,7 @@ export class RedlockLock implements AsyncDisposable {
   /** Like the expiry of a Redis key, except that `lost` aborts before the locks are released. */
   #expire(): void {
     this.#lose(
-      new LockLostError('the lock was released: its duration passed without an extension'),
+      new LockLostError('the lock was released: its duration elapsed before it was extended'),
     );
     this.giveUp().catch(() => {});
   }
@@ -182,5 +183,5 @@ export class RedlockLock implements AsyncDisposable {
 /** @throws InvalidError if the duration is not positive or exceeds a day. */
 export function checkedDuration(duration: number): number {
   if (Number.isFinite(duration) && duration > 0 && duration <= durationMsMax) return duration;
-  throw invalid(`duration is ${duration}; it must be above 0 and at most a day, in milliseconds`);
+  throw invalid(`duration must be more than 0 ms and at most one day, but got ${duration}`);
 }

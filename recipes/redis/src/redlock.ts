@@ -10,20 +10,25 @@ import { Run, releasedAfter } from '@lockstep/locks/internal';
 import { ExecutionError } from './errors.ts';
 import { checkedDuration, RedlockLock } from './redlock-lock.ts';
 
-/** The settings of Redlock. Settings that do not apply to Lockstep are accepted and ignored. */
+/** Redlock's settings. Those that do not apply to Lockstep are accepted and ignored. */
 export interface RedlockSettings {
   /**
-   * The timeout for acquiring a lock is `retryCount * retryDelay` milliseconds. -1 waits indefinitely, 0 does not
-   * wait. Default 10.
+   * The timeout for acquiring a lock is `retryCount * retryDelay` milliseconds. Use -1 to wait
+   * indefinitely, or 0 not to wait at all. Default: 10.
    */
   readonly retryCount?: number | undefined;
-  /** In milliseconds. Default 200. Only used to calculate the timeout: there is no polling. */
+  /**
+   * In milliseconds. Used only to calculate the timeout, since there is no polling. Default: 200.
+   */
   readonly retryDelay?: number | undefined;
-  /** Ignored: waiting clients acquire the lock in order. */
+  /** Ignored, because waiters acquire the lock in FIFO order. */
   readonly retryJitter?: number | undefined;
-  /** Ignored: the validity is measured from when the last keep-alive was sent, less a margin, on two clocks. */
+  /**
+   * Ignored, because validity is measured on two clocks from when the last keep-alive was sent,
+   * minus a safety margin.
+   */
   readonly driftFactor?: number | undefined;
-  /** Ignored: a lock under {@link Redlock.using} is renewed continuously. */
+  /** Ignored, because a lock held by {@link Redlock.using} is renewed continuously. */
   readonly automaticExtensionThreshold?: number | undefined;
   /** A name for this process, which other clients see when they inspect the lock. */
   readonly identity?: string | undefined;
@@ -31,7 +36,7 @@ export interface RedlockSettings {
 
 const settingRules: OptionRules<RedlockSettings> = {
   retryCount: rule.number(
-    'a whole number, or -1 for no limit',
+    'a non-negative integer, or -1 for no limit',
     (count) => Number.isSafeInteger(count) && count >= -1,
   ),
   retryDelay: rule.delayMs,
@@ -50,14 +55,14 @@ type Routine<Result> = (
 ) => Promise<Result>;
 
 /**
- * A replacement for node-redlock 5 that uses Lockstep locks. These are the same locks as `new Mutex(session,
- * resource)`, so migrated and new code exclude each other.
+ * A replacement for node-redlock 5 that uses Lockstep locks. They are the same locks as
+ * `new Mutex(session, resource)`, so migrated code and new code exclude each other.
  *
- * No lock can stop a holder that ignores its signal or was suspended. Unlike Redlock, these locks have a fencing
- * token for that case; see {@link Fence}.
+ * No lock can stop a holder that ignores its signal or was suspended. Unlike Redlock's, these locks
+ * provide a fencing token for that case; see {@link Fence}.
  *
  * @deprecated Use `Mutex` from `lockstep/locks`: `redlock.using([name], duration, task)` becomes
- * `new Mutex(client, name).run(task)`. `Redlock` keeps working.
+ * `new Mutex(client, name).run(task)`. `Redlock` will continue to work.
  */
 export class Redlock {
   readonly #client: Client;
@@ -73,11 +78,12 @@ export class Redlock {
   }
 
   /**
-   * Acquires all resources or none. They are released after `duration` milliseconds unless they are extended or
-   * released before. If this process crashes, they are released after `duration`, but not before the cluster's
-   * minimum TTL of 2 s.
-   * @throws ExecutionError if a resource remains locked until the timeout, or if the cluster is unreachable;
-   * InvalidError.
+   * Acquires all of the resources or none of them. They are released after `duration` milliseconds
+   * unless you extend or release them first. If this process crashes, they are released after
+   * `duration`, or after the cluster's minimum TTL of 2 seconds if that is longer.
+   * @throws ExecutionError if a resource is still locked at the timeout, or if the cluster is
+   * unreachable.
+   * @throws InvalidError if an argument is invalid.
    */
   acquire(
     resources: readonly string[],
@@ -98,12 +104,13 @@ export class Redlock {
   }
 
   /**
-   * Runs a routine while holding the locks, and then releases them. The routine may take longer than `duration`,
-   * which only determines when the locks expire after a crash of this process. If the locks are lost, the signal
-   * aborts before another client can acquire them, and `using` rejects with a LockLostError when the routine has
-   * finished. `client.close()` waits for the routine, for at most `drainMs`; `client.closing` tells the routine to finish.
-   * @throws the errors of {@link acquire}; the error of the routine; LockLostError, with the error of the routine as
-   * `cause` or its return value as `result`.
+   * Runs a routine while holding the locks, then releases them. The routine can take longer than
+   * `duration`, which only determines when the locks expire if this process crashes. If the locks
+   * are lost, the signal aborts before another client can acquire them, and `using` rejects with a
+   * LockLostError once the routine has finished. `client.close()` waits up to `drainMs` for the
+   * routine, which can watch `client.closing` to know when to finish.
+   * @throws any error from {@link acquire} or from the routine.
+   * @throws LockLostError with the routine's error as `cause`, or its return value as `result`.
    */
   using<Result>(
     resources: readonly string[],
@@ -128,7 +135,7 @@ export class Redlock {
         : [settingsOrRoutine, given];
     if (typeof routine !== 'function') {
       throw invalid(
-        'the routine is missing: using(resources, duration, async (signal) => { ... })',
+        'the routine is missing; call using(resources, duration, async (signal) => { ... })',
       );
     }
     const lock = await this.#acquire(resources, { duration, expires: false }, settings);
@@ -142,8 +149,8 @@ export class Redlock {
   }
 
   /**
-   * Releases the locks from {@link acquire}, and aborts the signals of {@link using}. A routine
-   * keeps its locks until it has ended. Does not close the client.
+   * Releases the locks from {@link acquire} and aborts the signals from {@link using}. A routine
+   * keeps its locks until it finishes. Does not close the client.
    */
   async quit(): Promise<void> {
     await Promise.all([...this.#held].map((lock) => lock.quit()));
@@ -176,7 +183,7 @@ export class Redlock {
     } catch (error) {
       await session?.close();
       if (error instanceof InvalidError || !(error instanceof LockstepError)) throw error;
-      throw new ExecutionError(`the lock was not acquired: ${error.message}`, error);
+      throw new ExecutionError(`the lock could not be acquired: ${error.message}`, error);
     }
   }
 }
@@ -199,7 +206,9 @@ function withError(signal: AbortSignal): RedlockAbortSignal {
 
 function checkedResources(resources: readonly string[]): readonly string[] {
   if (!Array.isArray(resources) || resources.length === 0) {
-    throw invalid("resources must be a non-empty array of names: acquire(['name'], duration)");
+    throw invalid(
+      "resources must be a non-empty array of names, as in acquire(['name'], duration)",
+    );
   }
   return [...new Set(resources)];
 }

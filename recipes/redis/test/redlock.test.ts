@@ -79,7 +79,7 @@ test('a lock that is not extended is released after its duration, and its signal
   await cluster.advance(1_000);
   await waiting;
   assert.deepEqual(order, ['lost', 'taken']);
-  assert.match(`${lock.lost.reason}`, /its duration passed without an extension/);
+  assert.match(`${lock.lost.reason}`, /its duration elapsed before it was extended/);
   assert.equal(lock.remainingMs(), 0);
   assert.throws(() => lock.assertHeld(), LockLostError);
   await assert.rejects(lock.release(), ExecutionError);
@@ -257,7 +257,8 @@ test('acquire() rejects with an ExecutionError and the reason when the cluster i
   cluster.cutClients('all', 'refused');
   await assert.rejects(
     cluster.advanceUntil(one.acquire(['a'], 5_000)),
-    (error) => error instanceof ExecutionError && /was not acquired: .*refused/.test(error.message),
+    (error) =>
+      error instanceof ExecutionError && /could not be acquired: .*refused/.test(error.message),
   );
 });
 
@@ -279,7 +280,7 @@ test('Redlock rejects invalid arguments', async (t) => {
   await assert.rejects(one.acquire('a' as never, 5_000), isInvalid(/a non-empty array of names/));
   await assert.rejects(one.acquire([''], 5_000), isInvalid(/is empty/));
   for (const duration of [0, -1, Number.NaN, 1e9]) {
-    await assert.rejects(one.acquire(['a'], duration), isInvalid(/duration is/));
+    await assert.rejects(one.acquire(['a'], duration), isInvalid(/duration must be/));
   }
   await assert.rejects(
     one.acquire(['a'], 5_000, { retryCount: 0.5 }),

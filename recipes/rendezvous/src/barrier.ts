@@ -10,12 +10,13 @@ import { type SnapshotOptions, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 export interface CloseBarrierOptions extends CallOptions {
-  /** A name that {@link Barrier.inspect} returns, such as a host or a deployment. */
+  /** A name for {@link Barrier.inspect} to return, such as a hostname or deployment. */
   readonly identity?: string | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /**
-   * Opens the barrier when this session ends, so that a crashed process does not block others. If the session was lost
-   * before, the one that replaces it is used. Without a session, the barrier stays closed until {@link Barrier.open}.
+   * Opens the barrier when this session ends, so a crashed process doesn't block the others. If the
+   * session has already been lost, its replacement is used. Without a session, the barrier stays
+   * closed until {@link Barrier.open} is called.
    */
   readonly session?: Session | undefined;
 }
@@ -29,19 +30,19 @@ const closeRules: OptionRules<CloseBarrierOptions> = {
 };
 
 export interface BarrierState {
-  /** The `identity` option of {@link Barrier.close}; empty if another program has written the key. */
+  /** The `identity` passed to {@link Barrier.close}, or empty if another program wrote the key. */
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
   /** The revision at which the barrier was closed. */
   readonly revision: number;
-  /** The lease of the session; "0" for none. */
+  /** The session's lease, or "0" if there is none. */
   readonly lease: string;
 }
 
 /**
- * A named barrier, initially open; {@link wait} waits while the barrier is closed. It is closed while the key of the
- * same name exists, so `lockstep del NAME` opens it. The barrier may be closed again by the time {@link wait}
- * returns.
+ * A named barrier that starts out open. {@link wait} blocks while the barrier is closed, although
+ * it may have closed again by the time the call returns. The barrier is closed as long as a key
+ * with its name exists, so `lockstep del NAME` opens it.
  */
 export class Barrier {
   readonly name: string;
@@ -55,7 +56,7 @@ export class Barrier {
 
   /**
    * Closes the barrier. If it is already closed, returns false and changes nothing.
-   * @throws ClosedError if the session was closed; any error of a session or a write.
+   * @throws ClosedError if the session was closed, or any session or write error.
    */
   async close(options: CloseBarrierOptions = {}): Promise<boolean> {
     const {
@@ -73,7 +74,10 @@ export class Barrier {
     return reply.succeeded;
   }
 
-  /** Opens the barrier, which any client may do. @returns false if it was already open. */
+  /**
+   * Opens the barrier. Any client can do this.
+   * @returns false if it was already open.
+   */
   async open(options: CallOptions = {}): Promise<boolean> {
     const { deleted } = await this.#client.delete(this.name, options);
     return deleted > 0;
@@ -89,8 +93,8 @@ export class Barrier {
   }
 
   /**
-   * Resolves when the barrier is open, or if it was open at any time during the call.
-   * @throws DeadlineError after `timeoutMs`; the signal's reason; any error of a read.
+   * Resolves as soon as the barrier is open, or has been open at any point during the call.
+   * @throws DeadlineError after `timeoutMs`, the signal's reason, or any read error.
    */
   async wait(options: WaitOptions = {}): Promise<void> {
     const message = `the barrier ${JSON.stringify(this.name)} was not opened`;

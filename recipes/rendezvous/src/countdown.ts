@@ -14,9 +14,9 @@ import { type SnapshotOptions, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 /**
- * A latch: participants count down once each, and other clients wait until the count reaches 0. Each participant has
- * its own key, so repeated calls and retries do not count twice. The key remains until {@link reset}, even if the
- * participant exits.
+ * A countdown latch: each participant counts down once, and other clients wait for the count to
+ * reach 0. Each participant has its own key, so counting down is idempotent. The key remains until
+ * {@link reset}, even if the participant exits.
  */
 export class Countdown {
   readonly name: string;
@@ -33,9 +33,10 @@ export class Countdown {
   }
 
   /**
-   * Starts the countdown at `count`. Any number of clients may call this; the first call starts the countdown.
+   * Starts the countdown at `count`. Any number of clients can call this, and the first call wins.
    * @returns false if it had already started.
-   * @throws ConflictError if it has started with another count; InvalidError if the count is not a positive integer.
+   * @throws ConflictError if it was started with a different count.
+   * @throws InvalidError if the count is not a positive integer.
    */
   async start(count: number, options: CallOptions = {}): Promise<boolean> {
     checkedCount(count);
@@ -49,14 +50,15 @@ export class Countdown {
     const { kv } = reply.results[0];
     if (kv === undefined || this.#countOf(kv) === count) return false;
     throw new ConflictError(
-      `the countdown ${JSON.stringify(this.name)} has started with ${kv.value}, not with ${count}: reset it first`,
+      `the countdown ${JSON.stringify(this.name)} was already started with a count of ${kv.value}, not ${count}; reset it first`,
       kv.modRevision,
     );
   }
 
   /**
-   * Counts down, once per participant. @returns the remaining count.
-   * @throws InvalidError if the countdown has not started or the id is invalid.
+   * Counts down, at most once per participant.
+   * @returns the remaining count.
+   * @throws InvalidError if the countdown has not started or the participant ID is invalid.
    */
   async countDown(participant: string, options: CallOptions = {}): Promise<number> {
     const key = `${this.#done.prefix}${checkedId(participant)}`;
@@ -72,11 +74,11 @@ export class Countdown {
       : reply.results;
     if (kv !== undefined) return this.#left(kv, done);
     throw invalid(
-      `the countdown ${JSON.stringify(this.name)} has not started: call start(count) first; any participant may do that`,
+      `the countdown ${JSON.stringify(this.name)} has not started; call start(count) first, from any participant`,
     );
   }
 
-  /** Returns the remaining count; undefined if the countdown has not started. */
+  /** Returns the remaining count, or undefined if the countdown has not started. */
   async count(options: CallOptions = {}): Promise<number | undefined> {
     const success = [op.get(this.#countKey), this.#countDone] as const;
     const reply = await this.#client.txn({ success }, options);
@@ -86,9 +88,9 @@ export class Countdown {
   }
 
   /**
-   * Resolves when the count reaches 0. The countdown may start after this call.
-   * @throws ResetError if the countdown is reset; DeadlineError after `timeoutMs`; the signal's reason; any error of
-   * a read.
+   * Resolves when the count reaches 0. You can call this before the countdown has started.
+   * @throws ResetError if the countdown is reset.
+   * @throws DeadlineError after `timeoutMs`, the signal's reason, or any read error.
    */
   async wait(options: WaitOptions = {}): Promise<void> {
     const message = `the countdown ${JSON.stringify(this.name)} did not reach 0`;
@@ -131,8 +133,8 @@ export class Countdown {
     const written = new TextDecoder().decode(kv.valueBytes);
     const count = Number(written);
     if (/^\d+$/.test(written) && Number.isSafeInteger(count)) return count;
-    const cause = new TypeError(`${JSON.stringify(written.slice(0, 40))} is not a count`);
-    throw new DecodeError(`the value of ${this.#countKey} cannot be read: ${cause.message}`, {
+    const cause = new TypeError(`${JSON.stringify(written.slice(0, 40))} is not a valid count`);
+    throw new DecodeError(`cannot decode the value of ${this.#countKey}: ${cause.message}`, {
       key: this.#countKey,
       bytes: kv.valueBytes,
       cause,

@@ -11,8 +11,8 @@ export interface DoubleBarrierOptions {
   /** The number of participants per round. All participants must use the same number. */
   readonly count: number;
   /**
-   * The id of this participant, such as a host, pod or shard. Use the same id after a restart: the restarted process
-   * then replaces its old entry and is not counted twice.
+   * This participant's ID, such as a hostname, pod name or shard. Reuse it after a restart, so the
+   * restarted process replaces its old entry instead of being counted twice.
    */
   readonly id: string;
 }
@@ -20,11 +20,12 @@ export interface DoubleBarrierOptions {
 const abandonRetryMs = 1_000;
 
 /**
- * Lets several participants start together and finish together. {@link enter} waits until `count` participants have
- * entered; {@link Visit.leave} waits until all of them have left. Additional participants form the next round.
+ * Lets several participants start together and finish together. {@link enter} waits until `count`
+ * participants have entered, and {@link Visit.leave} waits until all of them have left. Additional
+ * participants form the next round.
  *
- * A participant that crashes before the round starts is not counted. One that crashes later does not block the
- * others: their `leave` throws a ParticipantLostError with its id.
+ * A participant that crashes before the round starts is not counted. One that crashes later does
+ * not block the others; their `leave` throws a ParticipantLostError with its ID.
  */
 export class DoubleBarrier {
   readonly name: string;
@@ -34,7 +35,7 @@ export class DoubleBarrier {
   readonly #layout: Layout;
   #entries = 0;
 
-  /** @throws InvalidError if the name or the id is invalid, or the count is not a whole number of at least 1. */
+  /** @throws InvalidError if the name or ID is invalid, or the count is not a positive integer. */
   constructor(session: Session, name: string, { count, id }: DoubleBarrierOptions) {
     this.#session = session;
     this.name = checkedName(name);
@@ -44,11 +45,13 @@ export class DoubleBarrier {
   }
 
   /**
-   * Enters the barrier and waits until `count` participants have entered. If this fails, the entry is removed. If the
-   * session was lost before, enters with the session that replaces it.
-   * @throws InvalidError if earlier participants use another count; ReplacedError if another client enters with the
-   * same id; LeaseLostError if the session or the entry is lost; DeadlineError after `timeoutMs`; the signal's
-   * reason; ClosedError if the client or the session is closed; any error of a write.
+   * Enters the barrier and waits until `count` participants have entered. If the call fails, this
+   * participant's entry is removed. If the session has already been lost, its replacement is used.
+   * @throws InvalidError if earlier participants use a different count.
+   * @throws ReplacedError if another client enters with the same ID.
+   * @throws LeaseLostError if the session or the entry is lost.
+   * @throws ClosedError if the client or session is closed.
+   * @throws DeadlineError after `timeoutMs`, the signal's reason, or any write error.
    */
   async enter(options: WaitOptions = {}): Promise<Visit> {
     const message = `fewer than ${this.#count} participants entered the barrier ${JSON.stringify(this.name)}`;
@@ -124,7 +127,7 @@ export class DoubleBarrier {
     const [first] = entrants;
     if (first !== undefined && first.kv.value !== String(this.#count)) {
       throw invalid(
-        `${JSON.stringify(first.id)} entered the barrier ${JSON.stringify(this.name)} with count ${first.kv.value}, but this participant has count ${this.#count}`,
+        `${JSON.stringify(first.id)} entered the barrier ${JSON.stringify(this.name)} with a count of ${first.kv.value}, but this participant uses ${this.#count}`,
       );
     }
     const agreed = entrants.filter(({ kv }) => kv.value === String(this.#count));
@@ -164,7 +167,7 @@ export class DoubleBarrier {
       );
     }
     throw new LeaseLostError(
-      `the entry of ${id} is gone: its lease has expired, or it was deleted`,
+      `the barrier entry for ${id} no longer exists: its lease expired or it was deleted`,
     );
   }
 

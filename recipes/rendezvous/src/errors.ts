@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/client';
 /** A participant was lost before it left the double barrier. */
 export class ParticipantLostError extends LockstepError {
   override readonly name = 'ParticipantLostError';
-  /** The ids of the lost participants; empty if they are unknown. */
+  /** The IDs of the lost participants, or empty if they are unknown. */
   readonly participants: readonly string[];
   constructor(message: string, participants: readonly string[]) {
     super('lease_lost', message);
@@ -11,7 +11,7 @@ export class ParticipantLostError extends LockstepError {
   }
 }
 
-/** Another client uses the same id and has replaced this participant or member. */
+/** Another client with the same ID has replaced this participant or member. */
 export class ReplacedError extends LockstepError {
   override readonly name = 'ReplacedError';
   constructor(message: string) {

@@ -23,10 +23,13 @@ import { checkedId, checkedName } from './name.ts';
 import { type Snapshot, snapshots } from './snapshot.ts';
 import { unlessAborted, type WaitOptions, waitRules, withTimeout } from './wait.ts';
 
-/** `undefined` stands apart, because the words of an option are listed from unions of strings alone. */
+// `undefined` is a separate member because option values are listed only from string unions.
 type IfTakenOption =
   | {
-      /** `replace`, the default, replaces an existing member with the same id. `refuse` throws a KeyExistsError. */
+      /**
+       * What to do if a member with the same ID exists: replace it (`replace`, the default) or
+       * throw a KeyExistsError (`refuse`).
+       */
       readonly ifTaken?: 'replace' | 'refuse';
     }
   | { readonly ifTaken?: undefined };
@@ -34,20 +37,21 @@ type IfTakenOption =
 export interface JoinOptions<Value> extends WaitOptions, Pick<IfTakenOption, 'ifTaken'> {
   readonly value: Value;
   /**
-   * The id of this member; by default a random id. Use the same id after a restart: the restarted process then
-   * replaces its old entry immediately instead of waiting until the lease expires.
+   * This member's ID. Reuse it after a restart, so the restarted process replaces its old entry
+   * immediately instead of waiting for the lease to expire. Default: a random ID.
    */
   readonly id?: string | undefined;
   /**
-   * Attaches the membership to this session, or if it was lost to the one that replaces it, and ends with the session.
-   * By default, the membership opens its own session, and a new one after each loss.
+   * Ties the membership to this session (or to its replacement, if it has already been lost), so
+   * that the membership ends when the session does. By default, the membership opens its own
+   * session, and opens a new one whenever that is lost.
    */
   readonly session?: Session | undefined;
-  /** TTL of the sessions that the membership opens, in seconds. Default 10. */
+  /** The TTL in seconds for sessions that the membership opens. Default: 10. */
   readonly ttl?: number | undefined;
   /**
-   * Maximum random delay before a deleted entry is restored, in milliseconds. It spreads the writes of a large group,
-   * and increases after failures. Default 1,000.
+   * The maximum random delay before a deleted entry is restored, in milliseconds. This jitter
+   * spreads out the writes in a large group, and grows after failures. Default: 1,000.
    */
   readonly healMs?: number | undefined;
 }
@@ -83,14 +87,16 @@ export class Member<Value> {
   }
 }
 
-/** The members of a group, and the changes since the previous item. */
+/** A group's members, and the changes since the previous update. */
 export interface GroupChange<Value> {
   readonly revision: number;
   readonly members: readonly Member<Value>[];
   readonly joined: readonly Member<Value>[];
-  /** Contains the last value of each member. */
+  /** Members that left, each with its last value. */
   readonly left: readonly Member<Value>[];
-  /** Members with a new value, and members that were replaced by another client with the same id. */
+  /**
+   * Members with a new value, and members that were replaced by another client with the same ID.
+   */
   readonly changed: readonly Member<Value>[];
 }
 
@@ -107,11 +113,11 @@ const healMsDefault = 1_000;
 const ttlDefault = 10;
 
 /**
- * A group of processes. Each member has a key `<name>/<id>`, which is attached to the lease of its session and
- * restored if it is deleted. Values are JSON by default.
+ * A group of processes. Each member has a key, `<name>/<id>`, which is attached to its session's
+ * lease and restored if it is deleted. Values are JSON by default.
  *
- * A member that crashed or lost its connection remains listed for up to one TTL. A member that is not listed may
- * still be running without a connection.
+ * A member that crashes or loses its connection stays listed for up to one TTL. A member that is
+ * not listed may still be running, but disconnected.
  */
 export class Group<Value> {
   readonly name: string;
@@ -128,16 +134,18 @@ export class Group<Value> {
   }
 
   /**
-   * Joins the group. Resolves when the entry has been written. If this fails, no entry remains.
-   * @throws InvalidError; KeyExistsError if the id exists and `ifTaken` is `refuse`; DeadlineError after `timeoutMs`;
-   * the signal's reason; DecodeError; any error of a session or a write.
+   * Joins the group, and resolves once the entry has been written. If the call fails, no entry is
+   * left behind.
+   * @throws KeyExistsError if the ID is taken and `ifTaken` is `refuse`.
+   * @throws DeadlineError after `timeoutMs`.
+   * @throws InvalidError, DecodeError, the signal's reason, or any session or write error.
    */
   async join(given: JoinOptions<Value>): Promise<Membership<Value>> {
     const options = checkedOptions('join()', given, joinRules);
     const { id = nanoid(), value, session, ifTaken = 'replace' } = options;
     const { healMs = healMsDefault, ttl = ttlDefault } = options;
     checkedId(id);
-    const message = `the group ${JSON.stringify(this.name)} could not be joined`;
+    const message = `could not join the group ${JSON.stringify(this.name)}`;
     const late = { message, waitedFor: 'store' } as const;
     return withTimeout(this.#client, options, late, async (signal) => {
       const parts = {
@@ -154,7 +162,7 @@ export class Group<Value> {
     });
   }
 
-  /** Returns the current members, sorted by id. */
+  /** Returns the current members, sorted by ID. */
   async members(options: CallOptions = {}): Promise<readonly Member<Value>[]> {
     const { kvs } = await this.#client.range({ prefix: this.#space.prefix }, options);
     const byKey = new Map(kvs.map((kv) => [kv.wireKey, kv]));
@@ -162,9 +170,10 @@ export class Group<Value> {
   }
 
   /**
-   * Yields the current members, then the changes of each revision, until the signal aborts. After a compaction,
-   * missed changes are combined. Ends when the client is closed.
-   * @throws the signal's reason; ClosedError if the client was closed before.
+   * Yields the current members and then the changes in each revision, until the signal aborts or
+   * the client is closed. Changes missed because of a compaction are combined into one update.
+   * @throws ClosedError if the client is already closed.
+   * @throws the signal's reason.
    */
   async *watch(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -197,7 +206,7 @@ export class Group<Value> {
       return this.#codec.encode(value);
     } catch (cause) {
       const key = this.#space.key(id);
-      throw new DecodeError(`the value for ${JSON.stringify(key)} cannot be written`, {
+      throw new DecodeError(`cannot encode the value for ${JSON.stringify(key)}`, {
         key,
         cause,
       });

@@ -47,8 +47,9 @@ const leasesRemembered = 16;
 const noLease = '0';
 
 /**
- * A membership in a group. Maintains the entry: restores it if it is deleted, and writes new values. Ends after
- * {@link leave}, when another client joins with the same id, or with its session or client.
+ * A process's membership in a group. It keeps the member's entry up to date, restoring it if it is
+ * deleted and writing new values. The membership ends on {@link leave}, when another client joins
+ * with the same ID, or when its session or client ends.
  */
 export class Membership<Value> implements AsyncDisposable {
   readonly id: string;
@@ -98,29 +99,29 @@ export class Membership<Value> implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the membership has ended: with a ReplacedError if another client has joined with the same id, with a
-   * LeaseLostError or ClosedError if the session or client has ended, and with a ClosedError after {@link leave}.
-   * Does not abort while a deleted entry is being restored.
+   * Aborts when the membership ends. The reason is a ReplacedError if another client joined with
+   * the same ID, a LeaseLostError or ClosedError if the session or client ended, or a ClosedError
+   * after {@link leave}. Does not abort while a deleted entry is being restored.
    */
   get ended(): AbortSignal {
     return this.#ended.signal;
   }
 
-  /** True while the entry exists, according to the last received events. */
+  /** True while the entry exists, as of the latest events received. */
   get stands(): boolean {
     return this.#isWritten && !this.ended.aborted && (this.#session?.remainingMs() ?? 0) > 0;
   }
 
   /**
-   * Changes the value of this member. Resolves when the value has been written. After a timeout or an abort, it may
-   * still be written later, unless `update` is called again.
-   * @throws DecodeError; TooLargeError; the reason of {@link ended}; DeadlineError after `timeoutMs` (default 5,000);
-   * the signal's reason.
+   * Changes this member's value, and resolves once it has been written. After a timeout or abort,
+   * the value may still be written later, unless `update` is called again.
+   * @throws DeadlineError after `timeoutMs` (default: 5,000).
+   * @throws DecodeError, TooLargeError, or the reason from {@link ended} or the signal.
    */
   async update(value: Value, options: WaitOptions = {}): Promise<void> {
     this.ended.throwIfAborted();
     const encoded = this.#parts.encode(value);
-    const message = `the entry ${JSON.stringify(this.key)} could not be written`;
+    const message = `could not update the group entry ${JSON.stringify(this.key)}`;
     const late = { message, waitedFor: 'store' } as const;
     const { signal, timeoutMs = updateMsDefault } = options;
     await withTimeout(
@@ -319,14 +320,14 @@ export class Membership<Value> implements AsyncDisposable {
     }
     if (this.#parts.mayReplace) return modRevision;
     throw new KeyExistsError(
-      `${JSON.stringify(this.id)} is already in the group: ${JSON.stringify(this.key)} exists since revision ${kv.createRevision}`,
+      `${JSON.stringify(this.id)} is already in the group: ${JSON.stringify(this.key)} was created at revision ${kv.createRevision}`,
       modRevision,
     );
   }
 
   #replacedError(): ReplacedError {
     return new ReplacedError(
-      `another client has joined as ${JSON.stringify(this.id)}, under ${JSON.stringify(this.key)}`,
+      `another client has joined the group as ${JSON.stringify(this.id)} (key ${JSON.stringify(this.key)})`,
     );
   }
 

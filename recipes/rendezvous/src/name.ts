@@ -6,12 +6,14 @@ export function checkedName(name: string): string {
 
 export function checkedId(id: string): string {
   if (!checked('id', id).includes('/')) return id;
-  throw invalid(`the id ${JSON.stringify(id)} has a slash, which separates names from ids`);
+  throw invalid(
+    `the id ${JSON.stringify(id)} must not contain a slash, because slashes separate names from ids`,
+  );
 }
 
 export function checkedCount(count: number): number {
   if (Number.isSafeInteger(count) && count >= 1) return count;
-  throw invalid(`count is ${count}; it must be a whole number, 1 or more`);
+  throw invalid(`count must be a positive integer, but got ${count}`);
 }
 
 function checked(what: 'name' | 'id', text: string): string {
@@ -21,7 +23,7 @@ function checked(what: 'name' | 'id', text: string): string {
       : text === ''
         ? 'is empty'
         : /\p{Surrogate}/u.test(text)
-          ? 'is not valid text: it contains an unpaired surrogate'
+          ? 'is not valid Unicode: it contains an unpaired surrogate'
           : undefined;
   if (fault === undefined) return text;
   throw invalid(`the ${what} ${JSON.stringify(text)} ${fault}`);

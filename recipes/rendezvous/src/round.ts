@@ -87,7 +87,7 @@ function entrantsOf(kv: KeyValue): readonly Entrant[] {
     throw new TypeError('the value is not a list of participants');
   } catch (cause) {
     const { key, valueBytes: bytes } = kv;
-    throw new DecodeError(`the round under ${JSON.stringify(key)} cannot be read`, {
+    throw new DecodeError(`cannot decode the barrier round stored in ${JSON.stringify(key)}`, {
       key,
       bytes,
       cause,

@@ -4,9 +4,11 @@ import type { Entrant, Layout, Round } from './round.ts';
 import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
-/** Returned by {@link DoubleBarrier.enter}; ends with {@link leave}. */
+/**
+ * A participant's stay in a double barrier, from {@link DoubleBarrier.enter} until {@link leave}.
+ */
 export class Visit {
-  /** The ids of all participants of the round, in the order in which they entered. */
+  /** The IDs of all participants in the round, in the order they entered. */
   readonly participants: readonly string[];
   readonly #client: Client;
   readonly #layout: Layout;
@@ -27,14 +29,16 @@ export class Visit {
   }
 
   /**
-   * Leaves the barrier and waits until all participants of the round have left. If the wait is cancelled or times
-   * out, this participant has still left; call `leave` again to continue waiting.
-   * @throws ParticipantLostError, at the end of the round, if another participant crashed or lost its session before
-   * leaving, so its work may be incomplete; LeaseLostError or ReplacedError if this participant has lost its entry;
-   * DeadlineError after `timeoutMs`; the signal's reason; any error of a write.
+   * Leaves the barrier and waits until all participants in the round have left. If the wait is
+   * canceled or times out, this participant has still left, and you can call `leave` again to keep
+   * waiting.
+   * @throws ParticipantLostError at the end of the round if another participant crashed or lost its
+   * session before leaving, which means its work may be incomplete.
+   * @throws LeaseLostError or ReplacedError if this participant has lost its entry.
+   * @throws DeadlineError after `timeoutMs`, the signal's reason, or any write error.
    */
   async leave(options: WaitOptions = {}): Promise<void> {
-    const late = { message: 'not all participants left', waitedFor: 'others' } as const;
+    const late = { message: 'not all participants left the barrier', waitedFor: 'others' } as const;
     await withTimeout(this.#client, options, late, async (signal) => {
       this.#leftAt ??= await this.#left({ signal });
       await this.#allLeft(this.#leftAt, signal);
@@ -71,7 +75,7 @@ export class Visit {
       throw new ReplacedError(`another client has entered this barrier as ${JSON.stringify(id)}`);
     }
     throw new LeaseLostError(
-      `${JSON.stringify(id)} is no longer at this barrier: its session was lost, or its entry was deleted`,
+      `${JSON.stringify(id)} is no longer at this barrier: its session was lost or its entry was deleted`,
     );
   }
 
@@ -100,7 +104,7 @@ export class Visit {
     if (lost.length === 0) return true;
     const names = lost.map((id) => JSON.stringify(id)).join(', ');
     throw new ParticipantLostError(
-      `${names} did not leave the barrier: their work may be incomplete`,
+      `${names} never left the barrier, so their work may be incomplete`,
       lost,
     );
   }

@@ -9,7 +9,9 @@ import {
 export interface WaitOptions {
   /** Cancels the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Timeout in milliseconds. By default, the call waits indefinitely, also through lost connections. */
+  /**
+   * The timeout in milliseconds. By default, the call waits indefinitely, even across reconnects.
+   */
   readonly timeoutMs?: number | undefined;
 }
 

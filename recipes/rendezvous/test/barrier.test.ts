@@ -280,7 +280,7 @@ test('barriers and countdowns reject invalid names, ids and counts', async (t) =
   const client = cluster.client();
   for (const [name, fault] of [
     ['', /is empty/],
-    ['\ud800', /is not valid text/],
+    ['\ud800', /is not valid Unicode/],
     [7 as unknown as string, /is not a string/],
   ] as const) {
     assert.throws(() => new Barrier(client, name), fault);
@@ -288,24 +288,24 @@ test('barriers and countdowns reject invalid names, ids and counts', async (t) =
   }
   const countdown = new Countdown(client, 'ready');
   for (const count of [0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY]) {
-    await assert.rejects(countdown.start(count), /must be a whole number, 1 or more/);
+    await assert.rejects(countdown.start(count), /count must be a positive integer/);
   }
   await assert.rejects(countdown.countDown('a'), (error) => {
     assert.ok(error instanceof InvalidError);
-    assert.match(error.message, /has not started: call start\(count\) first/);
+    assert.match(error.message, /has not started; call start\(count\) first/);
     return true;
   });
   await countdown.start(2);
   await assert.rejects(countdown.start(3), (error) => {
     assert.ok(error instanceof ConflictError);
-    assert.match(error.message, /has started with 2, not with 3: reset it first/);
+    assert.match(error.message, /already started with a count of 2, not 3; reset it first/);
     return true;
   });
   await assert.rejects(countdown.countDown(''), /is empty/);
-  await assert.rejects(countdown.countDown('a/b'), /has a slash/);
+  await assert.rejects(countdown.countDown('a/b'), /must not contain a slash/);
   await client.put('ready/count', 'three');
   await assert.rejects(countdown.count(), DecodeError);
-  await assert.rejects(countdown.wait(), /"three" is not a count/);
+  await assert.rejects(countdown.wait(), /"three" is not a valid count/);
   await client.close();
   await assert.rejects(countdown.countDown('a'), ClosedError);
   await assert.rejects(new Barrier(client, 'a').close(), ClosedError);

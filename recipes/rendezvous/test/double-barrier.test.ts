@@ -138,7 +138,7 @@ test('leave() rejects with the id of a participant that crashed during the round
   const [first, , third] = visits;
   const leaving = assert.rejects(first?.leave() ?? Promise.resolve(), (error) => {
     assert.ok(error instanceof ParticipantLostError);
-    assert.match(error.message, /"b" did not leave the barrier/);
+    assert.match(error.message, /"b" never left the barrier/);
     assert.deepEqual(error.participants, ['b']);
     return true;
   });
@@ -382,11 +382,11 @@ test('a double barrier rejects invalid names, ids and counts, a different count,
   const make = (name: string, count: number, id: string) => () =>
     new DoubleBarrier(session, name, { count, id });
   assert.throws(make('', 2, 'a'), /the name "" is empty/);
-  assert.throws(make('\ud800', 2, 'a'), /is not valid text/);
+  assert.throws(make('\ud800', 2, 'a'), /is not valid Unicode/);
   assert.throws(make('a', 2, ''), /the id "" is empty/);
-  assert.throws(make('a', 2, 'a/b'), /has a slash/);
+  assert.throws(make('a', 2, 'a/b'), /must not contain a slash/);
   for (const count of [0, 2.5, Number.NaN]) {
-    assert.throws(make('a', count, 'a'), /count is .* must be a whole number, 1 or more/);
+    assert.throws(make('a', count, 'a'), /count must be a positive integer, but got /);
   }
   const first = new DoubleBarrier(session, 'n', { count: 2, id: 'a' }).enter();
   first.catch(() => {});
@@ -398,12 +398,12 @@ test('a double barrier rejects invalid names, ids and counts, a different count,
       assert.ok(error instanceof InvalidError);
       assert.match(
         error.message,
-        /"a" entered the barrier "n" with count 2, but this participant has count 3/,
+        /"a" entered the barrier "n" with a count of 2, but this participant uses 3/,
       );
       return true;
     },
   );
-  const removed = assert.rejects(first, /the entry of "a" is gone/);
+  const removed = assert.rejects(first, /the barrier entry for "a" no longer exists/);
   await other.client.delete('n/here/a');
   await removed;
   await session.close();

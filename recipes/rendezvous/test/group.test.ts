@@ -171,7 +171,7 @@ test('join() replaces a live member with the same id, or rejects with `ifTaken: 
   const first = await webOf(one).join({ id: 'a', value: '1' });
   await assert.rejects(webOf(two).join({ id: 'a', value: '2', ifTaken: 'refuse' }), (error) => {
     assert.ok(error instanceof KeyExistsError);
-    assert.match(error.message, /"a" is already in the group: "web\/a" exists since revision/);
+    assert.match(error.message, /"a" is already in the group: "web\/a" was created at revision/);
     return true;
   });
   assert.equal(first.stands, true);
@@ -371,13 +371,13 @@ test('a group rejects invalid names, ids and options, and closed sessions', asyn
   const client = cluster.client();
   for (const [name, fault] of [
     ['', /is empty/],
-    ['\udc00', /is not valid text/],
+    ['\udc00', /is not valid Unicode/],
   ] as const) {
     assert.throws(() => new Group(client, name), fault);
   }
   const group = webOf(client);
   await assert.rejects(group.join({ id: '', value: '1' }), /the id "" is empty/);
-  await assert.rejects(group.join({ id: 'a/b', value: '1' }), /has a slash/);
+  await assert.rejects(group.join({ id: 'a/b', value: '1' }), /must not contain a slash/);
   await assert.rejects(group.join({ value: '1', ttl: 0 }), /ttl is 0; it must be a whole number/);
   await assert.rejects(group.join({ value: '1', healMs: -1 }), /healMs is -1/);
   const ifTaken = 'share' as 'refuse';

@@ -16,7 +16,7 @@ export class CronSchedule {
 
   /** @throws InvalidError if the expression or the time zone is invalid, or no date matches the expression. */
   constructor(cron: string, timeZone: string) {
-    const given = `cron is ${JSON.stringify(cron)} and timeZone is ${JSON.stringify(timeZone)}`;
+    const given = `invalid schedule (cron ${JSON.stringify(cron)}, timeZone ${JSON.stringify(timeZone)})`;
     this.cron = cron;
     this.timeZone = timeZone;
     const refusal = (why: unknown): Error => invalid(`${given}: ${messageOf(why)}`);
@@ -26,9 +26,10 @@ export class CronSchedule {
     } catch (error) {
       throw refusal(error);
     }
-    if (this.#shownTimes.getOnce() !== null) throw refusal('cron must not be a date');
+    if (this.#shownTimes.getOnce() !== null)
+      throw refusal('expected a cron expression, not a date');
     this.#isHourly = new CronPattern(cron).hour.every(Boolean);
-    if (this.#nextAt(0, 0) === Infinity) throw refusal('no date matches');
+    if (this.#nextAt(0, 0) === Infinity) throw refusal('the expression never matches any date');
   }
 
   /** The form in the record of a job. */
@@ -58,8 +59,8 @@ export class CronSchedule {
     if (daysOf(weekday) === daysOf(`+${weekday}`)) return undefined;
     const both = [...fields.slice(0, -1), `+${weekday}`].join(' ');
     return (
-      `"${this.cron}" runs when the day of the month or the day of the week matches, but a crontab ` +
-      `requires both, because one of them begins with "*"; for the days of a crontab, write "${both}"`
+      `"${this.cron}" runs when either the day of the month or the day of the week matches, whereas crontab ` +
+      `requires both to match because one of them starts with "*"; to get the crontab behavior, use "${both}"`
     );
   }
 

@@ -58,7 +58,7 @@ export async function callTask(
     }
   };
   if (maxMs === undefined) return call();
-  const tooLong = `${what} did not end within ${maxMs} ms`;
+  const tooLong = `${what} did not finish within ${maxMs} ms`;
   const late = new DeadlineError(tooLong, undefined, 'task');
   const { clock } = client;
   const beganMs = clock.now();
@@ -72,7 +72,7 @@ export async function callTask(
   } catch {
     finish();
     const error = new DeadlineError(
-      `${tooLong}, and ignores its signal: it loses the leadership, and may overlap with the next run`,
+      `${tooLong} and is ignoring its abort signal, so it has lost leadership and may overlap with the next run`,
       undefined,
       'task',
     );

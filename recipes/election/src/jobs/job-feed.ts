@@ -96,7 +96,7 @@ export class JobFeed {
     const record = await this.#client.range(recordKey, call);
     const others = [
       read(pauseKey, 'cannot be paused'),
-      read(requestKeys, 'cannot be started by runNow'),
+      read(requestKeys, 'cannot be started with runNow()'),
       this.#client.range(claimKeys, call),
     ];
     return { header: record.header, results: [record, ...(await Promise.all(others))] };
@@ -114,7 +114,7 @@ export class JobFeed {
       for await (const _ of this.#client.watch(request)) break;
     } catch (error) {
       if (signal.aborted || error instanceof WatchCompactedError) return;
-      this.#reportOnce('cannot be started by runNow, or resumed, without a delay', error);
+      this.#reportOnce('will respond to runNow() and resume() only after a delay', error);
       await pause(clock, pollMs, signal);
     } finally {
       over.unlink();

@@ -8,9 +8,10 @@ import { type JobStatus, jobExists, jobsNamed } from './job-status.ts';
 const atOnce = 50;
 
 /**
- * Returns the jobs whose names begin with a prefix, in order; by default all. Reads every key with this prefix, but only the
- * values of jobs. A name occurs twice if both a program and a crontab have used it.
- * @throws any error of a read.
+ * Returns the jobs whose names start with a prefix (by default, all jobs), sorted by name. Scans
+ * every key under the prefix, but reads values only for jobs. A name appears twice if it has been
+ * used both by a `PeriodicJob` and from a crontab.
+ * @throws any read error.
  */
 export async function listJobs(
   client: Client,

@@ -7,11 +7,16 @@ import { ElectionKeys } from '../keys.ts';
 import { numberIn, recordSuffix, resumedRecord } from './job-record-format.ts';
 
 export interface JobPause {
-  /** Who has paused the job: by default the host and the id of the process. */
+  /** Who paused the job. By default, this is a hostname and process ID. */
   readonly by: string;
-  /** By the wall clock of that process. Undefined if another program has written the key. */
+  /**
+   * When the job was paused, according to that process's wall clock. Undefined if another program
+   * wrote the key.
+   */
   readonly at: Date | undefined;
-  /** The candidates of version 1.0 or earlier, which run the job all the same when they lead. */
+  /**
+   * Candidates running Lockstep 1.0 or earlier, which ignore the pause when they are the leader.
+   */
   readonly ignoredBy: readonly ElectionCandidate[];
 }
 
@@ -19,10 +24,11 @@ export interface JobPause {
 export const pauseSuffix = '.job-pause';
 
 /**
- * Lets no scheduled run or retry of the job start on any replica, until {@link resumeJob}. A run in progress continues, and
- * `runNow` still works. Keeps an earlier pause.
- * @param options `by` names who pauses the job. Default: the host and the id of this process.
- * @throws InvalidError if there is no such job; any error of a write.
+ * Pauses a job on all replicas, so no scheduled run or retry starts until {@link resumeJob} is
+ * called. A run in progress continues, and `runNow` still works. If the job is already paused, the
+ * existing pause is kept.
+ * @param options `by` records who paused the job. Default: this host and process ID.
+ * @throws InvalidError if there is no such job, or any write error.
  */
 export async function pauseJob(
   client: Client,
@@ -46,9 +52,9 @@ export async function pauseJob(
 }
 
 /**
- * Ends the pause of a job. The times of the pause are missed, and are not made up for.
+ * Resumes a paused job. Runs that were due during the pause count as missed and are not run later.
  * @returns false if the job was not paused.
- * @throws InvalidError if there is no such job; any error of a write.
+ * @throws InvalidError if there is no such job, or any write error.
  */
 export async function resumeJob(
   client: Client,

@@ -1,9 +1,12 @@
 import type { JobRecord, Progress } from './job-record.ts';
 
 /**
- * What to do if several runs are due, because an earlier run took long, there was no leader, or
- * the computer was suspended. `latest`: only the latest of them starts. `each`: all of them start,
- * one after the other. `skip`: none, and neither a run that became due during the one before.
+ * What to do when several runs are due, because an earlier run took too long, there was no leader,
+ * or the machine was suspended.
+ *
+ * - `latest`: start only the most recent one.
+ * - `each`: start all of them, one after another.
+ * - `skip`: start none of them, and also skip a run that became due during the previous one.
  */
 export type MissedRuns = 'latest' | 'each' | 'skip';
 

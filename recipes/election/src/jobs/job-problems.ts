@@ -60,7 +60,7 @@ export function jobProblems(job: JobFacts, nowMs: number = Date.now()): readonly
 function setbackOf(result: JobResult): JobProblem {
   const remark = remarkOn(result);
   if (!isRun(result)) {
-    const summary = result.count === 1 ? 'has missed a run' : 'has missed runs';
+    const summary = result.count === 1 ? 'missed a run' : 'missed several runs';
     return { kind: 'missed', summary, detail: remark, since: result.scheduledAt };
   }
   const detail = `run ${result.number}: ${remark}`;
@@ -77,7 +77,7 @@ function overlapOf({ history = [] }: JobFacts): JobProblem | undefined {
     .find(({ hasOverlapped }) => hasOverlapped);
   if (run === undefined) return undefined;
   const detail = `run ${run.number}: ${overlapText}`;
-  return { kind: 'overlapped', summary: 'has run twice at once', detail, since: run.startedAt };
+  return { kind: 'overlapped', summary: 'had overlapping runs', detail, since: run.startedAt };
 }
 
 function delayOf(
@@ -87,32 +87,33 @@ function delayOf(
   const dueAt = lastRun?.retryAt ?? nextAt;
   const isLate = dueAt !== undefined && nowMs - dueAt.getTime() > toleranceMs;
   if (lastRun?.state !== 'running') {
-    const detail = 'a run is due and has not started';
+    const detail = 'a run is due but has not started';
     return isLate ? { kind: 'late', summary: 'is late', detail, since: dueAt } : undefined;
   }
   // `nextAt` moves on when the leader records a miss.
   const hasCostRun = lastMissedAt !== undefined && lastMissedAt > lastRun.startedAt;
   if (!isLate && !hasCostRun) return undefined;
-  const detail = `run ${lastRun.number} is still in progress, and keeps later runs from starting`;
+  const detail = `run ${lastRun.number} is still in progress, so later runs cannot start`;
   return { kind: 'overdue', summary: 'is blocked', detail, since: lastRun.startedAt };
 }
 
 function absenceOf({ leader, schedule }: JobFacts): JobProblem | undefined {
   if (leader !== undefined || schedule?.kind === 'command') return undefined;
-  const detail = 'no process runs the job; start its program, or remove the job';
+  const detail =
+    'no process is running this job; start the program that defines it, or remove the job';
   return { kind: 'no-process', summary: 'has no process', detail, since: undefined };
 }
 
 function clockOf({ nextAt, lastRun, schedule }: JobFacts, nowMs: number): JobProblem | undefined {
-  const summary = 'is ahead of its schedule';
+  const summary = 'is ahead of schedule';
   if (schedule?.kind === 'command' && lastRun && +lastRun.startedAt > nowMs + toleranceMs) {
-    const detail = `run ${lastRun.number} has started at ${lastRun.startedAt.toISOString()}; the clock of its host or of this computer is wrong`;
+    const detail = `run ${lastRun.number} has a start time in the future (${lastRun.startedAt.toISOString()}); check the clocks on its host and on this machine`;
     return { kind: 'clock', summary, detail, since: undefined };
   }
   // No run with a cron expression starts until the time that a leader has recorded has come.
   if (schedule?.kind !== 'cron' || nextAt === undefined) return undefined;
   const times = CronSchedule.from(`${schedule.cron} ${schedule.timeZone}`);
   if (nextAt.getTime() <= (times?.next(nowMs + toleranceMs) ?? Infinity)) return undefined;
-  const detail = `no run starts before ${nextAt.toISOString()}; the clock of a leader or of this computer is wrong`;
+  const detail = `no run will start before ${nextAt.toISOString()}; check the clocks on the job's hosts and on this machine`;
   return { kind: 'clock', summary, detail, since: undefined };
 }

@@ -9,9 +9,11 @@ import { recordSuffix } from './job-record-format.ts';
 import { jobExists, jobsNamed } from './job-status.ts';
 
 /**
- * Deletes the record of a job that no program runs any more, with its history and its pause.
- * A command under cron with the same name stays, because nothing tells whether a crontab still has it.
- * @throws InvalidError if there is no such job, or a process still runs it; any error of a write.
+ * Deletes the record of a job that no process runs anymore, including its history and any pause. A
+ * cron command with the same name is kept, because there is no way to tell whether it is still in a
+ * crontab.
+ * @throws InvalidError if there is no such job or a process is still running it, or any write
+ * error.
  */
 export async function removeJob(
   client: Client,
@@ -26,8 +28,8 @@ export async function removeJob(
       { ...call, keysOnly: true, sortTarget: 'create', sortOrder: 'descend', limit: 1 },
     );
     const [job, command] = await jobsNamed(client, name, call);
-    const ofCommand = `; to forget only its runs under cron, delete the key ${name}${commandSuffix}`;
-    const inUse = `a process still runs the job ${shown}; remove the job from its program first${command ? ofCommand : ''}`;
+    const ofCommand = ` (to clear only the history of its crontab runs, delete the key ${name}${commandSuffix})`;
+    const inUse = `a process is still running the job ${shown}; remove the job from that program first${command ? ofCommand : ''}`;
     const isCommand = job.schedule?.kind === 'command';
     if (job.lastRun?.state === 'running') throw invalid(inUse);
     if (!isCommand && (await readCandidates(client, keys, call)).candidates.length > 0)

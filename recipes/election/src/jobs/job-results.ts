@@ -1,18 +1,18 @@
 /** The short history of a job. */
 
-/** How a run has ended, or why scheduled times had no run. */
+/** The outcome of a run, or the reason why scheduled runs did not start. */
 export type JobResult<Time = Date> = RunResult<Time> | UnstartedRuns<Time>;
 
 export type RunResult<Time = Date> = {
   readonly number: number;
   readonly scheduledAt: Time;
-  /** The attempt that has ended the run, from 1. `startedAt` and `host` belong to it. */
+  /** The run's final attempt, counting from 1. `startedAt` and `host` refer to this attempt. */
   readonly attempt: number;
   readonly startedAt: Time;
-  /** The identity of the leader, or its host and process id. Undefined before version 1.2. */
+  /** The leader's identity, or its hostname and process ID. Undefined before version 1.2. */
   readonly host: string | undefined;
   readonly isRequested: boolean;
-  /** Present if an attempt of this run still worked when a later attempt or run started. */
+  /** Present if an attempt of this run was still running when a later attempt or run started. */
   readonly hasOverlapped?: true | undefined;
 } & (
   | {
@@ -25,34 +25,34 @@ export type RunResult<Time = Date> = {
       readonly state: 'failed';
       readonly endedAt: Time;
       readonly error: string;
-      /** The messages of the errors that have caused the error. */
+      /** The messages from the error's `cause` chain. */
       readonly cause: string | undefined;
     }
   | {
       readonly state: 'interrupted';
-      /** Present if the task has ended because its process was stopped. */
+      /** Present if the task ended because its process was stopped. */
       readonly wasStopped?: true | undefined;
     }
 );
 
-/** Scheduled times in a row that had no run, for the same reason. */
+/** Consecutive scheduled runs that did not start, all for the same reason. */
 export interface UnstartedRuns<Time = Date> {
   readonly state: 'missed' | 'paused';
   readonly reason: MissReason;
-  /** The first of the times. */
+  /** The scheduled time of the first of these runs. */
   readonly scheduledAt: Time;
   readonly lastScheduledAt: Time;
-  /** The number of times. From 1,000 on, there may have been more. */
+  /** The number of runs. A count of 1,000 or more is a lower bound. */
   readonly count: number;
 }
 
 export type MissReason = 'late' | 'busy' | 'paused' | 'restored';
 
 export const missTexts: Readonly<Record<MissReason, string>> = {
-  late: 'no run could start in time',
-  busy: 'the run before was still in progress',
+  late: 'no process could start the job in time',
+  busy: 'the previous run was still in progress',
   paused: 'the job was paused',
-  restored: 'the store was restored from a backup, which lacks the runs since',
+  restored: 'the store was restored from a backup, which has no record of later runs',
 };
 
 export type Result = JobResult<number>;
@@ -104,12 +104,12 @@ export function remarkOn(result: JobResult): string {
   return [remarkOnState(result), overlap].filter(Boolean).join('; ');
 }
 
-export const overlapText = 'a task still worked when the next attempt or run started';
+export const overlapText = 'the task was still running when the next attempt or run started';
 
 function remarkOnState(result: JobResult): string {
   switch (result.state) {
     case 'succeeded':
-      return result.wasStopped ? 'the task returned after it was told to stop' : '';
+      return result.wasStopped ? 'the task returned after it was signaled to stop' : '';
     case 'failed':
       return result.cause === undefined ? result.error : `${result.error} (${result.cause})`;
     case 'interrupted':
@@ -122,12 +122,12 @@ function remarkOnState(result: JobResult): string {
   }
 }
 
-/** Returns `run 7, attempt 2` or `3 times`. */
+/** Returns `run 7, attempt 2` or `3 runs`. */
 export function subjectOf(result: JobResult): string {
   if (isRun(result)) {
     const { number, attempt, isRequested } = result;
     return `run ${number}${attempt > 1 ? `, attempt ${attempt}` : ''}${isRequested ? ', on request' : ''}`;
   }
   const { count } = result;
-  return count === 1 ? '1 time' : `${count}${count < missedMax ? '' : ' or more'} times`;
+  return count === 1 ? '1 run' : `${count}${count < missedMax ? '' : ' or more'} runs`;
 }

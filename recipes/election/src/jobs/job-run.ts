@@ -1,48 +1,58 @@
 import type { Term } from '../term.ts';
 
 /**
- * What the task of a job gets: `({ signal, lost, token, txn, scheduledAt, attempt }) => ...`. It
- * also has the other members of the leader's term.
+ * The argument passed to a job's task:
+ * `({ signal, lost, token, txn, scheduledAt, attempt }) => ...`. It also has all other properties
+ * of the leader's term.
  *
- * Each call has its own `signal` and `lost`, which never abort after the task has ended. A task that
- * is not done when `signal` aborts must throw, for example with `signal.throwIfAborted()`: a task
- * that returns within `maxMs` has succeeded, and is not run again.
+ * Each call gets its own `signal` and `lost`, which never abort after the task has finished. If
+ * `signal` aborts before the work is done, the task must throw, for example with
+ * `signal.throwIfAborted()`. A task that returns within `maxMs` counts as successful and is not run
+ * again.
  */
 export interface JobContext extends Term {
-  /** The time at which the run was due. It identifies the run. With a period: the first start. */
+  /**
+   * The time the run was due, which identifies the run. With `everyMs`, this is when its first
+   * attempt started.
+   */
   readonly scheduledAt: Date;
-  /** 1, and higher each time that the same run starts again. */
+  /** Starts at 1 and increases each time the same run is retried. */
   readonly attempt: number;
 }
 
-/** The second argument of a task. Most tasks need only the first, see {@link JobContext}. */
+/** The second argument passed to a task. Most tasks need only the first, {@link JobContext}. */
 export interface JobRun {
-  /** Counts the runs of all members, from 1. */
+  /** The run number, counting from 1 across all replicas. */
   readonly number: number;
-  /** By the wall clock of this member. */
+  /** According to this replica's wall clock. */
   readonly startedAt: Date;
-  /** The start of the previous run, by the wall clock of the member that ran it. Undefined for the first run. */
+  /**
+   * When the previous run started, according to the wall clock of the replica that ran it.
+   * Undefined for the first run.
+   */
   readonly lastStartedAt: Date | undefined;
-  /** The same as `signal` of the first argument. */
+  /** The same as `signal` in the first argument. */
   readonly stop: AbortSignal;
 }
 
-/** A task that needs no {@link JobContext}. */
+/** A task that does not need a {@link JobContext}. */
 export type JobTask = (term: Term, run: JobRun) => Promise<void> | void;
 
 export interface CronRun extends JobRun {
-  /** The time at which the run was due. It identifies the run. */
+  /** The time the run was due, which identifies the run. */
   readonly scheduledAt: Date;
 }
 
 export type CronTask = (term: Term, run: CronRun) => Promise<void> | void;
 
 export interface ScheduledRun extends CronRun {
-  /** 1, and higher for the retries of a run, which keep its number and its scheduled time. */
+  /**
+   * Starts at 1 and increases with each retry. Retries keep the run's number and scheduled time.
+   */
   readonly attempt: number;
 }
 
-/** With a period, `scheduledAt` is the start of the run. The result is ignored. */
+/** With `everyMs`, `scheduledAt` is when the run started. The return value is ignored. */
 export type ScheduledTask = (term: Term, run: ScheduledRun) => unknown;
 
 export type ContextTask = (context: JobContext, run: ScheduledRun) => unknown;

@@ -161,8 +161,9 @@ export class JobRuns {
         return this.#write(step, keys);
       }
       case 'drop retry': {
-        const why = 'the retry is more than startWithinMs late, or the store was restored';
-        const what = `run ${step.run.number} of ${JSON.stringify(name)} is not tried again`;
+        const why =
+          'the retry is overdue by more than startWithinMs, or the store was restored from a backup';
+        const what = `run ${step.run.number} of ${JSON.stringify(name)} will not be retried`;
         if (await this.#write(step, keys)) this.#reports.error(new Error(`${what}: ${why}`));
         return;
       }
@@ -264,7 +265,7 @@ export class JobRuns {
     const { client, name } = this.#job;
     const around = { client, name, feed: this.#feed, ended: this.#ended };
     if (!(await watchForOverlap(around, { run, over }))) return;
-    const what = `run ${run.number} of ${JSON.stringify(name)} has lost the leadership`;
+    const what = `run ${run.number} of ${JSON.stringify(name)} lost leadership`;
     this.#reports.error(new Error(`${what}: ${overlapText}`));
   }
 
@@ -307,8 +308,8 @@ export class JobRuns {
       const runningMs = clock.now() - beganMs;
       afterMs = Math.min(Math.max(runningMs, reportMsMin), reportMsMax);
       const consequence = isLeader
-        ? `no other run starts until it ends${maxMs === undefined ? '; the option maxMs limits a run' : ''}`
-        : 'it has lost the leadership, so it may overlap with other runs';
+        ? `no other run can start until it finishes${maxMs === undefined ? '; set maxMs to limit how long a run can take' : ''}`
+        : 'it has lost leadership, so it may overlap with other runs';
       this.#reports.error(new OverdueRunError(name, run.number, runningMs, consequence));
       if (isLeader) await this.#recordBlocked().catch((error) => this.#reports.error(error));
     }
@@ -384,7 +385,7 @@ function endOf(called: CallEnd, endedAt: number): End {
 function clockError(name: string, aheadMs: number): Error {
   const seconds = Math.round(aheadMs / 1_000);
   return new Error(
-    `the last run of ${JSON.stringify(name)} was scheduled for ${seconds} s after the time of this host, so the clock of one ` +
-      `host is wrong; runs until then are skipped; to continue now, delete the key ${JSON.stringify(name + recordSuffix)}`,
+    `the last run of ${JSON.stringify(name)} was scheduled ${seconds} s ahead of this host's clock, so one host's clock is wrong. ` +
+      `Runs are skipped until that time; to resume now, delete the key ${JSON.stringify(name + recordSuffix)}`,
   );
 }

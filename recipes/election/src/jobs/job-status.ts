@@ -17,69 +17,75 @@ import { numberIn, recordSuffix, wholeJobRecord } from './job-record-format.ts';
 import { isRun, type JobResult, type Result, withDates } from './job-results.ts';
 import { nextOfPeriod } from './period-plan.ts';
 
-/** `command`: cron or another program starts it with `lockstep lock --once-within`. */
+/**
+ * `command` means that cron or another scheduler starts the job with `lockstep lock --once-within`.
+ */
 export type JobSchedule =
   | { readonly kind: 'cron'; readonly cron: string; readonly timeZone: string }
   | { readonly kind: 'period'; readonly everyMs: number }
   | { readonly kind: 'command' };
 
-/** The state of a job that was read at one time from the store. */
+/** A job's state at the time it was read from the store. */
 export interface JobStatus {
   readonly name: string;
   /**
-   * When the next run is due. In the past if the run is late, because there is no leader or the last run still takes. Undefined
-   * if the job has never run, or its leader has an earlier version and does not record the period.
+   * When the next run is due. This is in the past if the run is late because there is no leader or
+   * the previous run is still in progress. Undefined if the job has never run, or if its leader is
+   * an older version that does not record the interval.
    */
   readonly nextAt: Date | undefined;
   /** Undefined if the job has never run. */
   readonly lastRun: JobRunStatus | undefined;
-  /** The member that runs the job; undefined if there is none. */
+  /** The replica that runs the job, or undefined if there is none. */
   readonly leader: ElectionCandidate | undefined;
-  /** The scheduled time of the last run that was missed or interrupted, if there was one. */
+  /** The scheduled time of the last missed or interrupted run, if any. */
   readonly lastMissedAt?: Date;
   /** Present while the job is paused. */
   readonly pause?: JobPause;
   /** Present once a leader has recorded it. */
   readonly schedule?: JobSchedule;
-  /** The last 20 results, newest first, if there are any. A run has none while a retry is left. */
+  /**
+   * The last 20 results, newest first, if there are any. A run has no result while it can still be
+   * retried.
+   */
   readonly history?: readonly JobResult[];
-  /** The last failed attempt, or interrupted or missed run. Present until a run succeeds. */
+  /** The last failed attempt, interrupted run or missed run. Present until a run succeeds. */
   readonly setback?: JobResult;
 }
 
 export interface JobRunStatus {
-  /** Counts the runs of all members, from 1. */
+  /** The run number, counting from 1 across all replicas. */
   readonly number: number;
-  /** The time at which the run was due. With a period, and for a requested run: the start. */
+  /** The time the run was due. With `everyMs` or `runNow`, this is when it started. */
   readonly scheduledAt: Date;
-  /** By the wall clock of the leader, as `endedAt`. */
+  /** According to the leader's wall clock, as is `endedAt`. */
   readonly startedAt: Date;
   /** True if the run was started by `runNow`. */
   readonly isRequested: boolean;
-  /** Undefined while the run is in progress, and if the end is unknown. */
+  /** Undefined while the run is in progress, or if its end was not recorded. */
   readonly endedAt: Date | undefined;
   /**
-   * `unknown` if the end was not recorded: the run was interrupted, the store did not respond at its end, or the leader has an
-   * earlier version.
+   * `unknown` if no result was recorded, because the run was interrupted, the store was unavailable
+   * when it finished, or the leader is an older version.
    */
   readonly state: 'running' | 'succeeded' | 'failed' | 'unknown';
-  /** The message of the error with which the task failed. */
+  /** The message of the error that the task threw. */
   readonly error: string | undefined;
-  /** Present with `unknown` if the task has ended because its process was stopped. */
+  /** Present if the state is `unknown` and the task ended because its process was stopped. */
   readonly wasStopped?: true;
-  /** Present from the first retry on: 2, 3, and so on. */
+  /** The attempt number (2, 3, and so on). Present only for retries. */
   readonly attempt?: number;
-  /** Present while the run waits for a retry. */
+  /** Present while the run is waiting to be retried. */
   readonly retryAt?: Date;
-  /** The identity of the process, or its host and process id. Present since version 1.2. */
+  /** The process's identity, or its hostname and process ID. Present since version 1.2. */
   readonly host?: string;
 }
 
 /**
- * Returns the state of the {@link PeriodicJob} with this name, or of the command that runs under
+ * Returns the status of the {@link PeriodicJob} with this name, or of the command run by
  * `lockstep lock NAME --once-within`. If both exist, returns the one that has a leader, or else the
- * one that has run last. Of a job that does not exist, only `name` is defined.
- * @throws InvalidError if the name is invalid; any error of a read.
+ * one that ran most recently. If the job does not exist, only `name` is defined.
+ * @throws InvalidError if the name is invalid, or any read error.
  */
 export async function inspectJob(
   client: Client,

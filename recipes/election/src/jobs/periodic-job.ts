@@ -31,42 +31,44 @@ import type { StartedRun } from './run-requests.ts';
 interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
   readonly task: ContextTask;
   /**
-   * The maximum duration of a run in milliseconds. `signal` then aborts with a DeadlineError, and the run has failed. If the task
-   * does not end within another TTL, it loses the leadership, and the job continues without it. Default: no limit.
+   * The maximum duration of a run in milliseconds, after which `signal` aborts with a DeadlineError
+   * and the run counts as failed. If the task is still running one TTL later, it loses leadership
+   * and the job continues without it. Default: no limit.
    *
-   * A task that returns too late has failed too. It is retried only if `maxMs` had aborted its
-   * signal. Synchronous work delays that abort, and cannot be stopped, but loses the job at the
-   * same time.
+   * A task that returns too late also counts as failed, but it is retried only if `maxMs` had
+   * already aborted its signal. Synchronous work delays that abort and cannot be interrupted, but
+   * it loses leadership after the same amount of time.
    */
   readonly maxMs?: number | undefined;
   /**
-   * How often a run that has failed or was interrupted is tried again. After a crash, work that was
-   * done may thus repeat. No other run starts meanwhile. Default 0: no run starts twice.
+   * How many times to retry a failed or interrupted run. After a crash, a retry may repeat work
+   * that was already done. No other run starts in the meantime. Default: 0, so no run ever starts
+   * twice.
    *
-   * - An attempt that a clean stop ends, as in a deploy, uses up no retry. That holds ten times in a
-   *   run, and until the next scheduled time. `attempt` counts such attempts too.
+   * - An attempt cut short by a graceful shutdown, as in a deployment, does not use up a retry.
+   *   This applies up to ten times per run, and only until the next scheduled time. `attempt` still
+   *   counts these attempts.
    * - If the leader changes, the new leader runs the remaining retries.
-   * - An attempt that succeeds after it has lost the leadership still ends the retries. A retry
-   *   that has already started continues, but its result does not count.
-   * - A retry that is more than `startWithinMs` late does not start. After a crash, that time
-   *   counts from when the next leader finds the run.
-   * - A pending retry waits for the end of a pause.
+   * - An attempt that succeeds after losing leadership still cancels the remaining retries. A retry
+   *   that has already started continues, but its result is ignored.
+   * - A retry that is overdue by more than `startWithinMs` does not start. After a crash, this is
+   *   measured from when the next leader discovers the run.
+   * - While the job is paused, a pending retry waits until it is resumed.
    */
   readonly retries?: number | undefined;
-  /** The time before a retry in milliseconds. Default 5,000. */
+  /** The delay before a retry, in milliseconds. Default: 5,000. */
   readonly retryDelayMs?: number | undefined;
 }
 
 export interface PeriodicJobOptions extends JobOptions {
   /**
-   * The period from one start to the next, in milliseconds.
-   *
-   * The first run starts at once.
+   * The interval between the starts of two runs, in milliseconds. The first run starts immediately.
    */
   readonly everyMs: number;
   /**
-   * What to do if several runs are due, or one became due during the last run: start one at once (`latest`, the default), or
-   * report them and wait until the next one is due (`skip`).
+   * What to do when several runs are due, or when one became due during the previous run: start one
+   * immediately (`latest`, the default), or report them as missed and wait for the next one
+   * (`skip`).
    */
   readonly missed?: Exclude<MissedRuns, 'each'> | undefined;
 }
@@ -76,26 +78,29 @@ export interface CronJobOptions extends JobOptions {
   /**
    * A cron expression, such as `0 3 * * *`.
    *
-   * When summer time begins or ends, an hourly job runs once in every hour that really passes.
+   * When daylight saving time starts or ends, an hourly job still runs once per elapsed hour.
    *
-   * After a change of the expression, the old schedule applies until a process with the new
-   * schedule leads. A run that is due at that moment starts if both schedules contain its time.
-   * Otherwise it is missed. A switch to or from `everyMs` drops such a run without a result.
+   * After you change the expression, the old schedule applies until a process with the new one
+   * becomes the leader. A run that is due at that moment starts only if its time is in both
+   * schedules, and is otherwise missed. Switching to or from `everyMs` drops such a run without
+   * recording a result.
    */
   readonly cron: string;
-  /** The time zone of the expression, such as `Europe/Berlin`. Default: `UTC`. */
+  /** The time zone for `cron`, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined;
   /**
-   * The time in milliseconds after which a run is missed instead of started late. Default: 10 minutes; with `missed: 'each'`, no
-   * limit.
+   * How late a run can start, in milliseconds, before it counts as missed. Default: 10 minutes, or
+   * no limit with `missed: 'each'`.
    */
   readonly startWithinMs?: number | undefined;
   /**
-   * What to do if several runs are due, because an earlier run took long, there was no leader, or the computer was suspended:
-   * start only the latest of them (`latest`, the default), all of them one after the other (`each`), or none (`skip`). `skip`
-   * also leaves out a run that became due during the one before. Runs that do not start are reported.
+   * What to do when several runs are due, because an earlier run took too long, there was no
+   * leader, or the machine was suspended. Runs that do not start are reported as missed.
    *
-   * If the run before was interrupted, `skip` does start a single late run.
+   * - `latest` (the default): start only the most recent one.
+   * - `each`: start all of them, one after another.
+   * - `skip`: start none of them, and also skip a run that became due during the previous one. If
+   *   the previous run was interrupted, a single late run does start.
    */
   readonly missed?: MissedRuns | undefined;
 }
@@ -142,24 +147,27 @@ const retryDelayMsDefault = 5_000;
 const activeJobs = new WeakMap<Client, Set<PeriodicJob>>();
 
 /**
- * Runs a task on the leader, either at the times of a cron expression or periodically.
+ * Runs a task on one replica, the leader, either on a cron schedule or at a fixed interval.
  *
- * The start is recorded in the store before the task runs, so that a new leader continues the
- * schedule. For each run that does not start, or is interrupted without a retry left, `onError` is
- * called with a MissedRunError.
+ * Each start is recorded in the store before the task runs, so a new leader picks up the schedule
+ * where the old one left off. `onError` receives a MissedRunError for each run that does not start,
+ * or is interrupted with no retries left.
  *
- * While a task runs, a thread renews the lease too, so that the task keeps the job although it blocks
- * the event loop, or ignores its signal in an outage. The other jobs of a blocked process go to other
- * processes after the TTL. `keepAlive: 'loop'` starts no thread.
+ * While a task is running, a background thread also renews the lease, so the task keeps the job
+ * even if it blocks the event loop or ignores its signal during an outage. A blocked process's
+ * other jobs fail over to other processes after the TTL. With `keepAlive: 'loop'`, no thread is
+ * started.
  *
- * With `cron`, each run is identified by its scheduled time. Of several runs that are due, only the
- * latest starts, see the option `missed`.
+ * With `cron`, each run is identified by its scheduled time. If several runs are due, only the most
+ * recent one starts (see the `missed` option).
  *
- * With `everyMs`, at most one run starts per period. After a time without a leader, the next leader
- * runs the task once, immediately. A task that takes longer than a period delays the next run.
+ * With `everyMs`, at most one run starts per interval. After a period with no leader, the next
+ * leader runs the task once, immediately. A task that takes longer than the interval delays the
+ * next run.
  *
- * Within a term, the monotonic clock is used. If the wall clocks of two leaders differ, the first run of the new leader is early
- * or late by the difference, but at most one period after the start of its term.
+ * Within a term, timing uses the monotonic clock. If two leaders' wall clocks differ, the new
+ * leader's first run is early or late by that difference, but it starts no later than one interval
+ * into the term.
  */
 export class PeriodicJob {
   readonly name: string;
@@ -191,14 +199,17 @@ export class PeriodicJob {
     this.#job = { client, name, task, maxMs, rules };
   }
 
-  /** The election among the members, for `leader()`, `observe()` and `candidates()`. */
+  /**
+   * The election among the job's replicas. Use it for `leader()`, `observe()` and `candidates()`.
+   */
   get election(): Election {
     return this.#election;
   }
 
   /**
-   * Returns the next time, the last run and the leader, also if this process does not run the job. Other programs get them from
-   * {@link inspectJob}. @throws any error of a read.
+   * Returns the next scheduled time, the last run and the leader, even if this process is not
+   * running the job. Other programs can use {@link inspectJob}.
+   * @throws any read error.
    */
   status(call: CallOptions = {}): Promise<JobStatus> {
     const { client, name } = this.#job;
@@ -206,37 +217,39 @@ export class PeriodicJob {
   }
 
   /**
-   * Asks the leader for one run, also if this process does not run the job. Resolves when the run has started; {@link status}
-   * returns how it ended. See {@link runJobNow}, which other programs call with the name of the job.
+   * Requests an extra run from the leader, even if this process is not running the job. Resolves
+   * once the run has started; use {@link status} to get its result. Other programs can use
+   * {@link runJobNow}, which describes the details.
    */
   runNow(options: RunNowOptions = {}): Promise<StartedRun> {
     const { client, name } = this.#job;
     return runJobNow(client, name, options);
   }
 
-  /** Pauses the job on all replicas. See {@link pauseJob}, which other programs call with the name of the job. */
+  /** Pauses the job on all replicas. Other programs can use {@link pauseJob}. */
   pause(call: CallOptions = {}): Promise<JobPause> {
     return pauseJob(this.#job.client, this.name, call);
   }
 
-  /** Ends the pause. See {@link resumeJob}. */
+  /** Resumes the job. See {@link resumeJob}. */
   resume(call: CallOptions = {}): Promise<boolean> {
     return resumeJob(this.#job.client, this.name, call);
   }
 
   /**
-   * Participates in the election, and runs the task while leading, until {@link stop} is called or the signal aborts. Resolves
-   * when a running task has finished.
-   * @param options `onError` is also called with errors of the task and missed runs. They do not change the schedule. By default,
-   * they are emitted as process warnings with the name of the job.
-   * @throws InvalidError if `run` is already active; ClosedError if the client is closed; DeniedError if a permission is
-   * missing from the start, or for 30 seconds.
+   * Joins the election and runs the task on schedule while this process is the leader, until
+   * {@link stop} is called or the signal aborts. Resolves once any running task has finished.
+   * @param options `onError` also receives task errors and missed runs, which do not affect the
+   * schedule. By default, they are emitted as process warnings that include the job name.
+   * @throws InvalidError if `run` is already active.
+   * @throws ClosedError if the client is closed.
+   * @throws DeniedError if a permission is missing at the start, or stays missing for 30 seconds.
    */
   async run(given: Omit<RunOptions, 'restart'> = {}): Promise<void> {
     const options = checkedOptions('job.run()', given, runRules);
     const { client, name } = this.#job;
     if (this.#active !== undefined) {
-      throw invalid(`run is already active for the job ${JSON.stringify(name)}`);
+      throw invalid(`run() is already active for the job ${JSON.stringify(name)}`);
     }
     const reports = new JobReports(name, options.onError);
     const end = new LinkedController(options.signal);
@@ -273,14 +286,15 @@ export class PeriodicJob {
       job.name === this.name && job.#active?.end.signal.aborted === false;
     if (![...siblings].some(isTwin)) return;
     warn(
-      `this client already runs a job ${JSON.stringify(this.name)}, so the new task waits behind the ` +
-        'old one; before a hot reload, call stop() of the old job',
+      `this client is already running a job named ${JSON.stringify(this.name)}, so the new one will wait behind the ` +
+        'old one; call stop() on the old job before a hot reload',
     );
   }
 
   /**
-   * Ends {@link run}. The `signal` of a running task aborts, and the task may finish. Resolves when this process has given up the
-   * leadership; at once if the task itself calls it, or if `run` is not active. Does not end the job on other members.
+   * Stops {@link run}. If a task is running, its `signal` aborts and it is allowed to finish.
+   * Resolves once this process has given up leadership, or immediately if the task itself calls it
+   * or `run` is not active. The job keeps running on other replicas.
    */
   async stop(): Promise<void> {
     if (this.#active === undefined) return;

@@ -11,9 +11,9 @@ import { inspectJob } from './job-status.ts';
 import { answerIn, requestsPrefixOf, type StartedRun } from './run-requests.ts';
 
 export interface RunNowOptions {
-  /** The maximum time in milliseconds until the run starts. Default: 10 seconds. */
+  /** The maximum time to wait for the run to start, in milliseconds. Default: 10 seconds. */
   readonly timeoutMs?: number | undefined;
-  /** Withdraws the request. */
+  /** Cancels the request. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -24,13 +24,16 @@ const optionRules: OptionRules<RunNowOptions> = {
 };
 
 /**
- * Asks the leader of the {@link PeriodicJob} with this name for one run, at once or when the run in progress has finished. The
- * schedule does not change. A failed run that waits for its retry is retried at once instead.
- * A scheduled run that directly follows the run in progress takes the place of the extra run.
- * Resolves when the run has started; {@link inspectJob} returns how it ended.
- * @throws DeadlineError if the run could not start in time, because there is no leader, another run is in progress, or the leader
- * has an earlier version: the request is then withdrawn. The signal's reason. AmbiguousError if it is unknown whether the run has
- * started. InvalidError, or any error of a write.
+ * Requests an extra run from the leader of the {@link PeriodicJob} with this name, without changing
+ * the schedule. The run starts immediately, or as soon as the run in progress finishes. Resolves
+ * once the run has started; use {@link inspectJob} to get its result.
+ *
+ * If a failed run is waiting to be retried, that retry starts immediately instead. If a scheduled
+ * run directly follows the run in progress, it takes the place of the extra run.
+ * @throws DeadlineError if the run could not start in time because there is no leader, another run
+ * is in progress, or the leader is an older version. The request is then canceled.
+ * @throws AmbiguousError if it is unknown whether the run started.
+ * @throws InvalidError, the signal's reason, or any write error.
  */
 export async function runJobNow(
   client: Client,
@@ -53,7 +56,7 @@ export async function runJobNow(
     if (!(failure instanceof DeadlineError)) throw failure;
     const why = await reasonOf(client, checked);
     throw new DeadlineError(
-      `${what} could not start within ${timeoutMs} ms, and is no longer requested: ${why}`,
+      `${what} could not start within ${timeoutMs} ms, so the request was canceled: ${why}`,
       undefined,
       'others',
     );
@@ -90,7 +93,7 @@ async function withdraw(
     .catch((error: unknown) => {
       const why = messageOf(error);
       throw new AmbiguousError(
-        `the run may have started, because the request could not be withdrawn: ${why}`,
+        `the run may have started because the request could not be canceled: ${why}`,
         error,
       );
     });
@@ -99,15 +102,15 @@ async function withdraw(
   const run = kv === undefined ? undefined : answerIn(kv);
   if (run !== undefined) return run;
   throw new AmbiguousError(
-    `the request ${key} was deleted or its lease has expired: the run may have started`,
+    `the request ${key} was deleted or its lease expired, so it is unknown whether the run started`,
   );
 }
 
 /** Returns why the leader has not started a run. */
 async function reasonOf(client: Client, name: string): Promise<string> {
   const { leader, lastRun } = await inspectJob(client, name);
-  if (leader === undefined) return 'no process leads the job';
+  if (leader === undefined) return 'no process is running this job';
   if (lastRun?.state === 'running') return `run ${lastRun.number} is still in progress`;
   const by = leader.identity === '' ? '' : ` ${JSON.stringify(leader.identity)}`;
-  return `the leader${by} did not respond; leaders with an earlier version of Lockstep run only as scheduled`;
+  return `the leader${by} did not respond; older versions of Lockstep run jobs only on schedule`;
 }

@@ -3,9 +3,9 @@ import { objectIn } from '@lockstep/locks/internal';
 
 /** A run that was started on request. */
 export interface StartedRun {
-  /** Counts the runs of all members, from 1. */
+  /** The run number, counting from 1 across all replicas. */
   readonly number: number;
-  /** By the wall clock of the leader. */
+  /** According to the leader's wall clock. */
   readonly startedAt: Date;
 }
 

@@ -149,11 +149,11 @@ class JobContest {
     const isOfLongRun =
       isLong &&
       (/ is still in progress after /.test(message) ||
-        (run.hangs && / did not end within /.test(message)));
+        (run.hangs && / did not finish within /.test(message)));
     const isOverlap =
       run !== undefined &&
       (run.hangs === true || run.wasLeading !== true) &&
-      / has lost the leadership: /.test(message);
+      / lost leadership: /.test(message);
     if (isOwn || isOfLongRun || isOverlap || !this.replicas.isQuiet) return;
     this.replicas.violations.push(`${monitor.rules.name} without a fault: ${String(error)}`);
   }

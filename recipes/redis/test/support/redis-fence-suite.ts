@@ -164,22 +164,25 @@ export function fenceSuite(kind: RedisKind): void {
       await assert.rejects(fence.set(holder(token), key, 'x'), InvalidError, `${token}`);
     }
     const faults: readonly (readonly [FencedCommand, RegExp])[] = [
-      [['mset', key, 'x'], /"mset" cannot be fenced; supported are .* set/],
+      [
+        ['mset', key, 'x'],
+        /"mset" cannot be fenced; only these single-key commands are supported: .* set/,
+      ],
       [['eval', key], /"eval" cannot be fenced/],
-      [['set', ''], /set has no key/],
-      [['set', key, {} as never], /not a string, number or Buffer/],
-      [['set', key, undefined as never], /not a string, number or Buffer/],
-      [['set', fence.fenceKey, '1'], /is the fence key/],
+      [['set', ''], /set is missing its key/],
+      [['set', key, {} as never], /must be a string, number or Buffer/],
+      [['set', key, undefined as never], /must be a string, number or Buffer/],
+      [['set', fence.fenceKey, '1'], /is reserved as the fence key/],
       [['rpush', key, ...Array.from({ length: 1_001 }, () => 'x')], /1001 arguments; at most 1000/],
     ];
     for (const [command, message] of faults) {
       await assert.rejects(fence.run(holder(1), [command]), message);
     }
     const many = Array.from({ length: 129 }, (): FencedCommand => ['incr', key]);
-    await assert.rejects(fence.run(holder(1), many), /129 commands were given; at most 128/);
+    await assert.rejects(fence.run(holder(1), many), /too many commands: got 129, but at most 128/);
     await assert.rejects(fence.set(holder(1), key, 'x', { px: 0 }), /px is 0/);
-    assert.throws(() => new Fence(redis, ''), /the fence has no name/);
-    assert.throws(() => new Fence(redis, 'a}b'), /has braces but no hash tag/);
+    assert.throws(() => new Fence(redis, ''), /a fence needs a name/);
+    assert.throws(() => new Fence(redis, 'a}b'), /contains braces but no valid hash tag/);
     assert.equal(await redis.exists(key, fence.fenceKey), 0);
     await redis.set(fence.fenceKey, 'something else');
     await assert.rejects(fence.set(holder(1), key, 'x'), /"something else", which is not a token/);

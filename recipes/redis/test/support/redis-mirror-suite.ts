@@ -279,7 +279,7 @@ export function mirrorSuite(kind: RedisKind): void {
       assert.deepEqual(await shown(), { a: '1' });
       assert.match(
         `${one.lastError}`,
-        /shows nothing after revision \d+ was written: Redis has lost it/,
+        /Redis has lost data: revision \d+ was written, but .+ is missing/,
       );
     },
   );
@@ -311,7 +311,7 @@ export function mirrorSuite(kind: RedisKind): void {
     await arrived;
     const revision = await revisionOf(client.put('config/b', '2'));
     await reach(() => one.lastError !== undefined);
-    assert.match(`${one.lastError}`, /did not answer within 3000 ms/);
+    assert.match(`${one.lastError}`, /did not respond within 3000 ms/);
     release();
     await reach(one.waitFor(revision));
     assert.deepEqual(await shown(), { a: '1', b: '2' });
@@ -332,16 +332,17 @@ export function mirrorSuite(kind: RedisKind): void {
       await assert.rejects(
         mirror().ready(),
         mismatch(
-          /a mirror of cluster 42, but this is cluster \d+; to let .* delete "lockstep:mirror:/,
+          /mirrored from cluster 42, but this is cluster \d+; to let .* delete "lockstep:mirror:/,
         ),
       );
       await redis.hset(first.markKey, 'cluster', cluster ?? '');
       await assert.rejects(
         mirror({ prefix: 'conf' }).ready(),
-        mismatch(/of the prefix "config\/", but this/),
+        mismatch(/from the prefix "config\/", but this/),
       );
       await redis.hset(first.markKey, 'revision', 1_000);
-      const back = /shows revision 1000, but the store is at \d+: it was restored/;
+      const back =
+        /is at revision 1000 but the store is only at \d+, so the store must have been restored/;
       await assert.rejects(mirror().ready(), mismatch(back));
       assert.deepEqual(await shown(), { a: '1' });
     },
@@ -370,7 +371,7 @@ export function mirrorSuite(kind: RedisKind): void {
     await reach(() => one.state === 'ended');
     assert.match(
       warnings.filter((text) => text.startsWith('the mirror')).join('\n'),
-      /^.* keeps trying: .*\n.* has stopped: .* delete "lockstep:mirror:.*$/,
+      /^.* will keep retrying: .*\n.* has stopped: .* delete "lockstep:mirror:.*$/,
     );
   });
 
@@ -460,7 +461,7 @@ export function mirrorSuite(kind: RedisKind): void {
   claim('invalid options are refused', async (t) => {
     const { mirror } = await scene(t, kind);
     const faults: readonly (readonly [Partial<MirrorOptions>, RegExp])[] = [
-      [{ keyPrefix: '' }, /all other keys in Redis would be deleted/],
+      [{ keyPrefix: '' }, /would delete every other key in Redis/],
       [{ keyPrefix: 'lock' }, /is under keyPrefix "lock"/],
       [{ markKey: 'a:mark', keyPrefix: 'a:' }, /is under keyPrefix "a:"/],
       [{ prefix: undefined as never }, /prefix is undefined; it must be a string/],
