@@ -8,6 +8,17 @@ import { build } from 'esbuild';
 const from = new URL('./src/', import.meta.url);
 const to = new URL('../server/dist/console/', import.meta.url);
 
+// esbuild does not minify template literals, so the indentation of the HTML would ship with the page.
+const stripIndentation = {
+  name: 'strip-indentation',
+  setup(builder) {
+    builder.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+      if (!path.startsWith(fileURLToPath(from))) return undefined;
+      return { contents: (await readFile(path, 'utf8')).replace(/^ +/gm, ''), loader: 'ts' };
+    });
+  },
+};
+
 function bundle(entries, options) {
   return build({
     entryPoints: Object.entries(entries).map(([source, out]) => ({
@@ -17,6 +28,7 @@ function bundle(entries, options) {
     outdir: fileURLToPath(to),
     bundle: true,
     minify: true,
+    plugins: [stripIndentation],
     target: 'es2022',
     platform: 'browser',
     // Use the client's sources, so that the client need not be built first.
