@@ -12,7 +12,7 @@ import { clusterLabel, isBelowPath, pageBase } from './page/site.ts';
 import { transferDialogs } from './transfer/start-view.ts';
 
 const root = document.getElementById('console');
-if (root === null) throw new Error('the document has no place for the console');
+if (root === null) throw new Error('the page has no #console element');
 root.replaceChildren();
 if (clusterLabel !== undefined)
   document.body.style.setProperty('--cluster', `var(--${clusterLabel.colour})`);

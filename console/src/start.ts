@@ -7,15 +7,15 @@ async function reason(): Promise<string> {
   // A POST has the Origin, too.
   const { status } = await fetch('console.js', { method: 'POST' });
   return status === 403
-    ? `The member does not accept pages from ${location.origin}. Start the members with --allow-origin ${location.origin}`
-    : 'A file of the page could not be loaded. Reload the page. A proxy must send all its requests to members of one version.';
+    ? `This member does not allow requests from the origin ${location.origin}. Start the members with --allow-origin ${location.origin}`
+    : 'Part of the console could not be loaded. Reload the page. If you are using a proxy, it must send all requests to members running the same version.';
 }
 
 addEventListener(
   'error',
   async ({ target }) => {
     if (!(target instanceof HTMLScriptElement)) return;
-    const text = await reason().catch(() => 'The member does not respond. Reload the page.');
+    const text = await reason().catch(() => 'The member is not responding. Reload the page.');
     document.getElementById('start-reason')?.replaceChildren(text);
     document.getElementById('start')?.classList.add('has-failed');
   },

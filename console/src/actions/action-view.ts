@@ -72,10 +72,10 @@ class Question implements Dialog {
   get #recordText(): string {
     const { name, requiresLogin } = this.#console.currentUser;
     if (!this.#mayLog)
-      return `Not listed under Last actions, because you may not write ${actionKey}.`;
+      return `This will not appear under Recent actions because you do not have permission to write ${actionKey}.`;
     return requiresLogin
-      ? `Recorded as done by ${name ?? 'the user of your certificate'}.`
-      : 'Recorded without a name, because this cluster has no logins.';
+      ? `This action will be logged as ${name ?? 'the user in your client certificate'}.`
+      : 'This action will be logged anonymously because authentication is disabled.';
   }
 
   /** @throws the error of the action, if the dialog is closed by then. */
@@ -86,7 +86,7 @@ class Question implements Dialog {
     const log = (deed: string): Promise<string> =>
       (this.#mayLog ? actionLog.add(deed, reason) : Promise.resolve()).then(
         () => '',
-        (error: unknown) => ` It could not be recorded. ${failureText(error)}`,
+        (error: unknown) => ` The action could not be logged. ${failureText(error)}`,
       );
     const begun = (sentence: string, deed: string): void => {
       this.#show(sentence);
@@ -95,7 +95,7 @@ class Question implements Dialog {
     this.#show('Working…');
     try {
       await this.#confirm();
-      const by = `${currentUser.name ?? 'somebody'} in the console`;
+      const by = `${currentUser.name ?? 'someone'} in the console`;
       const result = await this.#action.run({ client, by, reason, begun });
       const isDone = typeof result === 'string';
       const text = isDone
@@ -118,8 +118,12 @@ class Question implements Dialog {
     if (now !== undefined && isSameQuestion(asked, now)) return;
     const isReworded = now !== undefined && !isSameQuestion({ ...asked, basis: now.basis }, now);
     if (isReworded) this.#action = now;
-    const advice = isReworded ? 'read the question again' : 'cancel, and look at it again';
-    throw new Error(`nothing was done, because the state has changed meanwhile: ${advice}`);
+    const advice = isReworded
+      ? 'Review the updated details and try again'
+      : 'Cancel and check the current state';
+    throw new Error(
+      `nothing was done because the state changed while this dialog was open. ${advice}`,
+    );
   }
 
   #show(progress: string | undefined, failure?: string): void {

@@ -45,7 +45,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.isOvertaken}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
         <button type="button" @click=${cancel}>Cancel</button>
-        <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> saves</span>
+        <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> to save</span>
       </div>
       ${fault('draft-fault', open.refusal)}
       ${verdictLine(open.refusal === undefined ? verdict : undefined)}
@@ -58,7 +58,7 @@ function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft):
   if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
   const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];
   if (was === undefined || will === undefined || was === will) return nothing;
-  return html`<p class="notice" id="type-change">The type changes from <strong>${was}</strong> to <strong>${will}</strong>.</p>`;
+  return html`<p class="notice" id="type-change">This changes the type from <strong>${was}</strong> to <strong>${will}</strong>.</p>`;
 }
 
 /** Warns that another client has written the key since the edit began. The user must decide whether to overwrite it. */
@@ -73,8 +73,8 @@ function conflict({ now }: Console, open: OpenKey, { base }: Draft): TemplateRes
   if (kv === undefined) {
     return html`
       <div class="notice" id="conflict">
-        <p><strong>This key was deleted while you edited.</strong> Your text is not saved.</p>
-        <div class="actions">${keep('Keep my text; saving then creates the key again')}</div>
+        <p><strong>This key was deleted while you were editing.</strong> Your changes have not been saved.</p>
+        <div class="actions">${keep('Keep my changes (saving will recreate the key)')}</div>
       </div>`;
   }
   const { merged } = open;
@@ -88,19 +88,19 @@ function conflict({ now }: Console, open: OpenKey, { base }: Draft): TemplateRes
     >${collisions === 0 ? 'Merge both changes' : 'Merge the rest'}</button>`;
   return html`
     <div class="notice" id="conflict">
-      <p><strong>This key was changed while you edited,</strong> ${written(kv, now)}</p>
+      <p><strong>This key was changed while you were editing,</strong> ${written(kv, now)}</p>
       <div class="theirs" tabindex="0" role="group" aria-label="The other change">${guard([base, kv], difference)}</div>
-      ${taken === 0 ? nothing : collisions === 0 ? html`<p>It does not touch the lines that you changed.</p>` : collisionNote(collisions, merged?.lost ?? [])}
+      ${taken === 0 ? nothing : collisions === 0 ? html`<p>That change does not affect the lines you edited.</p>` : collisionNote(collisions, merged?.lost ?? [])}
       <div class="actions">
         ${taken === 0 ? nothing : mergeButton}
-        <button type="button" @click=${choose(() => open.edit())}>Discard my text</button>
-        ${keep('Keep my text; saving then overwrites this change')}
+        <button type="button" @click=${choose(() => open.edit())}>Discard my changes</button>
+        ${keep('Keep my changes (saving will overwrite theirs)')}
       </div>
     </div>`;
 }
 
 function collisionNote(count: number, lost: readonly string[]): TemplateResult {
   return html`
-    <p>You both changed ${countOf(count, 'place')}. There, a merge keeps your lines${lost.length === 0 ? '.' : ' instead of these:'}</p>
+    <p>The changes conflict in ${countOf(count, 'place')}, where merging will keep your lines${lost.length === 0 ? '.' : ' instead of these:'}</p>
     ${lost.length === 0 ? nothing : html`<pre class="theirs lost">${lost.join('\n')}</pre>`}`;
 }

@@ -91,7 +91,7 @@ function standing(console: Console, open: OpenKey): TemplateResult {
     <div class="notice" role="status">
       ${
         shownVersion === undefined
-          ? html`<p><strong>This key does not exist.</strong> Below is its last value.</p>`
+          ? html`<p><strong>This key does not exist.</strong> Its last value is shown below.</p>`
           : html`<p><strong>An earlier version,</strong> written ${written(shown, console.now)}</p>`
       }
       <div class="actions">
@@ -99,7 +99,7 @@ function standing(console: Console, open: OpenKey): TemplateResult {
           open.canRestore(shown)
             ? html`<button class="primary" ?disabled=${!mayWrite} @click=${restore}>${icon('undo')}Restore</button>
                 <button ?disabled=${!mayWrite} @click=${edit}>Edit this version</button>`
-            : html`<span>It had a lease, so only its program can create it again.</span>`
+            : html`<span>It was attached to a lease, so only the program that owned it can recreate it.</span>`
         }
         ${shownVersion && html`<button @click=${() => open.showVersion(undefined)}>Back</button>`}
       </div>
@@ -134,7 +134,9 @@ function deleteQuestion(open: OpenKey): TemplateResult {
     focus('key-title');
   };
   const queue = open.kv && queueOfEntry(open.kv);
-  const effect = queue ? lockWarning(queue.name) : 'Programs that follow it notice at once.';
+  const effect = queue
+    ? lockWarning(queue.name)
+    : 'Programs watching it will see the deletion immediately.';
   return html`
     <div class="notice" role="group" aria-label="Delete this key?">
       <p><strong>Delete this key?</strong> ${effect}</p>
@@ -183,7 +185,7 @@ function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult
 }
 
 function details(kv: KeyValue): unknown {
-  const lease = html`<a href=${fragmentOf(viewAddress('leases', kv.lease))}>The key ends with a lease</a>`;
+  const lease = html`<a href=${fragmentOf(viewAddress('leases', kv.lease))}>attached to a lease</a>`;
   return guard(
     [kv],
     () => html`
@@ -208,5 +210,5 @@ function copyLink(console: Console, address: Address): void {
   // A page without TLS has no `navigator.clipboard`.
   const isCopied = document.execCommand('copy');
   document.removeEventListener('copy', fill);
-  console.toast.show({ text: isCopied ? 'The link is copied.' : `Copy this link: ${link}` });
+  console.toast.show({ text: isCopied ? 'Link copied.' : `Copy this link: ${link}` });
 }

@@ -23,7 +23,7 @@ export interface Write {
   readonly seen: KeyValue | undefined;
   /** Undefined deletes the key. */
   readonly value: ByteString | undefined;
-  /** What to tell the user, after the name of the key: "is saved". */
+  /** What to tell the user, after the name of the key: "was saved". */
   readonly outcome: string;
 }
 
@@ -49,7 +49,7 @@ export class KeyWriter {
           value === undefined ? 0 : revision,
           seen && bytesOf(seen.wireValue),
         );
-        this.#toast.show({ text: `The change of ${keyText(key)} is undone.` });
+        this.#toast.show({ text: `The change to ${keyText(key)} was undone.` });
       });
     // The key of a process would stay for ever without its lease.
     const canUndo = value !== undefined || seen?.lease === noLease;
@@ -100,7 +100,7 @@ export class KeyWriter {
     const how =
       kv === undefined ? 'deleted' : `changed${kv.author === undefined ? '' : ` by ${kv.author}`}`;
     throw new ConflictError(
-      `nothing was written, because ${keyText(key)} was ${how} meanwhile`,
+      `nothing was written because ${keyText(key)} was ${how} in the meantime`,
       kv?.modRevision ?? 0,
     );
   }

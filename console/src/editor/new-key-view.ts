@@ -44,7 +44,7 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${made.isBusy}>${made.isBusy ? 'Creating…' : 'Create'}</button>
           <button type="button" @click=${cancel}>Cancel</button>
-          <span class="quiet hint">An existing key is not overwritten.</span>
+          <span class="quiet hint">An existing key will not be overwritten.</span>
         </div>
         ${fault('new-value-fault', refusal)}
         ${verdictLine(refusal === undefined ? verdict : undefined)}

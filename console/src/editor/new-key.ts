@@ -68,12 +68,12 @@ export class NewKey {
     this.#fault = undefined;
     this.#keyFault = undefined;
     this.#valueFault = 'fault' in typed ? typed.fault : undefined;
-    if (this.key === '') this.#keyFault = 'A key has at least one character.';
-    else if (key === undefined) this.#keyFault = 'This key contains an incomplete character.';
+    if (this.key === '') this.#keyFault = 'The key cannot be empty.';
+    else if (key === undefined) this.#keyFault = 'This key contains an invalid Unicode character.';
     else if (/(?:^|\/)\s|\s(?:\/|$)/.test(this.key) && this.#warnedOf !== this.key) {
       this.#warnedOf = this.key;
       this.#keyFault =
-        'A name in this key begins or ends with a space. If you mean that, choose Create again.';
+        'Part of this key starts or ends with a space. If that is intentional, select Create again.';
     }
     if (key === undefined || 'fault' in typed || this.#keyFault !== undefined || this.#isBusy) {
       this.#changed();
@@ -82,12 +82,17 @@ export class NewKey {
     this.#isBusy = true;
     this.#changed();
     try {
-      await this.#writer.write({ key, seen: undefined, value: typed.bytes, outcome: 'is created' });
+      await this.#writer.write({
+        key,
+        seen: undefined,
+        value: typed.bytes,
+        outcome: 'was created',
+      });
       this.text = '';
       return key;
     } catch (error) {
       if (error instanceof ConflictError) {
-        this.#keyFault = 'This key exists already. Nothing was changed.';
+        this.#keyFault = 'This key already exists. Nothing was changed.';
       } else this.#fault = failureText(error, 'create this key');
       return undefined;
     } finally {

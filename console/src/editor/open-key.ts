@@ -10,7 +10,7 @@ import type { KeyWriter, Write } from './key-writer.ts';
 
 const retryMs = 1_000;
 
-export const unsaved = 'This value is not saved yet: save it or cancel first.';
+export const unsaved = 'You have unsaved changes. Save or cancel them first.';
 
 export interface Draft {
   readonly text: string;
@@ -173,7 +173,7 @@ export class OpenKey {
     if (draft === undefined || this.isOvertaken) return;
     const typed = parse(draft.text, draft.form, draft.model);
     if ('fault' in typed) this.#refuse(typed.fault);
-    else if (await this.#write({ seen: draft.base, value: typed.bytes, outcome: 'is saved' }))
+    else if (await this.#write({ seen: draft.base, value: typed.bytes, outcome: 'was saved' }))
       this.cancel();
   }
 
@@ -218,8 +218,9 @@ export class OpenKey {
     this.#toDelete = undefined;
     if (seen === undefined) return;
     const isReplaced = seen.modRevision === this.#kv?.modRevision && !isSameVersion(seen, this.#kv);
-    if (isReplaced) this.#refuse('Nothing was deleted, because the key has another value by now.');
-    else await this.#write({ seen, value: undefined, outcome: 'is deleted' });
+    if (isReplaced)
+      this.#refuse('Nothing was deleted because the value has changed in the meantime.');
+    else await this.#write({ seen, value: undefined, outcome: 'was deleted' });
   }
 
   close(): void {

@@ -25,7 +25,7 @@ export function schemaBoxes(verdict: Verdict | undefined): unknown {
     const content = () => {
       const part = partOf(scope, verdict.key);
       return html`
-        <h3>Schema <span class="quiet">of ${keyText(scope.folder)}${part === undefined ? '' : ', for this key'}</span></h3>
+        <h3>Schema <span class="quiet">for ${keyText(scope.folder)}${part === undefined ? '' : ' (this key only)'}</span></h3>
         ${valueBox(part ?? scope.schema, 'json', 'Schema')}`;
     };
     return html`<div class="value schema">${guard([scope.schema, verdict.key], content)}</div>`;

@@ -24,12 +24,12 @@ export function eventsPanel(console: Console): TemplateResult {
     <section class="panel side events" aria-label="Recent changes">
       <div class="bar">
         <h2>Recent changes</h2>
-        <span class="quiet missed" role="status">${log.missedCount === 0 ? nothing : `${countOf(log.missedCount, 'change')} waiting`}</span>
+        <span class="quiet missed" role="status">${log.missedCount === 0 ? nothing : `${countOf(log.missedCount, 'new change')}`}</span>
         ${address.view === 'events' ? checkbox('Show internal keys', address.internal, showInternal) : nothing}
         <button id="pause" class="plain" @click=${pause('button', !log.isPaused)}>${log.isPaused ? 'Resume' : 'Pause'}</button>
       </div>
       ${recent.fault === undefined ? nothing : html`<p class="fault">${recent.fault}</p>`}
-      ${log.events.length === 0 && recent.isRead ? html`<p class="empty">No change is known yet. New ones appear here at once.</p>` : nothing}
+      ${log.events.length === 0 && recent.isRead ? html`<p class="empty">No changes yet. They will appear here as they happen.</p>` : nothing}
       <ol class="log" data-rows aria-label="Changes, newest first"
         @pointermove=${pause('pointer', true)} @pointerleave=${release} @click=${release}>
         ${repeat(log.events, idOf, (event, at) => row(console, event, at))}
@@ -55,6 +55,6 @@ function row(console: Console, event: LoggedEvent, at: number): TemplateResult {
         ${after === undefined ? nothing : html`<ins class="cut">${value(after)}</ins>`}
       </span>
       <span class="change"><span class="verb">${verb}</span> ${written(event, now)}</span>
-      ${canUndo ? html`<button class="plain undo" aria-label="Undo this change of ${name}" @click=${() => startUndo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
+      ${canUndo ? html`<button class="plain undo" aria-label="Undo this change to ${name}" @click=${() => startUndo(console, event)}>${icon('undo')}Undo…</button>` : nothing}
     </li>`;
 }

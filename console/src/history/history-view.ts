@@ -28,7 +28,7 @@ export function historySection(console: Console, open: OpenKey): TemplateResult 
         )}
       </ol>
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${isCut ? html`<p class="quiet">The store no longer has older versions.</p>` : nothing}
+      ${isCut ? html`<p class="quiet">Older versions are no longer available.</p>` : nothing}
       ${state === 'partial' ? html`<button @click=${() => open.history.readMore()}>Older versions</button>` : nothing}
     </section>`;
 }

@@ -111,8 +111,8 @@ export class RecentChanges {
       if (signal.aborted) return;
       const isLate = error instanceof DOMException && error.name === 'TimeoutError';
       this.#fault = isLate
-        ? 'The earlier changes took too long to read.'
-        : failureText(error, 'read the earlier changes');
+        ? 'Timed out loading earlier changes.'
+        : failureText(error, 'read earlier changes');
     }
     this.#isRead = true;
     this.#changed();

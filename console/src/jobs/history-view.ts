@@ -17,7 +17,7 @@ const levels: Readonly<Record<State, string>> = {
 };
 
 export function stateTag(state: State): TemplateResult {
-  return html`<span class="tag ${levels[state]}">${state === 'unknown' ? 'end unknown' : state}</span>`;
+  return html`<span class="tag ${levels[state]}">${state === 'unknown' ? 'result unknown' : state}</span>`;
 }
 
 export function lengthText(ms: number): string {
@@ -26,10 +26,10 @@ export function lengthText(ms: number): string {
 
 /** Shows the last results of a job, newest first. */
 export function historyView(console: Console, { name, history }: JobStatus): TemplateResult {
-  if (history === undefined) return html`<span class="quiet">No run has a result yet.</span>`;
+  if (history === undefined) return html`<span class="quiet">No results yet.</span>`;
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return html`
-    <span class="sub">The last results, with times in your zone (${timeZone})</span>
+    <span class="sub">Recent results, shown in your time zone (${timeZone})</span>
     <ol class="job-history" aria-label="History of ${name}">
       ${history.map((result) => resultView(console, result))}
     </ol>`;
@@ -54,7 +54,7 @@ function factsOf(result: JobResult, now: number): readonly (string | false)[] {
   const lateMs = start - result.scheduledAt.getTime();
   return [
     result.host !== undefined && `on ${nameText(result.host)}`,
-    lateMs >= 1_000 && `started ${lengthText(lateMs)} later`,
+    lateMs >= 1_000 && `started ${lengthText(lateMs)} late`,
     'endedAt' in result && `took ${lengthText(result.endedAt.getTime() - start)}`,
   ];
 }

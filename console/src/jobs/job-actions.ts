@@ -24,11 +24,11 @@ function runNow({ name, leader, lastRun }: JobStatus): Action {
     label: 'Run now',
     title: `Run the job ${name} now`,
     effects: [
-      `${leader && clientText(leader)} starts one run, unless a run is in progress and does not end within 10 s.`,
-      'The schedule does not change, and a pause stays.',
+      `${leader && clientText(leader)} will start a run, unless one is already in progress and does not finish within 10 s.`,
+      'The schedule does not change, and a paused job stays paused.',
       // Two people may answer the same alarm.
       ...(lastRun?.isRequested
-        ? [`The last run, number ${lastRun.number}, was already started by hand.`]
+        ? [`The last run (run ${lastRun.number}) was also started manually.`]
         : []),
     ],
     key: `${name}.run-now/request-0`,
@@ -45,15 +45,15 @@ function pause({ name }: JobStatus): Action {
     label: 'Pause',
     title: `Pause the job ${name}`,
     effects: [
-      'No scheduled run or retry starts on any replica until you resume the job.',
-      'A run in progress continues.',
+      'No scheduled runs or retries will start on any replica until you resume the job.',
+      'Any run in progress will continue.',
     ],
     key: `${name}.job-pause`,
     deed: `paused the job ${name}`,
     async run({ client, by }) {
       const { ignoredBy } = await (await recipes.load()).pauseJob(client, name, { by });
       if (ignoredBy.length === 0) return `${name} is paused.`;
-      return `${name} is paused, but replicas of version 1.0 ignore that: ${ignoredBy.map(clientText).join(', ')}.`;
+      return `${name} is paused, but these replicas run version 1.0 and will ignore the pause: ${ignoredBy.map(clientText).join(', ')}.`;
     },
   };
 }
@@ -63,15 +63,15 @@ function resume({ name, pause: paused }: JobStatus): Action {
     label: 'Resume',
     title: `Resume the job ${name}`,
     effects: [
-      `Ends the pause (by ${paused?.by}), so that the job runs on its schedule again.`,
-      'The runs of the pause are not made up for.',
+      `The job (paused by ${paused?.by}) will run on its schedule again.`,
+      'Runs missed during the pause will not be made up.',
     ],
     basis: paused?.at,
     key: `${name}.job-pause`,
     deed: `resumed the job ${name}`,
     async run({ client }) {
       const wasPaused = await (await recipes.load()).resumeJob(client, name);
-      return wasPaused ? `${name} is resumed.` : { nothingDone: `${name} was not paused.` };
+      return wasPaused ? `${name} was resumed.` : { nothingDone: `${name} was not paused.` };
     },
   };
 }
@@ -81,15 +81,15 @@ function remove({ name, schedule, lastRun }: JobStatus): Action {
     label: 'Remove',
     title: `Remove the job ${name}`,
     effects: [
-      'Deletes the history and the pause of the job.',
-      'If a program or a crontab still has the job, it appears again as a new job.',
+      "This deletes the job's history and clears any pause.",
+      'If a program or crontab still runs the job, it will reappear as a new job.',
     ],
     basis: lastRun?.number,
     key: schedule?.kind === 'command' ? `${name}.once/runs` : `${name}.last-run`,
     deed: `removed the job ${name}`,
     async run({ client }) {
       await (await recipes.load()).removeJob(client, name);
-      return `${name} is removed.`;
+      return `${name} was removed.`;
     },
   };
 }
@@ -115,7 +115,7 @@ export function jobConcerns({ name, state }: ShownLock, now: number): Concern[] 
       level: first.kind === 'failed' ? 'bad' : 'warn',
       title: `Job ${name} ${first.summary}`,
       address: viewAddress('jobs', name),
-      link: 'Show its history',
+      link: 'View history',
       detail: problems.map(sentenceOf).join(' '),
       since: first.since?.getTime(),
       actions: isCommand ? [] : jobActions(job),

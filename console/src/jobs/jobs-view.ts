@@ -16,15 +16,14 @@ import { jobActions, problemsOf, sentenceOf } from './job-actions.ts';
 export function jobsPanel(console: Console): TemplateResult {
   const { jobs, jobTotal, fault } = console.locks;
   const { name: chosen } = console.address;
-  const more =
-    jobTotal > locksShown ? `, ${countText(jobTotal - locksShown)} more than listed` : '';
+  const more = jobTotal > locksShown ? `, ${countText(jobTotal - locksShown)} not shown` : '';
   const isUnknown = chosen !== undefined && jobs?.every(({ name }) => name !== chosen) === true;
   return html`
     <section class="panel wide" aria-label="Jobs">
-      <div class="bar"><h2>Jobs <span class="quiet">${jobs === undefined ? 'Reading…' : `${countText(jobs.length)} scheduled${more}`}</span></h2></div>
-      ${isUnknown ? html`<p class="notice">There is no job ${nameText(chosen)}.</p>` : nothing}
+      <div class="bar"><h2>Jobs <span class="quiet">${jobs === undefined ? 'Loading…' : `${countText(jobs.length)} scheduled${more}`}</span></h2></div>
+      ${isUnknown ? html`<p class="notice">There is no job named ${nameText(chosen)}.</p>` : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${console.currentUser.isLimited ? html`<p class="quiet">Your roles permit you to read some keys only: other jobs are not listed.</p>` : nothing}
+      ${console.currentUser.isLimited ? html`<p class="quiet">Only the jobs you have permission to read are listed.</p>` : nothing}
       ${jobs?.length === 0 ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
       ${
         jobs?.length
@@ -36,7 +35,7 @@ export function jobsPanel(console: Console): TemplateResult {
                 (job) => jobRow(console, job),
               )}
             </table>
-            <p class="quiet">Choose the name of a job to see its last results.</p>`
+            <p class="quiet">Select a job to see its recent results.</p>`
           : nothing
       }
     </section>`;
@@ -65,7 +64,7 @@ function jobRow(console: Console, { name, state, fault }: ShownLock): TemplateRe
 }
 
 function scheduleText(schedule: JobSchedule): string {
-  if (schedule.kind === 'command') return 'command under cron';
+  if (schedule.kind === 'command') return 'crontab command';
   if (schedule.kind === 'cron') return `${schedule.cron} (${schedule.timeZone})`;
   const { everyMs } = schedule;
   const [ms, unit] = units.find(([ms]) => everyMs % ms === 0) ?? [1, 'ms'];
@@ -80,7 +79,7 @@ const units = [
 
 function host({ leader, schedule, lastRun: run }: JobStatus): TemplateResult {
   if (schedule?.kind === 'command')
-    return html`any host <span class="sub">last on ${nameText(run?.host ?? '')}</span>`;
+    return html`any host <span class="sub">last ran on ${nameText(run?.host ?? '')}</span>`;
   return leader === undefined ? html`<span class="tag warn">no process</span>` : clientLink(leader);
 }
 
@@ -112,18 +111,18 @@ function nextRun(job: JobStatus, now: number): TemplateResult {
   const { pause, lastRun: run, nextAt } = job;
   if (pause !== undefined) {
     const ignored =
-      pause.ignoredBy.length === 0 ? '' : '; replicas of version 1.0 ignore the pause';
+      pause.ignoredBy.length === 0 ? '' : '; replicas running version 1.0 ignore the pause';
     return html`<span class="tag warn">paused</span> ${pause.at && agoText(now - pause.at.getTime())}
       <span class="sub">${pause.by && `by ${nameText(pause.by)}`}${ignored}</span>`;
   }
   const time = (run?.retryAt ?? nextAt)?.getTime();
   const kinds = problemsOf(job, now).map(({ kind }) => kind);
   if (kinds.includes('overdue'))
-    return html`<span class="tag warn">blocked</span> <span class="sub">until run ${run?.number} ends</span>`;
+    return html`<span class="tag warn">blocked</span> <span class="sub">until run ${run?.number} finishes</span>`;
   if (time === undefined)
     return html`<span class="quiet">${job.schedule?.kind === 'command' ? 'when cron starts it' : 'unknown'}</span>`;
   const span = secondsText(Math.abs(time - now) / 1000);
   return html`
-    ${kinds.includes('late') ? html`<span class="tag warn">late</span> by ${span}` : time <= now ? 'now' : `${run?.retryAt ? 'a retry ' : ''}in ${span}`}
+    ${kinds.includes('late') ? html`<span class="tag warn">late</span> by ${span}` : time <= now ? 'now' : `${run?.retryAt ? 'retry ' : ''}in ${span}`}
     <span class="sub">${momentText(time, now)}</span>`;
 }

@@ -130,7 +130,7 @@ export class KeyFeed {
       return { ranges: this.#ranges.map(selectorOf), revision };
     };
     const retryAfter = (error: unknown): number => {
-      const which = this.scope === '' ? '' : ` that begin with ${keyText(this.scope)}`;
+      const which = this.scope === '' ? '' : ` that start with ${keyText(this.scope)}`;
       this.#fault = failureText(error, `read all keys${which}`);
       if (error instanceof DeniedError && error.code === 'permission_denied') {
         this.#state = 'denied';

@@ -35,7 +35,7 @@ export function listPanel(console: Console): TemplateResult {
         ${writingTool(mayWrite, 'plus', 'New key', create, 'primary')}
       </div>
       <div class="place">
-        ${search.isEmpty ? html`${path(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Found in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
+        ${search.isEmpty ? html`${path(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Results in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
       ${table(console)}
@@ -87,7 +87,7 @@ function schemaTag({ keys: { address, feed } }: Console): TemplateResult | typeo
   const folder = pathTo(address.folder).findLast((one) => feed.index.get(keyOf(one)));
   if (folder === undefined) return nothing;
   return html`<a class="tag good" href=${fragmentOf(keyAddress(keyOf(folder), true))}
-    title="The values must match the schema of ${keyText(folder)}">schema</a>`;
+    title="Values must match the schema for ${keyText(folder)}">schema</a>`;
 }
 
 /** A menu, so that the actions of the folder do not look like those of the open key. */
@@ -105,7 +105,7 @@ function folderMenu(console: Console, from: string, mayWrite: boolean): Template
       <div role="group" aria-label="Folder" @click=${close}>
         ${from === '' ? nothing : writingTool(console.currentUser.mayWriteSome(emptyBytes), 'copy', 'Copy folder…', start('copy'))}
         ${from === '' ? nothing : writingTool(mayWrite, 'rename', 'Rename folder…', start('rename'))}
-        ${writingTool(mayWrite, 'undo', 'Restore to a time…', start('restore'))}
+        ${writingTool(mayWrite, 'undo', 'Restore to a point in time…', start('restore'))}
         ${from === '' ? nothing : writingTool(mayWrite, 'delete', 'Delete folder…', start('delete'), 'danger')}
       </div>
     </details>`;
@@ -118,10 +118,10 @@ function footer(console: Console): TemplateResult {
   const showInternal = (internal: boolean) => console.go({ ...address, internal });
   return html`
     <div class="footer">
-      <p id="key-count" role="status">${isReading ? 'Reading…' : countOf(listing.count, 'key')}</p>
+      <p id="key-count" role="status">${isReading ? 'Loading…' : countOf(listing.count, 'key')}</p>
       ${gaps(console)}
       <a class="button bare changes" href=${fragmentOf(viewAddress('events'))}>Recent changes</a>
-      <span title="The keys of locks, leases and reboots">
+      <span title="Keys used by locks, leases and reboots">
         ${listing.internal > 0 || address.internal ? checkbox(label, address.internal, showInternal) : nothing}
       </span>
     </div>`;
@@ -138,9 +138,9 @@ function gaps(console: Console): TemplateResult {
   const narrower = prefix && fragmentOf({ ...address, folder: folderOf(prefix), prefix });
   return html`
     <p class="gaps">
-      ${console.currentUser.isLimited ? 'Your roles permit you to read only these keys.' : nothing}
-      ${more === 0 ? nothing : `${countText(more)} keys have not been read: open a folder, or type the start of a key.`}
-      ${search.isEmpty || withoutValue === 0 ? nothing : `The search has left out ${countOf(withoutValue, 'value')} for lack of room.`}
-      ${feed.isPartial && !search.isEmpty && prefix ? html`<a href=${narrower}>Read the keys that begin with ${keyText(prefix)}</a>` : nothing}
+      ${console.currentUser.isLimited ? 'Only the keys you have permission to read are listed.' : nothing}
+      ${more === 0 ? nothing : `${countText(more)} keys are not loaded. Open a folder or type a key prefix to see them.`}
+      ${search.isEmpty || withoutValue === 0 ? nothing : `The search skipped ${countOf(withoutValue, 'value')} because there is too much data to load.`}
+      ${feed.isPartial && !search.isEmpty && prefix ? html`<a href=${narrower}>Load the keys that start with ${keyText(prefix)}</a>` : nothing}
     </p>`;
 }

@@ -65,15 +65,15 @@ function emptiness({ keys: { search, address, listing } }: Console): TemplateRes
   const content = !search.isEmpty
     ? lines(
         `No key or value contains “${address.search.trim()}”.`,
-        'Each word may be anywhere in a key or its value.',
+        'Each word can appear anywhere in a key or its value.',
       )
     : address.folder === ''
       ? emptyPage('keys', 'There are no keys yet.')
       : lines(
           'This folder is empty.',
-          'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, choose Folder, then Restore.',
+          'Create a key, or import a JSON, YAML or .env file. To bring back deleted keys, open the Folder menu and select Restore.',
         );
-  const hidden = `${countOf(listing.internal, 'internal key')} of locks, leases or reboots ${listing.internal === 1 ? 'is' : 'are'} hidden.`;
+  const hidden = `${countOf(listing.internal, 'internal key')} (for locks, leases or reboots) ${listing.internal === 1 ? 'is' : 'are'} hidden.`;
   return html`<div class="empty" role="row"><div role="gridcell">
     ${listing.internal > 0 ? html`<p>${hidden}</p>` : content}
   </div></div>`;
@@ -95,7 +95,7 @@ function tableRow(console: Console, row: Row, at: number): TemplateResult {
       <span class="name" role="gridcell">
         ${icon(isFolder(row) ? 'folder' : 'key')}
         <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${withEnd(nameOf(row, keys.search))}</a>
-        ${mayWrite ? nothing : html`<span class="locked" role="img" aria-label="read only" title=${readOnlyText}>${icon('lock')}</span>`}
+        ${mayWrite ? nothing : html`<span class="locked" role="img" aria-label="read-only" title=${readOnlyText}>${icon('lock')}</span>`}
       </span>
       <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(console, row)}</span>
       <span class="change" role="gridcell">${kv && written(kv, now)}</span>

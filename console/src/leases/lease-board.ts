@@ -81,7 +81,7 @@ export class LeaseBoard {
       this.#leases = found.sort((a, b) => placeOf(a.id) - placeOf(b.id) || byName(a, b));
       this.#fault = undefined;
     } catch (error) {
-      this.#fault = failureText(error, 'see the leases');
+      this.#fault = failureText(error, 'view leases');
     }
     this.#changed();
   }
@@ -139,7 +139,7 @@ export class LeaseBoard {
       await this.#client.leases.revoke(id);
       this.#toRevoke = undefined;
     } catch (error) {
-      this.#revokeFault = failureText(error, 'delete all keys of this lease');
+      this.#revokeFault = failureText(error, 'delete all keys attached to this lease');
     }
     await this.refresh();
   }

@@ -15,14 +15,14 @@ const keysShown = 8;
 export function leasesPanel(console: Console): TemplateResult {
   const { leases, total, fault: failure } = console.leases;
   const { name: chosen } = console.address;
-  const more = total > leasesShown ? `, ${countText(total - leasesShown)} more than listed` : '';
+  const more = total > leasesShown ? `, ${countText(total - leasesShown)} not shown` : '';
   const isGone = chosen !== undefined && leases?.every(({ id }) => id !== chosen) === true;
   return html`
     <section class="panel wide" aria-label="Leases">
-      <div class="bar"><h2>Leases <span class="quiet">${leases === undefined ? 'Reading…' : `${countText(total)} in use${more}`}</span></h2></div>
+      <div class="bar"><h2>Leases <span class="quiet">${leases === undefined ? 'Loading…' : `${countText(total)} in use${more}`}</span></h2></div>
       ${failure === undefined ? nothing : html`<p class="fault">${failure}</p>`}
-      ${isGone ? html`<p class="notice">The lease ${shortId(chosen)} has ended.</p>` : nothing}
-      ${leases?.length === 0 ? html`<p class="empty">No leases. A session or <code>lockstep lease grant</code> makes one.</p>` : nothing}
+      ${isGone ? html`<p class="notice">Lease ${shortId(chosen)} has expired or was revoked.</p>` : nothing}
+      ${leases?.length === 0 ? html`<p class="empty">No leases. To create one, open a session or run <code>lockstep lease grant</code>.</p>` : nothing}
       ${
         leases?.length
           ? html`<table class="sheet leases" data-rows>
@@ -59,7 +59,8 @@ function row(console: Console, lease: ShownLease, at: number): TemplateResult {
 }
 
 function keysOf({ id, keys }: ShownLease): unknown {
-  if (keys === undefined) return html`<span class="quiet">with keys that you may not read</span>`;
+  if (keys === undefined)
+    return html`<span class="quiet">has keys you do not have permission to read</span>`;
   if (keys.length === 0) return html`<span class="quiet">no keys</span>`;
   const links = keys
     .slice(0, keysShown)
@@ -76,7 +77,7 @@ function question({ leases }: Console, { id, name, keys }: ShownLease): Template
     .find(Boolean);
   return html`
     <div class="notice" role="group" aria-label="Revoke ${name}?">
-      <p><strong>Revoke ${keys?.length ? 'the lease of' : nothing} ${name}?</strong>
+      <p><strong>Revoke ${keys?.length ? 'the lease for' : nothing} ${name}?</strong>
         ${keys?.length === 0 ? 'It has no keys.' : `${keys === undefined ? 'Its keys' : countOf(keys.length, 'key')} will be deleted with it.`}
         ${queue === undefined ? nothing : lockWarning(queue.name)}</p>
       <div class="actions">

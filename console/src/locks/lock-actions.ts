@@ -10,9 +10,9 @@ import { clientText, type LockClient, recipes } from './lock-state.ts';
 const longWaitMs = 5 * 60_000;
 
 const outcomes: Readonly<Record<FreeOutcome, string>> = {
-  gone: 'had left already. Nothing was changed.',
-  stopped: 'has stopped, and holds the lock no more.',
-  removed: 'holds the lock no more, but may still work: stop that process.',
+  gone: 'had already given up the lock. Nothing was changed.',
+  stopped: 'has stopped and released the lock.',
+  removed: 'no longer holds the lock but may still be running. Stop that process.',
 };
 
 /** A leader is not released, because it would campaign again at once. */
@@ -25,21 +25,21 @@ export function release(name: string, holder: LockHolder): Action {
   const who = clientText(holder);
   return {
     label: 'Release',
-    title: `Take the lock ${name} from ${who}`,
+    title: `Release the lock ${name} held by ${who}`,
     effects: [
       holder.process === undefined
-        ? 'The holder is another program or version 1.0. It cannot be told first, and loses the lock at once.'
-        : 'The holder is told to stop, and has the time of its lease for that.',
-      'Then the next client in the queue gets the lock.',
+        ? 'The holder is a third-party client or runs Lockstep 1.0, so it cannot be notified and will lose the lock immediately.'
+        : 'The holder will be asked to stop, and has up to one lease TTL to do so.',
+      'The next waiter in the queue will then get the lock.',
     ],
-    risk: 'A holder that does not stop may still work when the next holder starts.',
+    risk: 'If the holder does not stop, it may still be running when the next one starts.',
     key: holder.key,
-    deed: `took the lock ${name} from ${who}`,
+    deed: `released the lock ${name} held by ${who}`,
     async run({ client, by, begun }) {
       const onTold = (waitMs: number): void =>
         begun(
-          `The holder was told to stop, and has ${secondsText(waitMs / 1000)}. Keep this page open until then.`,
-          `told ${who} to give up the lock ${name}`,
+          `The holder has been notified and has ${secondsText(waitMs / 1000)} to stop. Keep this page open until then.`,
+          `asked ${who} to release the lock ${name}`,
         );
       const { freeLock } = await recipes.load();
       const outcome = await freeLock(client, holder, { by, onTold });
@@ -71,7 +71,7 @@ export function lockConcerns(lock: ShownLock, now: number): Concern[] {
       level: 'warn',
       title: `Long wait for the lock ${name}`,
       address: viewAddress('locks', name),
-      detail: `${who}, and ${countOf(waiting.length, 'client waits', 'clients wait')}.`,
+      detail: `${who}, and ${countOf(waiting.length, 'client is', 'clients are')} waiting.`,
       since,
       actions: only && !other ? [release(name, only)] : [],
     },

@@ -141,7 +141,7 @@ export class LockBoard {
 
   async #run(signal: AbortSignal): Promise<void> {
     const retryAfter = (error: unknown): number => {
-      this.#fault = failureText(error, 'read the keys of locks');
+      this.#fault = failureText(error, 'read lock keys');
       this.#changed();
       return retryMs;
     };

@@ -37,8 +37,8 @@ export async function lockStateOf(client: Client, { name, kind }: QueueId): Prom
   }
   if (kind === 'rwlock') {
     const { holders, waiting } = await inspectRwLock(client, name);
-    const mode = holders[0]?.mode === 'write' ? 'writing' : 'reading';
-    return { title: `lock for ${mode}`, holders, waiting };
+    const mode = holders[0]?.mode === 'write' ? 'write' : 'read';
+    return { title: `${mode} lock`, holders, waiting };
   }
   // Of two jobs with one name, this is the one that a removal takes.
   const [job] = kind === 'job' ? await jobsNamed(client, name) : [];

@@ -4,5 +4,5 @@ import { nameText } from '../page/wording.ts';
 
 /** Warns a user who is about to delete the key or the lease of a client of this lock. */
 export function lockWarning(name: string): TemplateResult {
-  return html`It belongs to a client of the lock or election ${nameText(name)}. The next client starts at once, so two may work at the same time. <a href=${fragmentOf(viewAddress('locks', name))}>Release the lock</a> instead: that tells the holder first.`;
+  return html`It belongs to a client of the lock or election ${nameText(name)}. The next waiter will take over immediately, so both may be running at the same time. <a href=${fragmentOf(viewAddress('locks', name))}>Release the lock</a> instead, which notifies the holder first.`;
 }

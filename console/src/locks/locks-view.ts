@@ -17,7 +17,7 @@ const waitingShown = 8;
 export function locksPanel(console: Console): TemplateResult {
   const { locks, total, fault } = console.locks;
   const { name: chosen } = console.address;
-  const more = total > locksShown ? `, ${countText(total - locksShown)} more than listed` : '';
+  const more = total > locksShown ? `, ${countText(total - locksShown)} not shown` : '';
   const used = locks?.filter(
     ({ state }) => !state || state.holders.length + state.waiting.length > 0,
   );
@@ -25,13 +25,13 @@ export function locksPanel(console: Console): TemplateResult {
   return html`
     <section class="panel wide" aria-label="Locks">
       <div class="bar">
-        <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Reading…' : `${countText(total)} in use${more}`}</span></h2>
+        <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Loading…' : `${countText(total)} in use${more}`}</span></h2>
         <a class="button plain" href=${fragmentOf(viewAddress('leases'))}>Leases</a>
       </div>
       ${isFree ? noHolder(console, chosen) : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${console.currentUser.isLimited ? html`<p class="quiet">Your roles permit you to read some keys only: other locks are not listed.</p>` : nothing}
-      ${used?.length === 0 ? html`<div class="empty">${emptyPage('locks', 'No lock is held, and no election has a candidate.')}</div>` : nothing}
+      ${console.currentUser.isLimited ? html`<p class="quiet">Only the locks you have permission to read are listed.</p>` : nothing}
+      ${used?.length === 0 ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
       ${
         used?.length
           ? html`<table class="sheet locks">
@@ -50,7 +50,7 @@ export function locksPanel(console: Console): TemplateResult {
 function noHolder({ locks }: Console, name: string): TemplateResult {
   return locks.jobs?.some((job) => job.name === name)
     ? html`<p class="notice">${nameText(name)} is <a href=${fragmentOf(viewAddress('jobs', name))}>a job</a>.</p>`
-    : html`<p class="notice">No client holds ${nameText(name)} or waits for it.</p>`;
+    : html`<p class="notice">No client is holding or waiting for ${nameText(name)}.</p>`;
 }
 
 function lockRows(console: Console, lock: ShownLock): TemplateResult {
@@ -64,7 +64,7 @@ function lockRows(console: Console, lock: ShownLock): TemplateResult {
       .slice(0, waitingShown)
       .map((one, at) => ({ kind: 'waiter', cells: waiterCells(console, lock, one, at) })),
     ...(waiting.length > waitingShown
-      ? [note(`${countText(waiting.length - waitingShown)} more wait`)]
+      ? [note(`${countText(waiting.length - waitingShown)} more waiting`)]
       : []),
   ];
   const head = html`
@@ -84,7 +84,7 @@ function holderCells(console: Console, name: string, one: LockClient): TemplateR
   const isExact = !isHolder(one) || 'weight' in one;
   return html`
     <td>${clientLink(one)}</td>
-    <td><span class="tag good">${isHolder(one) ? 'holding' : 'leading'}</span> ${isExact ? since(console, one, 'for') : since(console, one, 'asked', ' ago')}</td>
+    <td><span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span> ${isExact ? since(console, one, 'for') : since(console, one, 'requested', ' ago')}</td>
     <td>${lease && timeLeft(lease)}</td>
     <td class="end">${isHolder(one) ? actionButtons(console, [release(name, one)]) : nothing}</td>`;
 }

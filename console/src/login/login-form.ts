@@ -41,7 +41,7 @@ export class LoginForm {
     } catch (error) {
       // Do not reveal whether the user or the password was wrong.
       const isRefused = error instanceof UnauthenticatedError;
-      this.#fault = isRefused ? 'Wrong user or password.' : failureText(error);
+      this.#fault = isRefused ? 'Incorrect username or password.' : failureText(error);
       client.close({ drainMs: 0 }).catch(() => {});
       return undefined;
     } finally {

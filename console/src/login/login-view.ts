@@ -21,11 +21,11 @@ export function loginPanel(console: Console): TemplateResult {
         <h2>Log in</h2>
         <p class="quiet">${
           currentUser.name === undefined
-            ? 'This cluster requires a login.'
-            : `${currentUser.name} is not logged in any more: the password was changed, or the user was deleted.`
+            ? 'This cluster requires authentication.'
+            : `${currentUser.name} was logged out because the password was changed or the user was deleted.`
         }</p>
         <p class="field">
-          <label for="login-name">User</label>
+          <label for="login-name">Username</label>
           <input id="login-name" type="text" autocomplete="username" autocapitalize="off" spellcheck="false" required
             .value=${login.name} @input=${take('name')}>
         </p>
@@ -37,7 +37,7 @@ export function loginPanel(console: Console): TemplateResult {
         ${fault('login-fault', login.fault)}
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${login.isBusy}>${login.isBusy ? 'Logging in…' : 'Log in'}</button>
-          <span class="quiet">until you log out or close this tab</span>
+          <span class="quiet">You stay logged in until you log out or close this tab.</span>
         </div>
       </form>
     </section>`;

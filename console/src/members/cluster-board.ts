@@ -87,5 +87,7 @@ export class ClusterBoard {
 }
 
 function faultOf(result: PromiseSettledResult<unknown>): string | undefined {
-  return result.status === 'rejected' ? failureText(result.reason, 'see the members') : undefined;
+  return result.status === 'rejected'
+    ? failureText(result.reason, 'view the cluster members')
+    : undefined;
 }

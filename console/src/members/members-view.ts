@@ -24,10 +24,10 @@ export function membersPanel(console: Console): TemplateResult {
       <div class="bar"><h2>Members <span class="quiet">${members.length === 0 || down.length > 0 ? nothing : consequenceOf(members, down)}</span></h2></div>
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       <ul class="cards" data-rows>${members.map((member) => card(console, member))}</ul>
-      <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches in the last ten minutes</span></h2></div>
+      <div class="bar"><h2>Requests <span class="quiet">for keys, leases and watches over the last 10 minutes</span></h2></div>
       ${rates.fault === undefined ? nothing : html`<p class="fault">${rates.fault}</p>`}
       <div class="card large">${rateCharts(rates.samples)}</div>
-      ${status === undefined ? html`<p class="quiet">Reading…</p>` : own(status)}
+      ${status === undefined ? html`<p class="quiet">Loading…</p>` : own(status)}
     </section>`;
 }
 
@@ -43,7 +43,7 @@ function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateRes
   return html`
     <li class="card ${down ? 'down' : ''}">
       <div class="bar">
-        <h3 title="Id ${member.memberId}">${member.name || 'not started yet'}${isOwn ? html` <span class="quiet">this member</span>` : nothing}</h3>
+        <h3 title="ID ${member.memberId}">${member.name || 'not started yet'}${isOwn ? html` <span class="quiet">this member</span>` : nothing}</h3>
         <span class="tag ${down ? 'bad' : isLeader ? 'good' : ''}">${role}</span>
       </div>
       <dl class="pairs">
@@ -63,14 +63,14 @@ function outage({ since, reason }: DownMember, seenFrom: string, now: number): T
       ? nothing
       : html` since ${momentText(since, now).slice(0, -3)} (${agoText(now - since)})`;
   return html`
-    <p class="fault"><strong>Not reachable${since === undefined ? nothing : ` from ${seenFrom}`}</strong>${when}</p>
+    <p class="fault"><strong>Unreachable${since === undefined ? nothing : ` from ${seenFrom}`}</strong>${when}</p>
     ${reason === undefined ? nothing : html`<p class="quiet">${failureText(reason)}</p>`}`;
 }
 
 function shareOf({ memberId }: MemberInfo, { samples }: RateBoard): TemplateResult {
   const rate = samples.at(-1)?.members.find((one) => one.memberId === memberId);
   if (rate === undefined)
-    return html`<p class="quiet">Its requests are unknown, because it has just started or has an older version.</p>`;
+    return html`<p class="quiet">No request statistics, because the member has just started or runs an older version.</p>`;
   const median = rate.medianMs === undefined ? '' : `, median ${millisecondsText(rate.medianMs)}`;
   return html`<p class="quiet">${countText(rate.perSecond)} requests per second${median}</p>`;
 }
@@ -82,27 +82,27 @@ function own(status: StatusResult): TemplateResult {
   // A gateway before an etcd has no state of its own.
   if (status.clusterVersion === 0) return html``;
   return html`
-    <div class="bar"><h2>${status.name} <span class="quiet">in detail, every two seconds</span></h2></div>
+    <div class="bar"><h2>${status.name} <span class="quiet">details, updated every 2 seconds</span></h2></div>
     <div class="card">
       <dl class="pairs columns">
-        ${row('Id', status.header.memberId)}
+        ${row('ID', status.header.memberId)}
         ${row('Version', status.version)}
         ${row('Cluster version', String(status.clusterVersion ?? 1))}
         ${row('Role', status.isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower')}
         ${row('Term', String(status.raftTerm))}
         ${row('Revision', countText(status.header.revision))}
-        ${row('Compacted', status.compactRevision <= 0 ? 'nothing yet' : `below ${countText(status.compactRevision)}`)}
+        ${row('Compacted', status.compactRevision <= 0 ? 'nothing yet' : `before revision ${countText(status.compactRevision)}`)}
         ${row('Log index', countText(status.raftIndex))}
         ${row('Committed', countText(status.committedIndex))}
         ${row('Applied', countText(status.appliedIndex))}
         ${row('Keys', countText(status.keys))}
         ${row('Leases', countText(status.leases))}
         ${row('Watches', countText(status.watchers))}
-        ${row('Newest versions', bytesText(liveBytes))}
+        ${row('Current data', bytesText(liveBytes))}
         ${row('History', bytesText(Math.max(0, stateBytes - liveBytes)))}
-        ${row('State', `${bytesText(stateBytes)} of ${bytesText(quotaBytes)}`)}
+        ${row('Total size', `${bytesText(stateBytes)} of ${bytesText(quotaBytes)}`)}
       </dl>
-      <meter min="0" max=${quotaBytes} high=${quotaBytes * 0.8} .value=${stateBytes} aria-label="State of the quota"></meter>
+      <meter min="0" max=${quotaBytes} high=${quotaBytes * 0.8} .value=${stateBytes} aria-label="Quota usage"></meter>
     </div>`;
 }
 
@@ -143,7 +143,7 @@ function rateCharts(samples: readonly RequestSample[]): TemplateResult {
       <figure>
         <figcaption>
           <span class="median">median ${ms(now?.medianMs)}</span>
-          <span class="p99">99 % below ${ms(now?.p99Ms)}</span>
+          <span class="p99">p99 ${ms(now?.p99Ms)}</span>
         </figcaption>
         ${chart([p99s, medians], last, millisecondsText)}
       </figure>

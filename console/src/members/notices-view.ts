@@ -8,8 +8,10 @@ import { clockText, failureText } from '../page/wording.ts';
 import { consequenceOf } from './outage.ts';
 
 export const alarmMeanings = {
-  nospace: 'The database has exceeded its quota: only reads, deletes and compactions are possible.',
-  corrupt: 'Its data differs from the other members, so it rejects requests for keys.',
+  nospace:
+    'The database has exceeded its quota, so only reads, deletes and compactions are allowed.',
+  corrupt:
+    'Its data has diverged from the rest of the cluster, so it is rejecting key-value requests.',
 };
 
 /** Shows the problems of the connection and of the cluster, above every view. */
@@ -18,7 +20,7 @@ export function notices(console: Console): TemplateResult {
   return html`<div class="notices" role="status">${lines}</div>`;
 }
 
-const otherClusterNotice = html`<p class="notice bad"><strong>Another cluster answers now,</strong> perhaps one that was restored from a backup. Reload the page to work with it.</p>`;
+const otherClusterNotice = html`<p class="notice bad"><strong>A different cluster is now responding,</strong> possibly one restored from a backup. Reload the page to use it.</p>`;
 
 function connectionNotice(console: Console): TemplateResult | typeof nothing {
   const { lostAt, connection, cluster } = console;
@@ -34,11 +36,11 @@ function connectionNotice(console: Console): TemplateResult | typeof nothing {
     <p class="notice" title=${connection.reason ?? nothing}>
       ${
         lostAt === undefined
-          ? html`<strong>The page has loaded, but its WebSocket does not connect.</strong> A proxy must forward the headers Upgrade and Connection. If it asks for a password of its own, it must remove the header Authorization.`
-          : html`<strong>Disconnected since ${clockText(lostAt)}.</strong> The data on this page may be outdated.`
+          ? html`<strong>The page loaded, but its WebSocket cannot connect.</strong> If you are using a proxy, it must forward the Upgrade and Connection headers. A proxy that does its own authentication must also strip the Authorization header.`
+          : html`<strong>Disconnected since ${clockText(lostAt)}.</strong> The data on this page may be out of date.`
       }
-      The page retries automatically.
-      ${others.length === 0 ? nothing : html`Or open it at another member:${others.map(link)}`}
+      Retrying automatically.
+      ${others.length === 0 ? nothing : html`You can also open the console on another member:${others.map(link)}`}
     </p>`;
 }
 
@@ -54,7 +56,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
   }
   if (status.leaderId === null) {
     lines.push(
-      html`<p class="notice"><strong>This member has no leader.</strong> Writes fail until a leader is elected.</p>`,
+      html`<p class="notice"><strong>This member has no leader.</strong> Writes will fail until one is elected.</p>`,
     );
   }
   for (const error of status.errors) {
@@ -64,7 +66,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
   for (const { memberId, alarm } of status.alarms) {
     const { name = memberId } = members.find((member) => member.memberId === memberId) ?? {};
     lines.push(
-      html`<p class="notice"><strong>Alarm of member ${name}: ${alarm}.</strong> ${alarmMeanings[alarm]}</p>`,
+      html`<p class="notice"><strong>Member ${name} has raised a ${alarm} alarm.</strong> ${alarmMeanings[alarm]}</p>`,
     );
   }
   return lines;
@@ -73,7 +75,7 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
 /** Offers the address of the connected member, because a reload would ask the member that is gone. */
 function moved({ base, cluster, address }: Console): TemplateResult | typeof nothing {
   if (base === pageBase) return nothing;
-  return html`This page has moved to <a href=${base + fragmentOf(address)} rel="noreferrer">${cluster.status?.name}</a>.`;
+  return html`The console has switched to <a href=${base + fragmentOf(address)} rel="noreferrer">${cluster.status?.name}</a>.`;
 }
 
 /** Returns the origin of a member's console, or undefined for an invalid address and behind a proxy. */

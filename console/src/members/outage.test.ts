@@ -20,12 +20,12 @@ function consequence(states: string): string {
 
 test('the consequence of an outage counts the voting members', () => {
   assert.deepEqual(['u', 'uuu', 'uud', 'udd', 'uuuud', 'uudd', 'uuul'].map(consequence), [
-    '1 member is up: a loss stops writes.',
-    '3 members are up: writes go on if 1 fails.',
-    '2 of 3 members are left: one more loss stops writes.',
-    '1 of 3 members is left: writes are stopped until 1 more is back.',
-    '4 of 5 members are left: writes go on if 1 fails.',
-    '2 of 4 members are left: writes are stopped until 1 more is back.',
-    '3 voting members are up: writes go on if 1 fails.',
+    '1 member is up. A single failure will stop writes.',
+    '3 members are up. The cluster can tolerate 1 failure.',
+    '2 of 3 members are up. One more failure will stop writes.',
+    '1 of 3 members is up. Quorum is lost, so writes will fail until 1 more is back.',
+    '4 of 5 members are up. The cluster can tolerate 1 more failure.',
+    '2 of 4 members are up. Quorum is lost, so writes will fail until 1 more is back.',
+    '3 voting members are up. The cluster can tolerate 1 failure.',
   ]);
 });

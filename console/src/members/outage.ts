@@ -30,9 +30,10 @@ export function consequenceOf(members: readonly MemberInfo[], down: readonly Dow
   const count =
     left === voters
       ? `${countOf(voters, kind)} ${voters === 1 ? 'is' : 'are'} up`
-      : `${left} of ${voters} ${kind}s ${left === 1 ? 'is' : 'are'} left`;
+      : `${left} of ${voters} ${kind}s ${left === 1 ? 'is' : 'are'} up`;
   if (spare < 0)
-    return `${count}: writes are stopped until ${-spare} more ${spare === -1 ? 'is' : 'are'} back.`;
-  if (spare > 0) return `${count}: writes go on if ${spare} ${spare === 1 ? 'fails' : 'fail'}.`;
-  return `${count}: ${left === voters ? 'a' : 'one more'} loss stops writes.`;
+    return `${count}. Quorum is lost, so writes will fail until ${-spare} more ${spare === -1 ? 'is' : 'are'} back.`;
+  if (spare > 0)
+    return `${count}. The cluster can tolerate ${countOf(spare, left === voters ? 'failure' : 'more failure')}.`;
+  return `${count}. ${left === voters ? 'A single' : 'One more'} failure will stop writes.`;
 }

@@ -34,7 +34,7 @@ export class RateBoard {
       this.#fault = undefined;
       this.#nextAt = performance.now() + intervalMs;
     } catch (error) {
-      this.#fault = failureText(error, 'see the request rates');
+      this.#fault = failureText(error, 'view request rates');
     }
     this.#changed();
   }

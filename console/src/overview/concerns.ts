@@ -27,15 +27,15 @@ function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
     actions: [],
   });
   const advice =
-    'Start it again on its host. If the host is lost, replace the member: see "lockstep member --help".';
+    'Restart it on its host. If the host is gone for good, replace the member (see "lockstep member --help").';
   const nameOf = (id: string): string =>
     members.find(({ memberId }) => memberId === id)?.name ?? id;
   return [
     ...(status?.leaderId === null
       ? [
           concern(
-            'The members have no leader',
-            'Writes fail until more than half of the members reach each other.',
+            'The cluster has no leader',
+            'Writes will fail until a majority of members can reach each other.',
           ),
         ]
       : []),
@@ -43,7 +43,7 @@ function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
       concern(`Member ${member.name || member.peerAddress} is down`, advice, since),
     ),
     ...(status?.alarms ?? []).map(({ memberId, alarm }) =>
-      concern(`Member ${nameOf(memberId)} has the alarm ${alarm}`, alarmMeanings[alarm]),
+      concern(`Member ${nameOf(memberId)} has raised a ${alarm} alarm`, alarmMeanings[alarm]),
     ),
   ];
 }

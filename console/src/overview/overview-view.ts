@@ -20,8 +20,8 @@ export function overviewPanel(console: Console): TemplateResult {
   const gaps = gapsOf(console);
   const rest = concerns.length - concernsShown;
   const state = console.isChecking
-    ? html`<p class="calm quiet">Reading…</p>`
-    : html`<p class="calm ${gaps.length === 0 ? 'good' : ''}">${icon('check')}${gaps.length === 0 ? 'Nothing needs attention.' : 'Nothing that the page could check needs attention.'}</p>`;
+    ? html`<p class="calm quiet">Loading…</p>`
+    : html`<p class="calm ${gaps.length === 0 ? 'good' : ''}">${icon('check')}${gaps.length === 0 ? 'Nothing needs attention.' : 'No problems found, but not everything could be checked.'}</p>`;
   return html`
     <section class="panel wide overview" aria-label="Overview">
       <div class="bar"><h2>Needs attention</h2></div>
@@ -38,7 +38,7 @@ export function overviewPanel(console: Console): TemplateResult {
       ${gaps.map((text) => html`<p class="quiet">${text}</p>`)}
       ${
         gaps.length === 0 && isUnused(console)
-          ? html`<div class="bar"><h2>The store is empty. What do you want to do?</h2></div>${usesList()}`
+          ? html`<div class="bar"><h2>The store is empty. What would you like to do?</h2></div>${usesList()}`
           : html`<div class="bar"><h2>Cluster</h2></div><ul class="tiles">${tiles(console)}</ul>`
       }
       ${lastActions(console)}
@@ -54,19 +54,17 @@ function isUnused({ isChecking, keys, fleet, locks }: Console): boolean {
 
 /** Says what the page could not look at. */
 function gapsOf({ currentUser, cluster, locks, fleet, fleetFault, lostAt }: Console): string[] {
-  if (lostAt !== undefined) return ['What has happened since the connection was lost is unknown.'];
+  if (lostAt !== undefined) return ['Changes since the connection was lost are not shown.'];
   if (currentUser.isLimited)
-    return [
-      'Your roles permit you to read some keys only: other hosts, jobs and locks are not checked.',
-    ];
+    return ['Only the hosts, jobs and locks you have permission to read are checked.'];
   const unread = [...(locks.locks ?? []), ...(locks.jobs ?? [])].find(({ fault }) => fault);
   return [
     cluster.fault,
     locks.fault,
-    unread && `${nameText(unread.name)} is not checked. ${unread.fault}`,
+    unread && `${nameText(unread.name)} could not be checked. ${unread.fault}`,
     fleet?.fault ?? fleetFault,
     Math.max(locks.total, locks.jobTotal) > locksShown
-      ? `Only ${locksShown} locks and ${locksShown} jobs are checked: those with the most clients.`
+      ? `Only the ${locksShown} locks and ${locksShown} jobs with the most clients are checked.`
       : undefined,
   ].filter((text) => text !== undefined);
 }
@@ -125,7 +123,7 @@ function tiles({ cluster, fleet, locks, keys, isChecking }: Console): TemplateRe
         ? `${down.length} down`
         : leader
           ? `leader: ${leader.name}`
-          : 'no leader is known',
+          : 'no known leader',
     ),
   ];
 }
@@ -133,8 +131,8 @@ function tiles({ cluster, fleet, locks, keys, isChecking }: Console): TemplateRe
 function lastActions({ actionLog: { actions }, now }: Console): TemplateResult | typeof nothing {
   if (actions.length === 0) return nothing;
   return html`
-    <div class="bar"><h2>Last actions <span class="quiet">in the console</span></h2></div>
-    <ol class="deeds" aria-label="Last actions">
+    <div class="bar"><h2>Recent actions <span class="quiet">in the console</span></h2></div>
+    <ol class="deeds" aria-label="Recent actions">
       ${actions.map(
         (one) => html`
           <li>

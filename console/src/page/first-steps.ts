@@ -15,31 +15,33 @@ interface FirstStep {
 const firstSteps = {
   fleet: {
     use: 'Reboot a fleet',
-    gives: 'Hosts reboot for their updates in turn, while the others serve.',
-    shows: 'This page shows each host, and why it waits.',
-    command: 'lockstep reboot init',
-    where: 'On the first host. It prints the join line for all hosts.',
+    gives: 'Hosts take turns rebooting for updates while the rest keep serving traffic.',
+    shows: 'This page shows each host and what it is waiting for.',
+    // Anyone who sees the console already has a store, so `init` must not try to create one.
+    command: 'lockstep reboot init --endpoints HOST:PORT --notify WEBHOOK_URL',
+    where:
+      'Run this once as root, with an address at which your hosts can reach this cluster. Add --cacert and --user if the cluster uses TLS and authentication, and use --no-notify if you have no webhook. It prints the join command to run on each host.',
   },
   locks: {
     use: 'Take a lock',
-    gives: 'Only one process at a time holds a lock, or leads.',
-    shows: 'This page shows who does, and who waits.',
+    gives: 'Only one process at a time can hold a lock or be the leader.',
+    shows: 'This page shows who holds each lock and who is waiting.',
     command: 'lockstep lock nightly -- sleep 60',
-    where: 'In two shells, to see one of them wait.',
+    where: 'Run this in two shells to see one wait for the other.',
   },
   jobs: {
     use: 'Run a job once',
-    gives: 'A job runs on one of your hosts, from cron or in a Node service.',
+    gives: 'A scheduled job runs on just one of your hosts, from cron or in a Node service.',
     shows: 'This page shows its runs and failures.',
     command: 'lockstep lock nightly --once-within 10m -- echo "making the backup"',
-    where: 'Twice: the second call skips the command.',
+    where: 'Run this twice, and the second run will skip the command.',
   },
   keys: {
     use: 'Change settings',
-    gives: 'Running programs see each change of a key at once.',
-    shows: 'This page shows who changed what, and can undo it.',
+    gives: 'Running programs see every change to a key immediately.',
+    shows: 'This page shows who changed what and lets you undo it.',
     command: 'lockstep put config/color blue',
-    where: 'Or create a key here, or import a JSON, YAML or .env file.',
+    where: 'You can also create a key here, or import a JSON, YAML or .env file.',
   },
 } as const satisfies Record<string, FirstStep>;
 

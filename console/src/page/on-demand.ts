@@ -30,7 +30,8 @@ export class OnDemand<Module> {
         return module;
       },
       () => {
-        this.#fault = 'A part of the page could not be loaded. Reload it at a member that is up.';
+        this.#fault =
+          'Part of the console could not be loaded. Reload the page from a member that is up.';
         throw new Error(this.#fault);
       },
     );

@@ -87,7 +87,7 @@ function fleetPanel(console: Console): TemplateResult {
   const [view, board] = [fleetView.now, console.fleet];
   if (view !== undefined && board !== undefined) return view.fleetPanel(console, board);
   const fault = fleetView.fault ?? console.fleetFault;
-  return html`<section class="panel fleet" aria-label="Fleet"><p class=${fault ? 'fault' : 'quiet'}>${fault ?? 'Reading…'}</p></section>`;
+  return html`<section class="panel fleet" aria-label="Fleet"><p class=${fault ? 'fault' : 'quiet'}>${fault ?? 'Loading…'}</p></section>`;
 }
 
 function dialog(console: Console): unknown {

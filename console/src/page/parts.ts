@@ -38,7 +38,7 @@ export function tool(name: Icon, label: string, click: () => void, kind = ''): T
       >${icon(name)}<span class="label">${label}</span></button>`;
 }
 
-export const readOnlyText = 'Read only: none of your roles permits you to change this.';
+export const readOnlyText = 'Read-only: you do not have permission to change this.';
 
 /** Like {@link tool}, but disabled for a user who may not write. */
 export function writingTool(
@@ -59,7 +59,7 @@ export function clusterTag(): TemplateResult | typeof nothing {
 }
 
 export function readOnlyTag(): TemplateResult {
-  return html`<span class="tag" title=${readOnlyText}>${icon('lock')}read only</span>`;
+  return html`<span class="tag" title=${readOnlyText}>${icon('lock')}read-only</span>`;
 }
 
 /** Returns the head of a table. The last column has the actions. */

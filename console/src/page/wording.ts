@@ -141,13 +141,13 @@ export function shortId(id: string): string {
 
 /**
  * Converts an error to a sentence.
- * @param deed the attempted action, for the message "You may not ..." if the permission is missing.
+ * @param deed the attempted action, for the message "You are not allowed to ..." if the permission is missing.
  */
 export function failureText(error: unknown, deed?: string): string {
   if (deed !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
     // Members of 1.0 and 1.1 do not name the missing right.
-    const [, why = 'none of your roles permits it'] = error.message.split('denied; ');
-    return `You may not ${deed}: ${why.replace('the user lacks', 'you lack')}.`;
+    const [, why = 'none of your roles permit it'] = error.message.split('denied; ');
+    return `You are not allowed to ${deed}: ${why.replace('the user lacks', 'you need')}.`;
   }
   const text = messageOf(error);
   // A key at the start keeps its case.

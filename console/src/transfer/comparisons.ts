@@ -70,7 +70,7 @@ export async function comparisonOf(
   const { deletes, text, format } = choices;
   const to = targetOf(job, choices);
   const leftOut = (key: Uint8Array): void =>
-    note(`${keyText(bytesFromArray(key))} is left out, because it belongs to a running program.`);
+    note(`${keyText(bytesFromArray(key))} is skipped because it belongs to a running program.`);
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
   if (kind === 'delete') return deletion(from, leftOut);
@@ -78,13 +78,13 @@ export async function comparisonOf(
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
     const file = new DocumentFile(bytesOfText(text), format, to);
-    if (file.isEmpty) throw new Error('the file has no values');
+    if (file.isEmpty) throw new Error('the file contains no values');
     for (const text of file.notes) noteOf(text);
     return file.comparison(client, deletes, noteOf);
   }
   if (to === from || (exact && to === '')) return undefined;
   if (overlap(from, to, exact))
-    throw new Error('one of these folders is inside the other; choose another name');
+    throw new Error('one of these folders is inside the other; choose a different name');
   return copyComparison(client, {
     from,
     to,
@@ -173,7 +173,9 @@ export function undoing(
       if (!keys.has(bytesFromArray(key))) return false;
       // The dialog does not list shapes, and the old shape lacks the types of later values.
       if (isOfShape({ key }) && one.current && !revisions.includes(one.current.modRevision))
-        throw new Error('this document was changed again; undo your change under Recent changes');
+        throw new Error(
+          'this document has been modified since your change; undo it from Recent changes instead',
+        );
       return true;
     },
   };

@@ -92,7 +92,7 @@ function subjectOf(job: Job): unknown {
   if (job.kind === 'undo') return 'the last change';
   if (job.kind === 'import') return 'a file';
   const name = job.from === '' ? 'all keys' : html`<code>${job.from}</code>`;
-  return job.kind === 'revert' ? html`one change of ${name}` : name;
+  return job.kind === 'revert' ? html`a change to ${name}` : name;
 }
 
 function transferContent(
@@ -106,7 +106,7 @@ function transferContent(
     plan?.changes.some(({ type }) => type === 'delete') === true && job.kind !== 'rename';
   const waiting =
     job.kind === 'import'
-      ? 'Choose a file, or paste its text.'
+      ? 'Choose a file or paste its contents.'
       : job.kind === 'restore'
         ? 'Choose a time.'
         : 'Enter the new name.';
@@ -114,7 +114,7 @@ function transferContent(
     <h2 id="dialog-title">${verbOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
     ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job, showsSecrets)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
-      ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} The differences appear here before anything is written.` : nothing}</p>`}
+      ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} You can review the changes here before anything is written.` : nothing}</p>`}
     </div>
     ${fault('dialog-fault', transfer.fault)}
     <div class="bar">
@@ -136,9 +136,9 @@ function fields(
   const { to, deletes } = transfer.choices;
   const label =
     kind === 'import'
-      ? 'Into the folder'
+      ? 'Destination folder'
       : kind === 'copy' && !exact
-        ? 'To the folder'
+        ? 'Destination folder'
         : 'New name';
   const source = kind === 'import' ? 'the file' : 'the source';
   const atEnd = ({ target }: Event) =>
@@ -150,7 +150,7 @@ function fields(
       <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to}
         @focus=${{ handleEvent: atEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: typedIn(event) })}>
     </p>
-    ${kind === 'rename' || exact ? nothing : checkbox(`Delete keys that ${source} does not have`, deletes, (checked) => transfer.choose({ deletes: checked }))}`;
+    ${kind === 'rename' || exact ? nothing : checkbox(`Delete keys that are not in ${source}`, deletes, (checked) => transfer.choose({ deletes: checked }))}`;
 }
 
 function timeFields(
@@ -173,12 +173,12 @@ function timeFields(
         <span class="cut">Before ${changedAt === undefined ? `revision ${first}` : momentText(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
   };
   return html`
-    <fieldset class="moments"><legend class="hidden">The last changes</legend>${moments.map(option)}</fieldset>
+    <fieldset class="moments"><legend class="hidden">Latest changes</legend>${moments.map(option)}</fieldset>
     <p class="field">
-      <label for="time">As it was at</label>
+      <label for="time">Point in time</label>
       <input id="time" type="datetime-local" step="1" .value=${time === undefined ? '' : localTime(time)} @input=${typed}>
     </p>
-    ${transfer.hasForgotten ? checkbox('Restore the keys that the store still knows', isPartial, (checked) => transfer.choose({ isPartial: checked })) : nothing}`;
+    ${transfer.hasForgotten ? checkbox('Restore only the keys that still have history', isPartial, (checked) => transfer.choose({ isPartial: checked })) : nothing}`;
 }
 
 /** Returns a time as the value of a `datetime-local` field. */
@@ -197,9 +197,9 @@ function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
   };
   const content =
     transfer.hidesText && !showsSecrets
-      ? html`<div class="bar"><p class="quiet">The file has secrets, so it is not shown.</p>
+      ? html`<div class="bar"><p class="quiet">The file is hidden because it contains secrets.</p>
           ${tool('eye', 'Show the file', () => transfer.showText())}</div>`
-      : html`<textarea class="box" rows="5" aria-label="Text of the file" placeholder="or paste its text here" spellcheck="false"
+      : html`<textarea class="box" rows="5" aria-label="File contents" placeholder="or paste its contents here" spellcheck="false"
           autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: typedIn(event) })}></textarea>`;
   return html`
     <div class="bar">
@@ -214,7 +214,7 @@ function summaryOf(plan: Plan): string {
   const { length } = plan.transactions;
   return (
     summary(plan) +
-    (length === 1 ? '' : `, in ${countText(length)} steps that programs see one by one`)
+    (length === 1 ? '' : `, in ${countText(length)} separate transactions (not atomic)`)
   );
 }
 
@@ -276,10 +276,10 @@ function exportContent(console: Console, exported: Export): TemplateResult {
   const isHidden = exported.secrets > 0 && !exported.showsSecrets && !console.keys.showsSecrets;
   const content = isHidden
     ? html`<div class="plan"><div class="empty">
-        <p>The file has ${countOf(exported.secrets, 'value')} with secrets, so it is not shown.</p>
+        <p>The file is hidden because it contains secrets in ${countOf(exported.secrets, 'value')}.</p>
         <p>${tool('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
       </div></div>`
-    : html`<pre class="plan file" tabindex="0" role="group" aria-label="Content of the file">${file?.text.slice(0, previewCharactersMax)}</pre>`;
+    : html`<pre class="plan file" tabindex="0" role="group" aria-label="File contents">${file?.text.slice(0, previewCharactersMax)}</pre>`;
   const problems = [file?.problems ?? [], file?.doubt ?? []]
     .flat()
     .map((problem) => failureText(problem));
@@ -292,7 +292,7 @@ function exportContent(console: Console, exported: Export): TemplateResult {
     ${content}
     ${fault('dialog-fault', exported.fault ?? (problems.length === 0 ? undefined : listed(problems, '\n')))}
     <div class="bar">
-      <p id="summary" role="status">${file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? '; only its start is shown' : nothing}</p>
+      <p id="summary" role="status">${file?.name}${(file?.text.length ?? 0) > previewCharactersMax ? ' (preview truncated)' : nothing}</p>
       <div class="actions">
         <button @click=${() => console.showDialog(undefined)}>Close</button>
         <button class="primary" ?disabled=${file === undefined} @click=${() => file && download(file)}>${icon('export')}Download</button>

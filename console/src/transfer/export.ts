@@ -58,7 +58,7 @@ export class Export {
   update(): void {
     this.#render()
       .catch((error: unknown) => {
-        this.#fault = failureText(error, 'read all keys of this folder');
+        this.#fault = failureText(error, 'read all keys in this folder');
       })
       .finally(this.#changed);
   }
@@ -88,7 +88,7 @@ async function valuesIn(
     if (!isInternal(kv)) taken(kv);
     if (bytes <= fileBytesMax) return;
     throw new Error(
-      `this folder has more than ${bytesText(fileBytesMax)}; export it with "lockstep export PREFIX FILE"`,
+      `this folder is larger than ${bytesText(fileBytesMax)}; export it with "lockstep export PREFIX FILE"`,
     );
   };
   return readFolder(client, { prefix, signal, onKey });

@@ -31,7 +31,7 @@ export function startRestore(console: Console, open: OpenKey, version: KeyValue)
       const job = { kind: 'restore', from, exact: true, revision: version.modRevision } as const;
       if (await dialogs.mayRetype(console.client, job)) return dialogs.showTransfer(console, job);
     }
-    console.writer.start({ key: open.key, seen, value: valueIn(version), outcome: 'is restored' });
+    console.writer.start({ key: open.key, seen, value: valueIn(version), outcome: 'was restored' });
   });
 }
 

@@ -112,7 +112,7 @@ export class Transfer {
     try {
       if (file.size > fileBytesMax) {
         throw new Error(
-          `it has more than ${bytesText(fileBytesMax)}; import it with "lockstep import FILE PREFIX"`,
+          `it is larger than ${bytesText(fileBytesMax)}; import it with "lockstep import FILE PREFIX"`,
         );
       }
       const text = textOfFile(new Uint8Array(await file.arrayBuffer()));
@@ -120,7 +120,7 @@ export class Transfer {
       this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
     } catch (error) {
       this.#stop.abort();
-      this.#end(undefined, `${file.name} cannot be read. ${failureText(error)}`);
+      this.#end(undefined, `Could not read ${file.name}. ${failureText(error)}`);
     }
   }
 
@@ -165,7 +165,7 @@ export class Transfer {
       const done =
         count === 0
           ? ''
-          : ` ${countText(count)} of ${countOf(changes.length, 'key')} were written before.`;
+          : ` ${countText(count)} of ${countOf(changes.length, 'key')} had already been written.`;
       this.compare(0, failureText(error, 'change these keys') + done);
       return undefined;
     }

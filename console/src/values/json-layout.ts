@@ -20,7 +20,7 @@ export function jsonFault(text: string): string | undefined {
     return undefined;
   } catch (error) {
     const why = messageOf(error);
-    return `This is not JSON: ${why}.`;
+    return `Invalid JSON: ${why}.`;
   }
 }
 

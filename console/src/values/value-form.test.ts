@@ -62,11 +62,11 @@ test('parse() returns an error message for invalid input', () => {
     const result = parse(typed, form, undefined);
     return 'fault' in result ? result.fault : assert.fail(typed);
   };
-  assert.match(faultOf('{"a":', 'json'), /^This is not JSON: /);
+  assert.match(faultOf('{"a":', 'json'), /^Invalid JSON: /);
   assert.match(faultOf('0g', 'hex'), /"g" is not a hexadecimal digit/);
   assert.match(faultOf('123', 'hex'), /odd/);
-  assert.match(faultOf('a', 'base64'), /not base64/);
-  assert.match(faultOf('\ud800', 'text'), /incomplete character/);
+  assert.match(faultOf('a', 'base64'), /Invalid Base64/);
+  assert.match(faultOf('\ud800', 'text'), /invalid Unicode character/);
 });
 
 test('a value that goes through a text field unchanged keeps its line breaks', () => {

@@ -35,10 +35,10 @@ export function show(bytes: ByteString, form: ValueForm): Shown {
   if (form === 'base64') return { text: btoa(bytes) };
   const text = textFromBytes(bytes);
   if (text === undefined) {
-    return { fault: 'These bytes are not text (not valid UTF-8); see them as Hex or Base64.' };
+    return { fault: 'This value is not valid UTF-8 text. View it as Hex or Base64.' };
   }
   if (form === 'text') return { text };
-  if (!isJson(text)) return { fault: 'This value is not JSON.' };
+  if (!isJson(text)) return { fault: 'This value is not valid JSON.' };
   return { text: isOneLine(text) ? indentJson(text) : text };
 }
 
@@ -61,7 +61,9 @@ function isOneLine(text: string): boolean {
 
 function parseText(typed: string): Typed {
   const bytes = bytesFromText(typed);
-  return bytes === undefined ? { fault: 'This text contains an incomplete character.' } : { bytes };
+  return bytes === undefined
+    ? { fault: 'This text contains an invalid Unicode character.' }
+    : { bytes };
 }
 
 function parseHex(typed: string): Typed {
@@ -69,7 +71,7 @@ function parseHex(typed: string): Typed {
   const wrong = /[^0-9a-f]/i.exec(digits);
   if (wrong !== null) return { fault: `"${wrong[0]}" is not a hexadecimal digit.` };
   if (digits.length % 2 === 1) {
-    return { fault: 'A byte is two hexadecimal digits, and the number of digits here is odd.' };
+    return { fault: 'There is an odd number of hexadecimal digits. Each byte needs two.' };
   }
   const pairs = digits.match(/../g) ?? [];
   return { bytes: bytesFromArray(Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16))) };
@@ -78,7 +80,8 @@ function parseHex(typed: string): Typed {
 function parseBase64(typed: string): Typed {
   const base64 = typed.replace(/\s+/g, '');
   const bytes = bytesFromWire({ base64 });
-  const fault = 'This is not base64 (A to Z, a to z, 0 to 9, + and /, filled with = to fours).';
+  const fault =
+    'Invalid Base64. Use only A-Z, a-z, 0-9, + and /, padded with = to a multiple of four characters.';
   return bytes === undefined ? { fault } : { bytes };
 }
 

@@ -18,7 +18,7 @@ export function formChoice(
   chosen: ValueForm,
   choose: (form: ValueForm) => void,
 ): TemplateResult {
-  return choice({ name, legend: 'Shown as' }, formLabels, chosen, choose);
+  return choice({ name, legend: 'Show as' }, formLabels, chosen, choose);
 }
 
 export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): TemplateResult {
@@ -31,7 +31,7 @@ export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): T
     <pre id=${label === 'Value' ? 'value' : nothing} class="box" tabindex="0" role="group" aria-label=${label}>${isColoured ? coloured(text) : text.slice(0, shownCharactersMax)}</pre>
     ${
       text.length > shownCharactersMax
-        ? html`<p class="quiet">The first ${countText(shownCharactersMax)} of ${countText(text.length)} characters.</p>`
+        ? html`<p class="quiet">Showing the first ${countText(shownCharactersMax)} of ${countText(text.length)} characters.</p>`
         : nothing
     }`;
 }
@@ -58,7 +58,7 @@ export function hasSwitch(kv: KeyValue, type: string | undefined): boolean {
 export function typeTag(type: string | undefined): TemplateResult | typeof nothing {
   return type === undefined
     ? nothing
-    : html`<span class="tag type" title="The type in a document, as programs and exports get it">${type}</span>`;
+    : html`<span class="tag type" title="The type that programs and exports see when they read this value as part of a document">${type}</span>`;
 }
 
 interface Switch {
@@ -95,7 +95,7 @@ export function differenceBox(
   );
   const lines = linesBox(old?.value, recent?.value, linesMax);
   if (!old || !recent || old.secrets.join('\n') === recent.secrets.join('\n')) return lines;
-  return html`<div>${old.value === recent.value ? nothing : lines}<p class="quiet">A hidden secret differs.</p></div>`;
+  return html`<div>${old.value === recent.value ? nothing : lines}<p class="quiet">A hidden secret has changed.</p></div>`;
 }
 
 function linesBox(
@@ -105,7 +105,7 @@ function linesBox(
 ): TemplateResult {
   const lines = changedLines(before, after);
   if (lines.length === 0) {
-    return html`<p class="quiet">${before === after ? 'The value is the same.' : 'Only the layout or the line breaks differ.'}</p>`;
+    return html`<p class="quiet">${before === after ? 'The value is unchanged.' : 'Only formatting or line endings differ.'}</p>`;
   }
   // A long block of removed lines must not hide the added ones.
   const [removed, added] = ['removed', 'added'].map((kind) =>
