@@ -1,4 +1,5 @@
-// Write, read, update and delete a key. The update is refused if the key has changed since the read.
+// Write, read, update and delete a key. The update is rejected if the key has changed since it was
+// read.
 import { Client, ConflictError } from 'lockstep/client';
 
 const client = Client.fromEnv();

@@ -13,7 +13,7 @@ async function transfer(from, to, amount) {
   for (;;) {
     const [source, target] = await Promise.all([accounts.get(from), accounts.get(to)]);
     if (source === undefined || target === undefined) return 'no such account';
-    if (source.value < amount) return 'not enough';
+    if (source.value < amount) return 'insufficient funds';
     const reply = await client
       .txn()
       .if(accounts.compare.unchanged(source), accounts.compare.unchanged(target))

@@ -8,13 +8,15 @@ await client.put('services/web/host-1', '10.0.0.1:8080', { lease: session.leaseI
 const { kvs } = await client.range({ prefix: 'services/web/' });
 console.log('registered:', kvs.map(({ value }) => value).join());
 
-// The signal aborts before the lease can expire, so this program stops before the key is deleted. It also aborts on close().
+// The signal aborts before the lease can expire, so this program stops before its key is deleted.
+// It also aborts on close().
 session.lost.addEventListener('abort', () => {
-  console.log('the session ended by', session.endedBy);
+  console.log('session ended, reason:', session.endedBy);
   if (session.endedBy === 'loss') process.exit(1);
 });
 
-// Throws if the session is lost. Call this before an operation that requires the lease: timers may be late.
+// Throws if the session is lost. Timers can fire late, so call this before any operation that
+// depends on the lease.
 session.assertValid();
 console.log('valid for more than 3 s:', session.remainingMs() > 3_000);
 

@@ -1,4 +1,4 @@
-// Keep a current copy of the configuration in memory, and react to changes.
+// Keep an up-to-date copy of the configuration in memory and react to changes.
 import { Client, codecs, LiveCache, Space } from 'lockstep/client';
 
 const client = Client.fromEnv();
@@ -15,7 +15,7 @@ setTimeout(async () => {
   await config.delete('color');
 }, 100);
 
-// The same as a stream of events: first the existing keys, then each change in order.
+// The same data as a stream of events: first the existing keys, then each change in order.
 for await (const { type, key, entry } of config.watch({ initial: true })) {
   console.log(type, key, entry?.value ?? '');
   if (type === 'delete') break;

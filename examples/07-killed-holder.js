@@ -1,4 +1,5 @@
-// Two worker processes compete for a lock. When the holder is killed, the other gets the lock after the lease expires.
+// Two worker processes compete for a lock. When the holder is killed, the other worker gets the
+// lock once the lease expires.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -26,19 +27,19 @@ async function superviseWorkers() {
   const script = fileURLToPath(import.meta.url);
   const one = fork(script, ['one']);
   const [token] = await once(one, 'message');
-  console.log('one has the lock');
+  console.log('worker one holds the lock');
 
   const two = fork(script, ['two']);
   const taken = once(two, 'message');
   await untilQueued();
-  console.log('two waits');
+  console.log('worker two is waiting');
 
   one.kill('SIGKILL');
   const killed = performance.now();
   const [nextToken] = await taken;
   const seconds = (performance.now() - killed) / 1_000;
   console.log(
-    'two has the lock, after the lease of one:',
+    'worker two got the lock once the lease expired:',
     seconds > ttl - 1.5 && seconds < ttl + 3,
   );
   console.log('its token is larger:', nextToken > token);

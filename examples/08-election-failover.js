@@ -1,4 +1,4 @@
-// Two candidates in an election. When the leader's process is killed, the other candidate becomes leader.
+// Leader election with two candidates. When the leader is killed, the other candidate takes over.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -36,7 +36,7 @@ async function observe() {
   start('host-1');
   for await (const leader of new Election(client, name).observe()) {
     if (leader === undefined) continue;
-    console.log(`${leader.identity} leads`);
+    console.log(`${leader.identity} is the leader`);
     tokens.push(leader.token);
     if (tokens.length === 2) break;
     start('host-2');

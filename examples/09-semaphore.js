@@ -9,16 +9,16 @@ const uploads = new Semaphore(session, 'uploads', { limit: 2 });
 const permits = [await uploads.acquire(), await uploads.acquire()];
 const third = await startWaiting({ weight: 1 });
 const heavy = await startWaiting({ weight: 2 });
-await show('two hold, two wait');
+await show('two holders, two waiters');
 
-// The same as `lockstep semaphore resize uploads 3`.
+// Equivalent to `lockstep semaphore resize uploads 3`.
 await uploads.resize(3);
 permits.push(await third.permit);
 await show('the third permit was granted');
 
-// Held permits are not revoked. New permits are granted once they fit into the new limit.
+// Held permits are not revoked. New ones are granted once they fit within the new limit.
 await uploads.resize(2);
-await show('above the new limit');
+await show('over the new limit');
 for (const permit of permits) await permit.release();
 const last = await heavy.permit;
 await show('the heavy permit was granted');
@@ -28,7 +28,7 @@ try {
   await new Semaphore(session, 'uploads', { limit: 9 }).acquire();
 } catch (error) {
   if (!(error instanceof LimitMismatchError)) throw error;
-  console.log('another program declares 9: refused');
+  console.log('declaring a different limit (9) is rejected');
 }
 
 await session.close();

@@ -1,4 +1,4 @@
-// Write to Redis under a lock. Delayed writes of a previous holder are refused.
+// Write to Redis while holding a lock. Late writes from a previous holder are rejected.
 import { Client, Session } from 'lockstep/client';
 import { Mutex } from 'lockstep/locks';
 import { Fence, StaleTokenError } from 'lockstep/redis';
@@ -6,34 +6,35 @@ import { createRedis } from './redis/create-redis.js';
 
 const client = Client.fromEnv();
 const redis = createRedis();
-// The fence stores the largest token in Redis. Use the fence for all writes to the keys that the lock protects.
+// The fence stores the largest token in Redis. Use it for every write to the keys that the lock
+// protects.
 const fence = new Fence(redis, 'report');
 
-// Two workers. In practice, these are separate processes.
+// Two workers. In practice, these would be separate processes.
 const one = await Session.open(client, { ttl: 5 });
 const two = await Session.open(client, { ttl: 5 });
 
 const first = await new Mutex(one, 'report').acquire();
-await fence.set(first, 'report:today', 'by the first');
+await fence.set(first, 'report:today', 'by the first worker');
 console.log('written', await redis.get('report:today'));
 
-// The first worker is suspended, for example by a long garbage collection, and its lease expires. Simulate a holder
-// that has not yet noticed the loss.
+// The first worker stalls, for example in a long garbage collection pause, and its lease expires.
+// Simulate a holder that has not noticed the loss yet.
 const stale = { token: first.token, assertHeld() {} };
 await client.leases.revoke(one.leaseId);
 
 const second = await new Mutex(two, 'report').acquire();
-await fence.set(second, 'report:today', 'by the second');
+await fence.set(second, 'report:today', 'by the second worker');
 console.log('written', await redis.get('report:today'));
 
 // The first worker resumes and writes with its old token.
 try {
-  await fence.set(stale, 'report:today', 'by the first, late');
+  await fence.set(stale, 'report:today', 'by the first worker, too late');
 } catch (error) {
   if (!(error instanceof StaleTokenError)) throw error;
-  console.log('refused: its token is smaller:', error.token < error.last);
+  console.log('rejected because its token is stale:', error.token < error.last);
 }
-console.log('still', await redis.get('report:today'));
+console.log('still written', await redis.get('report:today'));
 
 // Run several commands atomically with one token.
 const replies = await fence.run(second, [

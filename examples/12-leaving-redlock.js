@@ -1,11 +1,12 @@
-// The deprecated class Redlock, which imitates node-redlock. Use a Mutex instead: see docs/extras/redlock.md.
+// The deprecated Redlock class, which mimics node-redlock. Use a Mutex instead; see
+// docs/extras/redlock.md.
 import { Client } from 'lockstep/client';
 import { ExecutionError, Redlock } from 'lockstep/redis'; // was: from 'redlock'
 
 const client = Client.fromEnv();
 const redlock = new Redlock(client, { retryCount: 3, retryDelay: 100 }); // was: new Redlock([redisA, redisB, redisC])
 
-// As with Redlock: a lock with a duration in milliseconds, which is extended and released explicitly.
+// As in Redlock, a lock has a duration in milliseconds and is extended and released explicitly.
 let lock = await redlock.acquire(['orders:42'], 5_000);
 console.log('held for more than 3 s:', lock.expiration - Date.now() > 3_000);
 lock = await lock.extend(10_000);
@@ -18,12 +19,13 @@ try {
   console.log('already locked');
 }
 
-// New: a fencing token, which increases with each holder. Send the token with each write to the protected storage.
-console.log('a token:', lock.token > 0);
+// New in Lockstep: a fencing token that increases with each holder. Send it with every write to the
+// protected storage.
+console.log('has a fencing token:', lock.token > 0);
 await lock.release();
 
-// As with Redlock: run a function under several locks. The signal aborts if a lock is lost. In Lockstep, it aborts
-// before another client can acquire the lock.
+// As in Redlock, using() runs a function while holding several locks, and the signal aborts if one
+// is lost. In Lockstep, it aborts before another client can acquire the lock.
 const stock = new Map([
   ['a', 3],
   ['b', 0],

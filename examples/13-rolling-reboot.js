@@ -1,4 +1,5 @@
-// Reboot three hosts into a new version, one at a time. Each host waits until the previous host is back in service.
+// Reboot three hosts into a new version, one at a time. Each waits until the previous one is back
+// in rotation.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'lockstep/client';
 import { Agent, coordinate, Operator } from 'lockstep/reboot-coordinator';
@@ -9,7 +10,7 @@ await client.delete({ prefix: fleet });
 const operator = new Operator(client, { fleet, by: 'the example' });
 await operator.setGroup('web', { limit: { count: 1 }, soakMs: 100 });
 
-/** Simulates a host, and prints its actions. For a Linux host, use `LinuxHost`. */
+/** Simulates a host and prints what it does. For a real Linux host, use `LinuxHost`. */
 function simulatedHost(name) {
   let boot = 1;
   const say = (what) => {
@@ -21,9 +22,9 @@ function simulatedHost(name) {
     version: async () => `1.${boot}`,
     needsReboot: async () =>
       boot === 1 ? { needed: 'yes', reason: 'an update', target: '1.2' } : { needed: 'no' },
-    drain: async () => say('takes no new requests'),
-    reboot: async () => say(`goes down in its boot ${boot++}`),
-    undrain: async () => say(`takes requests again, with version 1.${boot}`),
+    drain: async () => say('is drained'),
+    reboot: async () => say(`is rebooting from version 1.${boot++}`),
+    undrain: async () => say(`is back in rotation on version 1.${boot}`),
     check: async () => ({ isGreen: true }),
   };
 }
@@ -36,8 +37,8 @@ for (const id of ['host-1', 'host-2', 'host-3']) {
   running.push(agent.run(stop.signal));
   await until((status) => status.hosts.some((host) => host.id === id && host.state === 'waiting'));
 }
-console.log('all wait');
-// Several coordinators may run at the same time, on the hosts or elsewhere.
+console.log('all hosts are waiting');
+// Several coordinators can run concurrently, on the hosts or elsewhere.
 running.push(coordinate(client, { fleet, signal: stop.signal }));
 await until((status) => status.hosts.every(({ state }) => state === 'done'));
 

@@ -1,4 +1,5 @@
-// Measure with OpenTelemetry how long a program waits for locks, permits and leadership, and how often in vain.
+// Use OpenTelemetry to measure how long a program waits for locks, permits and leadership, and how
+// often those waits fail.
 import { tracingChannel } from 'node:diagnostics_channel';
 import { metrics } from '@opentelemetry/api';
 import {
@@ -10,7 +11,7 @@ import {
 import { Client, DeadlineError } from 'lockstep/client';
 import { Mutex } from 'lockstep/locks';
 
-// In a service, use the exporter of your monitoring system.
+// In a real service, use your monitoring system's exporter.
 const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
 const provider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter })] });
 metrics.setGlobalMeterProvider(provider);
@@ -23,7 +24,7 @@ const waits = meter.createHistogram('lockstep.wait.duration', {
 });
 const failures = meter.createCounter('lockstep.wait.failures');
 tracingChannel('lockstep.wait').asyncEnd.subscribe(({ kind, name, outcome, durationMs }) => {
-  // Names that contain the id of a customer or an order would make too many series.
+  // Lock names that contain a customer or order ID would create too many time series.
   waits.record(durationMs / 1_000, { kind, name });
   if (outcome !== 'acquired') failures.add(1, { kind, name, outcome });
 });
@@ -44,6 +45,6 @@ await provider.forceFlush();
 const [{ scopeMetrics }] = exporter.getMetrics();
 const [durations, failed] = scopeMetrics[0].metrics;
 const [{ value: all }] = durations.dataPoints;
-console.log(`${all.count} waits, the longest of at least 0.5 s: ${all.max >= 0.5}`);
+console.log(`${all.count} waits, the longest took at least 0.5 s: ${all.max >= 0.5}`);
 for (const { value, attributes } of failed.dataPoints) console.log(value, attributes);
 await provider.shutdown();

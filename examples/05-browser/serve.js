@@ -1,5 +1,6 @@
-// Serves the page and the client's modules: run node examples/05-browser/serve.js, then open the printed URL.
-// The member must allow the origin of the page: lockstep serve --allow-origin http://127.0.0.1:8000
+// Serves the page and the client modules. Run node examples/05-browser/serve.js, then open the URL
+// it prints. The member must allow the page's origin:
+//   lockstep serve --allow-origin http://127.0.0.1:8000
 import { createReadStream, existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';

@@ -1,4 +1,5 @@
-// A web service of several replicas. Requests take a lock, a job runs on one replica, and a stop lets running work finish.
+// A web service with several replicas. Each request takes a lock, a job runs on one replica, and a
+// graceful shutdown lets running work finish.
 import { createServer } from 'node:http';
 import { setTimeout as work } from 'node:timers/promises';
 import { Client, closeOnSignals, DeadlineError } from 'lockstep/client';
@@ -15,9 +16,9 @@ const server = createServer(async ({ url }, response) => {
   try {
     await order.run(
       async () => {
-        log(`changes ${url}`);
+        log(`updating ${url}`);
         await work(1_000);
-        log(`has changed ${url}`);
+        log(`updated ${url}`);
       },
       { timeoutMs: 5_000 },
     );
@@ -35,15 +36,15 @@ const report = new PeriodicJob(client, 'report', {
   identity: REPLICA,
   everyMs: Number(EVERY_MS),
   task: async ({ scheduledAt }) => {
-    log(`begins report ${scheduledAt.toISOString()}`);
+    log(`starting report ${scheduledAt.toISOString()}`);
     await work(3_000);
-    log(`has finished report ${scheduledAt.toISOString()}`);
+    log(`finished report ${scheduledAt.toISOString()}`);
   },
 });
 
 closeOnSignals(client, {
-  // Answers the accepted requests, which may still wait for a lock.
+  // Finish the requests already accepted, some of which may still be waiting for a lock.
   before: () => new Promise((done) => server.close(done)),
-  after: () => log('has stopped'),
+  after: () => log('stopped'),
 });
 await report.run();

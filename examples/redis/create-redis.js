@@ -1,4 +1,4 @@
-// Connects to the Redis server at REDIS_URL. Without that variable, returns an in-process mock.
+// Connects to the Redis server at REDIS_URL, or returns an in-process mock if that is not set.
 import { Redis } from 'ioredis';
 import RedisMock from 'ioredis-mock';
 
